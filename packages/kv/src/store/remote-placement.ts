@@ -22,6 +22,7 @@ import {
   type RegionHeartbeatResponse,
 } from "../proto/pdpb.ts";
 import type { Client } from "../rpc/client.ts";
+import { News } from "./news.ts";
 import type { ClusterPlacement } from "./placement.ts";
 import { regionFromWire, regionToWire } from "./region-message.ts";
 
@@ -266,35 +267,5 @@ async function firstAnswer<Answer>(
     }
   } finally {
     unanswered.cancel();
-  }
-}
-
-/** What comes while somebody listens; of several listeners the last is told. */
-class News<Item> {
-  #items: Item[] = [];
-  #wake = (): void => undefined;
-  #listener = 0;
-
-  push(item: Item): void {
-    if (this.#listener > 0) this.#items.push(item);
-    this.#wake();
-  }
-
-  /** From this moment on. */
-  listen(): AsyncIterable<Item> {
-    this.#listener += 1;
-    this.#items = [];
-    this.#wake();
-    return this.#from(this.#listener);
-  }
-
-  async *#from(listener: number): AsyncGenerator<Item> {
-    while (listener === this.#listener) {
-      for (const item of this.#items.splice(0)) yield item;
-      if (this.#items.length > 0) continue;
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-    }
   }
 }

@@ -1,0 +1,17 @@
+// A stream that broke may still be read, long after the next one was opened.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { News } from "./news.ts";
+
+test("a listener that goes on after it was replaced takes nothing from the next one", async () => {
+  const news = new News<string>();
+  const old = news.listen()[Symbol.asyncIterator]();
+  news.push("first");
+  assert.equal((await old.next()).value, "first");
+  const heard = news.listen()[Symbol.asyncIterator]().next();
+  const ended = old.next();
+  news.push("second");
+  assert.equal((await ended).done, true);
+  assert.equal((await heard).value, "second");
+});
