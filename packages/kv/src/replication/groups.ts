@@ -42,7 +42,10 @@ export interface ReplicationOptions extends LogLimits {
 const electionTicks = 10;
 /** Between a leader's words, when there is nothing to say: two may be lost. */
 const heartbeatTicks = 3;
-/** Of an election's time: a follower's last tick may come early, and its clock may run fast. */
+/**
+ * Of an election's time. A follower's promise lasts a tick less than that time, as its first tick may come at
+ * once; the rest lets each of two clocks run 5 % fast or slow.
+ */
 const leaseShare = 0.8;
 const busyMs = 5;
 /** After so long, and more when much is on its way, a snapshot may be lost: its receiver is asked. */
@@ -79,7 +82,7 @@ export class Groups {
     this.#parts = parts;
     this.#options = options;
     this.#leaseMs = leaseShare * electionTicks * options.tickMs;
-    this.#mayVoteMs = env.clock.monotonic() + this.#leaseMs;
+    this.#mayVoteMs = env.clock.monotonic() + (electionTicks - 1) * options.tickMs;
     this.#appends = new Queue((works) => this.#guard(() => this.#append(works)));
     this.#applies = new Queue((works) => this.#guard(() => this.#apply(works)));
   }
