@@ -21,6 +21,7 @@ function check(line: string, expected: string | Record<string, unknown>): void {
         json: null,
         without: null,
         faults: null,
+        log: false,
       };
       assert.deepEqual(parsed, { type: "run", command: { ...none, ...expected } });
     }
@@ -62,3 +63,4 @@ test("kept seeds are read, with the reasons between them", () => {
   ]);
   assert.throws(() => parseSeeds("kv seven\n"), /line 1/);
 });
+check("kv --log --seed 7", { seed: 7, count: 1, log: true });

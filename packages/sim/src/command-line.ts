@@ -17,6 +17,8 @@ export interface CommandLine {
   readonly without: string | null;
   /** Numbers of the faults that strike, as a failure names them; null: all. */
   readonly faults: readonly number[] | null;
+  /** Prints what the processes of each seed have logged. */
+  readonly log: boolean;
 }
 
 export type Parsed =
@@ -35,7 +37,7 @@ export function usage(): string {
   const names = simulations.map(({ name, summary }) => `  ${name.padEnd(10)} ${summary}`);
   return [
     "usage: npm run sim -- NAME [--seed N] [--count N] [--minutes M] [--processes N]",
-    "                      [--json FILE] [--without CHECK] [--faults N,…]",
+    "                      [--json FILE] [--without CHECK] [--faults N,…] [--log]",
     "",
     ...names,
     "  swarm      peers that give one another a blob; has options of its own: swarm --help",
@@ -46,6 +48,7 @@ export function usage(): string {
     "  --processes N    that play at once, each a seed of its own; one for each core",
     "  --json FILE      the result as JSON",
     "  --faults N,…     of a seed: only these strike, by the numbers that a failure names; none: 0",
+    "  --log            what all processes have logged, and each fault as it strikes",
     "  --without CHECK  the product without one of its checks: seeds must fail",
     ...simulations.flatMap(({ name, checks }) =>
       checks === undefined ? [] : checkLines(name, checks),
@@ -64,6 +67,7 @@ export function parseCommandLine(words: readonly string[]): Parsed {
   const names: string[] = [];
   for (let index = 0; index < words.length; index += 1) {
     const word = words[index] ?? "";
+    if (word === "--log") continue;
     if (!word.startsWith("--")) {
       names.push(word);
       continue;
@@ -79,10 +83,10 @@ export function parseCommandLine(words: readonly string[]): Parsed {
   if (name === undefined) return { type: "wrong", why: "a simulation's name is missing" };
   if (more !== undefined)
     return { type: "wrong", why: `one simulation at a time, not ${more} too` };
-  return commandOf(name, given);
+  return commandOf(name, given, words.includes("--log"));
 }
 
-function commandOf(name: string, given: ReadonlyMap<Option, string>): Parsed {
+function commandOf(name: string, given: ReadonlyMap<Option, string>, log: boolean): Parsed {
   const seed = numberOf(given.get("seed"), { min: 0, max: seedMax });
   const count = numberOf(given.get("count"), { min: 1, max: 1_000_000 });
   const minutes = numberOf(given.get("minutes"), { min: 1, max: 10_000 });
@@ -112,6 +116,7 @@ function commandOf(name: string, given: ReadonlyMap<Option, string>): Parsed {
       processes: whole(processes) ?? availableParallelism(),
       json: given.get("json") ?? null,
       without,
+      log,
       faults: faults === null ? null : faults.split(",").map(Number),
     },
   };

@@ -53,9 +53,10 @@ export interface LivesMin {
   readonly moreMs: number;
   /** That clients would take if nothing kept them waiting. */
   readonly steps: number;
+  readonly moreSteps: number;
 }
 
-const shortLives: LivesMin = { durationMs: 5_000, moreMs: 25_000, steps: 100 };
+const shortLives: LivesMin = { durationMs: 5_000, moreMs: 25_000, steps: 100, moreSteps: 1_500 };
 
 /**
  * How many steps the clients of one life take on the whole, and how long their pauses are for it.
@@ -63,7 +64,7 @@ const shortLives: LivesMin = { durationMs: 5_000, moreMs: 25_000, steps: 100 };
 export function drawLives({ random }: Env, min = shortLives): LivesOptions {
   const durationMs = min.durationMs + random.int(min.moreMs);
   const clients = 1 + random.int(10);
-  const steps = min.steps + random.int(1_500);
+  const steps = min.steps + random.int(min.moreSteps);
   return {
     durationMs,
     clients,

@@ -65,6 +65,11 @@ export class Machine<Own extends Disk<Own>> {
     return this.#lives;
   }
 
+  /** Of this life. */
+  get disk(): Own {
+    return this.#engine;
+  }
+
   start(): void {
     this.#startIn(0);
   }
@@ -138,7 +143,7 @@ export class Machine<Own extends Disk<Own>> {
 
   #strike(fault: Fault): void {
     this.#parts.faults.add(fault.type);
-    this.#world.trace(`fault ${fault.type}`);
+    this.#process.env.log.info("fault", fault);
     const life = this.#lives;
     switch (fault.type) {
       case "crash":

@@ -41,13 +41,14 @@ async function run(command: CommandLine): Promise<number> {
   const startedMs = performance.now();
   const seeds = seedsFrom(firstSeed, command);
   let failed: SeedResult | null = null;
-  const { faults: only, processes } = command;
-  await playSeeds(command, { seeds, processes, only }, (result) => {
+  const { faults: only, log, processes } = command;
+  await playSeeds(command, { seeds, processes, only, log }, (result) => {
     summary.add(result);
+    for (const line of result.log) console.log(line);
     console.log(renderSeed(result, commit));
     if (result.problems.length > 0) failed ??= result;
   });
-  if (failed !== null && only === null) await explain(command, failed);
+  if (failed !== null && only === null && !log) await explain(command, failed);
   const finished = summary.finish((performance.now() - startedMs) / 1000);
   console.log(renderSummary(finished));
   if (command.json !== null) writeFileSync(command.json, `${JSON.stringify(finished, null, 2)}\n`);

@@ -4,17 +4,15 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { type CommandLine, repeatedAs } from "./command-line.ts";
-import type { SeedResult } from "./run-seed.ts";
+import type { SeedOptions, SeedResult } from "./run-seed.ts";
 
 type Played = Pick<CommandLine, "name" | "without">;
 
-export interface Asked {
+export interface Asked extends SeedOptions {
   readonly seed: number;
-  /** Of the faults that strike; null: all do. */
-  readonly only: readonly number[] | null;
 }
 
-interface SeedsToPlay extends Partial<Pick<Asked, "only">> {
+interface SeedsToPlay extends SeedOptions {
   readonly seeds: Iterable<number>;
   readonly processes: number;
 }
@@ -22,7 +20,7 @@ interface SeedsToPlay extends Partial<Pick<Asked, "only">> {
 /** `told` has the results as they come, not in the order of the seeds. */
 export async function playSeeds(
   played: Played,
-  { only = null, processes, seeds }: SeedsToPlay,
+  { processes, seeds, ...options }: SeedsToPlay,
   told: (result: SeedResult) => void,
 ): Promise<void> {
   const coming = seeds[Symbol.iterator]();
@@ -30,7 +28,7 @@ export async function playSeeds(
     let player: Player | null = null;
     for (let next = coming.next(); next.done !== true; next = coming.next()) {
       player ??= new Player(played);
-      const result = await player.play({ seed: next.value, only });
+      const result = await player.play({ seed: next.value, ...options });
       if (result === null) player = null;
       told(result ?? diedAt(next.value, played));
     }
@@ -77,5 +75,6 @@ function diedAt(seed: number, played: Played): SeedResult {
     problems: ["its process has ended, see what it wrote above"],
     virtualMs: 0,
     traceHash: "",
+    log: [],
   };
 }

@@ -2,7 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 import { errorMessage } from "@sampan/env";
-import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
+import { createSimulatedWorld, renderLine, type SimulatedWorld } from "@sampan/env/simulated";
 import { Faults } from "./faults/faults.ts";
 import type { Play, SimulationReport, Tally } from "./simulation.ts";
 
@@ -18,6 +18,14 @@ export interface SeedResult {
   readonly virtualMs: number;
   /** Equal for two runs that went the same way. */
   readonly traceHash: string;
+  /** The newest lines of all processes; empty unless they were asked for. */
+  readonly log: readonly string[];
+}
+
+export interface SeedOptions {
+  /** Numbers of the faults that strike; null: all do. */
+  readonly only?: readonly number[] | null;
+  readonly log?: boolean;
 }
 
 // Whole clusters live in one process, and all that runs there listens to somebody's end.
@@ -28,11 +36,11 @@ const virtualMsMax = 24 * 3_600_000;
 /** A run with very many problems has one cause: the first of them tell it. */
 const problemsMax = 20;
 
-/** `play` is what the simulation has prepared; `only`: numbers of the faults that strike, null: all. */
+/** `play` is what the simulation has prepared. */
 export async function runSeed(
   { name, play }: { readonly name: string; readonly play: Play },
   seed: number,
-  only: readonly number[] | null = null,
+  { log = false, only = null }: SeedOptions = {},
 ): Promise<SeedResult> {
   const world = createSimulatedWorld(seed, { buggify: true });
   const faults = new Faults(only);
@@ -53,6 +61,7 @@ export async function runSeed(
     problems: [...problems.slice(0, problemsMax), ...(more > 0 ? [`… and ${more} more`] : [])],
     virtualMs: world.nowMs(),
     traceHash: world.traceHash(),
+    log: log ? world.lines.map(renderLine) : [],
   };
 }
 

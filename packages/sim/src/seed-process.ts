@@ -10,8 +10,8 @@ const [name = "", without = null] = process.argv.slice(2);
 const play = await findSimulation(name)?.prepare(without);
 if (play === undefined) throw new Error(`there is no simulation ${name}`);
 
-process.on("message", async ({ only, seed }: Asked) => {
-  const result = await runSeed({ name: repeatedAs({ name, without }), play }, seed, only);
+process.on("message", async ({ seed, ...options }: Asked) => {
+  const result = await runSeed({ name: repeatedAs({ name, without }), play }, seed, options);
   process.send?.(result);
 });
 process.on("disconnect", () => process.exit());

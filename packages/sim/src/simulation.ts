@@ -32,8 +32,14 @@ export type Tally = ReadonlyMap<string, number>;
 
 export class Count {
   readonly #counts = new Map<string, number>();
+  #total = 0;
+
+  get total(): number {
+    return this.#total;
+  }
 
   add(name: string): void {
+    this.#total += 1;
     this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
   }
 

@@ -1,6 +1,6 @@
 // The simulated world: virtual time, seeded chance, a log that is kept. Same seed, same run.
 
-export type { LogLine } from "./log.ts";
+export { type LogLine, renderLine } from "./log.ts";
 export type { SimulatedMetrics } from "./metrics.ts";
 export { createSimulatedRandom, type SimulatedRandom } from "./random.ts";
 export {

@@ -18,6 +18,8 @@ export interface LogLimits {
   readonly entriesKept: number;
 }
 
+export const logLimitsUsual: LogLimits = { logBytesMax: 8 * 1024 * 1024, entriesKept: 1_000 };
+
 /** Of all groups together, as far as none must have less than `bytesMin`. */
 const allBytesMax = 256 * 1024 * 1024;
 const bytesMin = 64 * 1024;

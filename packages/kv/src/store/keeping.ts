@@ -12,6 +12,7 @@ import type { Engine } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { RegionError } from "../proto/errorpb.ts";
 import type { Draft } from "../proto/message.ts";
+import { type LogLimits, logLimitsUsual } from "../replication/long-logs.ts";
 import type { Envelope } from "../replication/message-form.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 import { beginCluster, beginGroups, hasGroups } from "./replicas/beginning.ts";
@@ -114,6 +115,8 @@ export interface TogetherParts {
   readonly engine: Engine;
   /** Of the logs alone. */
   readonly logs: Engine;
+  /** When the log of a region is compacted; absent: at 8 MiB. */
+  readonly logLimits?: LogLimits;
   /** To the store, sooner or later or never; must not throw. */
   readonly send: (store: StoreId, envelope: Envelope) => void;
   readonly ask: AskAboutWait;
@@ -121,20 +124,17 @@ export interface TogetherParts {
 }
 
 const beatMs = 2_000;
-const settings = {
-  ...{ tickMs: 100, restAfterMs: 3_000 },
-  ...{ logBytesMax: 8 * 1024 * 1024, entriesKept: 1_000 },
-};
+const settings = { tickMs: 100, restAfterMs: 3_000 };
 
 export async function keepTogether(
   env: Env,
-  { ask, engine, logs, placement, send }: TogetherParts,
+  { ask, engine, logLimits = logLimitsUsual, logs, placement, send }: TogetherParts,
   storeId: StoreId,
 ): Promise<Keeping> {
   await beginCluster(engine, placement, storeId);
   await beginGroups(engine);
   const parts = { data: engine, logs, send };
-  const replicas = await Replicas.open(env, parts, { ...settings, storeId });
+  const replicas = await Replicas.open(env, parts, { ...settings, ...logLimits, storeId });
   const leadership = new Leadership(replicas);
   const knower = (): Promise<StoreId | null> => {
     const region = replicas.held.byKey(Buffer.alloc(0));

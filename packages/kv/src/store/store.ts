@@ -45,13 +45,14 @@ import { unaryCalls } from "./unary-calls.ts";
 import { writeBytesMaxUsual } from "./write-room.ts";
 
 export type { ApiVersion, SplitLimits } from "../core/index.ts";
+export type { LogLimits } from "../replication/long-logs.ts";
 export type { Envelope } from "../replication/message-form.ts";
 export { replicationHandlers, StoreLinks } from "../replication/store-links.ts";
 export { beginTogether } from "./keeping.ts";
 export type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 export { connectPlacement, type RemotePlacement } from "./remote-placement.ts";
 export type { WaitQuestion } from "./replicas/cluster-waits.ts";
-export { readClusterOfStore } from "./store-records.ts";
+export { readClusterOfStore, readRegions } from "./store-records.ts";
 
 /** The engine stays the caller's to close. */
 export type StoreParts = AloneParts | StoreTogetherParts;
@@ -66,7 +67,7 @@ interface AloneParts {
 interface StoreTogetherParts {
   readonly engine: Engine;
   readonly placement: ClusterPlacement;
-  readonly replication: Pick<TogetherParts, "ask" | "logs" | "send">;
+  readonly replication: Pick<TogetherParts, "ask" | "logLimits" | "logs" | "send">;
 }
 
 export interface StoreOptions {

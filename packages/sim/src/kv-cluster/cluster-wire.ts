@@ -5,7 +5,9 @@ import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { CallOptions, Transport } from "@sampan/kv/client";
 import { tikvpb } from "@sampan/kv/proto";
 import type { RpcConnection } from "@sampan/kv/rpc/client";
+import type { Host } from "../faults/outages.ts";
 import { Wire, type WireWeather } from "../kv-node/wire.ts";
+import type { Network } from "./network.ts";
 
 type Address = string;
 
@@ -16,9 +18,11 @@ interface Request {
 export class ClusterWire {
   readonly #wires = new Map<Address, Wire>();
   readonly #world: SimulatedWorld;
+  readonly #network: Network;
   #weather: WireWeather;
 
-  constructor(world: SimulatedWorld, weather: WireWeather) {
+  constructor(world: SimulatedWorld, network: Network, weather: WireWeather) {
+    this.#network = network;
     this.#world = world;
     this.#weather = weather;
   }
@@ -36,6 +40,20 @@ export class ClusterWire {
     for (const wire of this.#wires.values()) wire.setWeather(weather);
   }
 
+  /** For a machine of the cluster, which outages cut off from others. */
+  transportOf(env: Env, host: Host) {
+    const connect = (address: Address): RpcConnection => {
+      const [other = ""] = address.split(":");
+      const [there, back] = [this.#network.link(host, other), this.#network.link(other, host)];
+      return this.to(address).connect(env, {
+        thereMs: () => there.heldMs,
+        backMs: () => back.heldMs,
+      });
+    };
+    return { connect };
+  }
+
+  /** Clients reach both sides of a partition: so they would hear a leader that was deposed. */
   transport(env: Env): Transport {
     return { connect: (address) => this.to(address).connect(env) };
   }

@@ -4,8 +4,13 @@
 import type { Env, Random } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import { type DriverLink, openDriverLink } from "@sampan/kv/client";
+import type { PageQuestion } from "@sampan/kv/pd";
 import { DriverMember, hasSeat, memberRoutes } from "@sampan/kv/pd/members";
+import { driverpb } from "@sampan/kv/proto";
+import type { LogLimits } from "@sampan/kv/store";
+import { planDrift } from "../faults/drift.ts";
 import type { Faults } from "../faults/faults.ts";
+import type { Host } from "../faults/outages.ts";
 import { planFaults, planHangs } from "../faults/plan.ts";
 import { Machine } from "../machine.ts";
 import type { ClusterWire } from "./cluster-wire.ts";
@@ -22,18 +27,20 @@ export interface DriversOptions {
   readonly count: number;
   readonly storeDownMs: number;
   readonly replicas: number;
+  readonly logLimits: LogLimits;
   readonly diskDelayMsMax: number;
 }
 
 /** A member that is killed all the time leaves the stores nothing to do. */
 const plansPerFault = 3;
+const orderAgainMs = 500;
 
 export class Drivers {
   readonly #world: SimulatedWorld;
   readonly #parts: DriversParts;
   readonly #options: DriversOptions;
-  readonly #names: readonly string[];
-  readonly #machines: readonly Machine<TwinDisk>[];
+  readonly hosts: readonly string[];
+  readonly machines: readonly Machine<TwinDisk>[];
   /** Those that are up. */
   readonly #members = new Map<string, DriverMember>();
 
@@ -41,48 +48,52 @@ export class Drivers {
     this.#world = world;
     this.#parts = parts;
     this.#options = options;
-    this.#names = Array.from({ length: options.count }, (_, at) => `pd-${at + 1}`);
-    this.#machines = this.#names.map((name) => this.#newMachine(name));
+    this.hosts = Array.from({ length: options.count }, (_, at) => `pd-${at + 1}`);
+    this.machines = this.hosts.map((name) => this.#newMachine(name));
   }
 
   get endpoints(): readonly string[] {
-    return this.#names.map(addressOf);
+    return this.hosts.map(addressOf);
   }
 
   /** For a client that cannot look for it itself. */
   get leader(): string {
-    const leading = this.#names.find((name) => this.#members.get(name)?.isLeading);
-    return addressOf(leading ?? this.#names[0] ?? "");
+    const leading = this.hosts.find((name) => this.#members.get(name)?.isLeading);
+    return addressOf(leading ?? this.hosts[0] ?? "");
   }
 
-  link(env: Env, signal: AbortSignal): DriverLink {
+  link(env: Env, from: Host, signal: AbortSignal): DriverLink {
     const { endpoints } = this;
-    return openDriverLink(env, this.#parts.wire.transport(env), { endpoints, signal });
+    return openDriverLink(env, this.#parts.wire.transportOf(env, from), { endpoints, signal });
   }
 
   async start(): Promise<void> {
-    for (const machine of this.#machines) machine.start();
-    for (const machine of this.#machines) await machine.up();
+    for (const machine of this.machines) machine.start();
+    for (const machine of this.machines) await machine.up();
   }
 
   strike(random: Random, durationMs: number): void {
-    for (const machine of this.#machines) {
+    for (const machine of this.machines) {
       const faults = [...planFaults(random, durationMs), ...planHangs(random, durationMs)];
       for (const fault of faults) if (random.int(plansPerFault) === 0) machine.apply(fault);
     }
   }
 
-  async calm(): Promise<void> {
-    for (const machine of this.#machines) machine.calm();
-    for (const machine of this.#machines) {
-      await machine.restart(0);
-      await machine.up();
+  /** As an operator does it: again and again, until a member that leads has done it. */
+  async order(question: PageQuestion): Promise<void> {
+    const { env } = this.#world;
+    for (;;) {
+      const { Page } = this.#parts.wire.to(this.leader).connect(env).client(driverpb.Driver);
+      const answer = await Page(question).catch(() => null);
+      if (answer?.status === 200) return;
+      await env.clock.sleep(orderAgainMs);
     }
   }
 
   #newMachine(name: string): Machine<TwinDisk> {
     const { faults, problem } = this.#parts;
     const wire = this.#parts.wire.to(addressOf(name));
+    const drifting = planDrift(this.#world.env.random, faults, name);
     const cut = () => {
       wire.cut();
       this.#members.delete(name);
@@ -92,7 +103,7 @@ export class Drivers {
       firstEngine: (env: Env) => TwinDisk.create(env, { readsPerWait: 0 }),
       boot: async (env: Env, disk: TwinDisk) => {
         const stopping = new AbortController();
-        const member = await this.#open(env, name, disk);
+        const member = await this.#open(drifting(env), name, disk);
         this.#members.set(name, member);
         const running = member.run(stopping.signal);
         return {
@@ -110,7 +121,7 @@ export class Drivers {
   }
 
   async #open(env: Env, name: string, { data, logs }: TwinDisk): Promise<DriverMember> {
-    const { replicas, storeDownMs } = this.#options;
+    const { logLimits, replicas, storeDownMs } = this.#options;
     const { wire } = this.#parts;
     let member: DriverMember | null = null;
     const isNew = !(await hasSeat(logs));
@@ -118,13 +129,14 @@ export class Drivers {
       memberRoutes(() => member, { isNew }),
       env,
     );
-    const connect = (url: string) => wire.to(url.replace("http://", "")).connect(env);
-    const initial = this.#names.map((each) => ({ name: each, url: `http://${addressOf(each)}` }));
+    const transport = wire.transportOf(env, name);
+    const connect = (url: string) => transport.connect(url.replace("http://", ""));
+    const initial = this.hosts.map((each) => ({ name: each, url: `http://${addressOf(each)}` }));
     const place = { name, url: `http://${addressOf(name)}`, initial, join: [] };
     member = await DriverMember.open(
       env,
       { data, logs, connect },
-      { ...place, placement: { replicas, storeDownMs } },
+      { ...place, logLimits, placement: { replicas, storeDownMs } },
       new AbortController().signal,
     );
     return member;

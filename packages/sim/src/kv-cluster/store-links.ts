@@ -1,10 +1,13 @@
-// The network between the stores of a cluster. It loses, delays and doubles messages, and for a while it
-// carries none from or to a store, or only one way.
+// Raft's messages between the stores of a cluster. They are lost, delayed, reordered and doubled, outages
+// drop or hold them, and snapshots break off.
 
-import type { Clock } from "@sampan/env";
-import type { SimulatedWorld } from "@sampan/env/simulated";
-import type { Envelope } from "@sampan/kv/store";
+import type { Clock, Env } from "@sampan/env";
+import type { StoreId } from "@sampan/kv/core";
+import type { Envelope, Store } from "@sampan/kv/store";
+import { RaftSafety } from "../checkers/raft-safety.ts";
 import type { Faults } from "../faults/faults.ts";
+import type { Host } from "../faults/outages.ts";
+import type { Network } from "./network.ts";
 
 export interface LinkWeather {
   readonly delayMsMax: number;
@@ -12,102 +15,114 @@ export interface LinkWeather {
   readonly messagesPerLoss: number;
   /** One in so many comes twice; 0: none. */
   readonly messagesPerEcho: number;
+  /** One snapshot in so many breaks off; 0: none. */
+  readonly snapshotsPerAbort: number;
 }
 
 /** A store in one life: what comes for it while it hangs, it reads later. */
-export interface Receiver {
+export interface Endpoint {
+  readonly host: Host;
   readonly clock: Clock;
-  readonly receive: (envelope: Envelope) => void;
+  readonly store: Store;
+  readonly crash: () => void;
 }
 
-type StoreId = number;
+export interface StoreLinksParts {
+  readonly network: Network;
+  readonly faults: Faults;
+  readonly problem: (text: string) => void;
+}
 
-const calm: LinkWeather = { delayMsMax: 1, messagesPerLoss: 0, messagesPerEcho: 0 };
-const cutMsMax = 8_000;
+const calm: LinkWeather = {
+  delayMsMax: 1,
+  messagesPerLoss: 0,
+  messagesPerEcho: 0,
+  snapshotsPerAbort: 0,
+};
+/** About as long as the writes take that put a snapshot in place. */
+const ingestMsMax = 30;
 
 export class StoreLinks {
-  readonly #world: SimulatedWorld;
-  readonly #faults: Faults;
-  #weather: LinkWeather;
-  readonly #problem: (text: string) => void;
-  /** By region and term. */
-  readonly #leaders = new Map<string, number>();
-  #isCalm = false;
-  readonly #receivers = new Map<StoreId, Receiver>();
-  /** `from>to` */
-  #cut = new Set<string>();
+  readonly #env: Env;
+  readonly #parts: StoreLinksParts;
+  readonly #safety = new RaftSafety();
+  readonly #endpoints = new Map<StoreId, Endpoint>();
+  #weather = calm;
 
-  constructor(
-    world: SimulatedWorld,
-    weather: LinkWeather,
-    { faults, problem }: { readonly faults: Faults; readonly problem: (text: string) => void },
-  ) {
-    this.#problem = problem;
-    this.#world = world;
-    this.#weather = weather;
-    this.#faults = faults;
+  constructor(env: Env, parts: StoreLinksParts) {
+    this.#env = env;
+    this.#parts = parts;
+  }
+
+  strike(weather: LinkWeather): void {
+    const aborts = weather.snapshotsPerAbort > 0 && this.#parts.faults.plan("snapshot-abort");
+    this.#weather = aborts ? weather : { ...weather, snapshotsPerAbort: 0 };
+  }
+
+  calm(): void {
+    this.#weather = calm;
   }
 
   /** Null: nobody is there. */
-  serve(id: StoreId, receiver: Receiver | null): void {
-    if (receiver === null) this.#receivers.delete(id);
-    else this.#receivers.set(id, receiver);
+  serve(id: StoreId, endpoint: Endpoint | null): void {
+    if (endpoint === null) this.#endpoints.delete(id);
+    else this.#endpoints.set(id, endpoint);
+  }
+
+  /** Null: it is down, or cut off from the host. */
+  reach(from: Host, to: StoreId): Store | null {
+    const endpoint = this.#endpoints.get(to);
+    if (endpoint === undefined) return null;
+    return this.#parts.network.link(from, endpoint.host).heldMs > 0 ? null : endpoint.store;
   }
 
   send(from: StoreId, to: StoreId, envelope: Envelope): void {
-    this.#checkLeader(envelope);
-    const { random } = this.#world.env;
-    const { delayMsMax, messagesPerEcho, messagesPerLoss } = this.#weather;
-    const receiver = this.#receivers.get(to);
-    if (receiver === undefined) return;
-    if (this.#cut.has(`${from}>${to}`)) return;
-    if (messagesPerLoss > 0 && random.int(messagesPerLoss) === 0) return;
-    const copies = messagesPerEcho > 0 && random.int(messagesPerEcho) === 0 ? 2 : 1;
-    for (let copy = 0; copy < copies; copy += 1) {
-      receiver.clock.timer(random.fraction() * delayMsMax, () => {
-        if (this.#receivers.get(to) === receiver) receiver.receive(envelope);
-      });
-    }
+    const wrong = this.#safety.check(envelope);
+    if (wrong !== null) this.#parts.problem(wrong);
+    const [sender, receiver] = [this.#endpoints.get(from), this.#endpoints.get(to)];
+    if (sender === undefined) return;
+    const { snapshot, type } = envelope.message;
+    if (receiver === undefined) {
+      if (type === "append" || type === "snapshot") this.#refuse(sender, envelope);
+    } else if (snapshot !== null && this.#isOneIn(this.#weather.snapshotsPerAbort)) {
+      this.#abort(sender, receiver, envelope);
+    } else this.#carry(sender, receiver, envelope);
   }
 
-  /** A term has one leader at most, and nobody else appends (Raft, section 5.2). */
-  #checkLeader({ group, message }: Envelope): void {
-    // Region 0 is none: stores say by it that they live.
-    if (group === 0 || (message.type !== "append" && message.type !== "heartbeat")) return;
-    const term = `region ${group} in term ${message.term}`;
-    const leader = this.#leaders.get(term) ?? message.from;
-    this.#leaders.set(term, leader);
-    if (leader !== message.from) this.#problem(`${leader} and ${message.from} both lead ${term}`);
+  #carry(sender: Endpoint, receiver: Endpoint, envelope: Envelope): void {
+    const { messagesPerEcho, messagesPerLoss } = this.#weather;
+    const link = this.#parts.network.link(sender.host, receiver.host);
+    if (link.drops || this.#isOneIn(messagesPerLoss)) return;
+    const arrive = () => receiver.store.receive(envelope);
+    this.#later(receiver, link.heldMs, arrive);
+    if (this.#isOneIn(messagesPerEcho)) this.#later(receiver, link.heldMs, arrive);
   }
 
-  /** Cuts a store off the others now and then, until the end. */
-  async breakSometimes(stores: readonly StoreId[], durationMs: number): Promise<void> {
-    const { clock, random } = this.#world.env;
-    const count = random.int(5);
-    for (let done = 0; done < count && !this.#isCalm; done += 1) {
-      await clock.sleep((random.fraction() * durationMs) / count);
-      if (this.#isCalm) return;
-      const one = stores[random.int(stores.length)] ?? 0;
-      const way = random.int(3);
-      const kind = way === 0 ? "partition" : "one-way-partition";
-      const isLeftOut = !this.#faults.plan(
-        `${kind} of store ${one} at ${clock.monotonic().toFixed(0)} ms`,
-      );
-      if (!isLeftOut) this.#faults.add(kind);
-      const others = stores.filter((id) => id !== one);
-      const ways = others.flatMap((id) => [
-        ...(way === 2 ? [] : [`${one}>${id}`]),
-        ...(way === 1 ? [] : [`${id}>${one}`]),
-      ]);
-      if (!isLeftOut) this.#cut = new Set(ways);
-      await clock.sleep(random.fraction() * cutMsMax);
-      this.#cut = new Set();
-    }
+  /** The stream breaks and its sender hears of it, or does not; or its receiver dies over the snapshot. */
+  #abort(sender: Endpoint, receiver: Endpoint, envelope: Envelope): void {
+    const { random } = this.#env;
+    this.#parts.faults.add("snapshot-abort");
+    const way = random.int(3);
+    if (way === 0) this.#refuse(sender, envelope);
+    if (way !== 1) return;
+    this.#carry(sender, receiver, envelope);
+    this.#later(receiver, random.fraction() * ingestMsMax, () => {
+      if (this.#weather !== calm) receiver.crash();
+    });
   }
 
-  calmDown(): void {
-    this.#isCalm = true;
-    this.#weather = calm;
-    this.#cut = new Set();
+  #refuse(sender: Endpoint, envelope: Envelope): void {
+    this.#later(sender, 0, () => sender.store.lost(envelope));
+  }
+
+  /** After the time of a message's way and `moreMs`, unless that life is over. */
+  #later(endpoint: Endpoint, moreMs: number, happen: () => void): void {
+    endpoint.clock.timer(moreMs + this.#env.random.fraction() * this.#weather.delayMsMax, () => {
+      if (this.#endpoints.get(endpoint.store.id) === endpoint) happen();
+    });
+  }
+
+  #isOneIn(count: number): boolean {
+    return count > 0 && this.#env.random.int(count) === 0;
   }
 }

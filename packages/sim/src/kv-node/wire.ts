@@ -22,6 +22,14 @@ export interface WireWeather {
 
 export const calm: WireWeather = { delayMsMax: 1, callsPerLoss: 0, callsPerEcho: 0, echoMsMax: 0 };
 
+/** How much longer, from now, each direction of a connection takes: TCP waits for an outage to end. */
+export interface Holdup {
+  thereMs(): number;
+  backMs(): number;
+}
+
+const noHoldup: Holdup = { thereMs: () => 0, backMs: () => 0 };
+
 /** As gRPC's library tells of a connection that broke: whether the call was done is open. */
 export class Unanswered extends Error {
   readonly code = 14;
@@ -92,16 +100,16 @@ export class Wire {
   }
 
   /** Of a client's process: one that was killed hears nothing more. */
-  connect(env: Env): RpcConnection {
+  connect(env: Env, holdup = noHoldup): RpcConnection {
     return {
       client: <Methods extends object>({ name, methods }: Service<Methods>) => {
         const callers = Object.entries(methods).map(([method, { streams }]) => {
           const path = `/${name}/${method}`;
           const call = streams
             ? (requests: AsyncIterable<object>, { signal }: CallOptions = {}) =>
-                this.#stream({ env, path, signal }, requests)
+                this.#stream({ env, holdup, path, signal }, requests)
             : (request: object, { signal }: CallOptions = {}) =>
-                untilAborted(signal, this.#call(env, path, request));
+                untilAborted(signal, this.#call({ env, holdup, path }, request));
           return [method, call];
         });
         return Object.fromEntries(callers) as Client<Methods>;
@@ -110,14 +118,15 @@ export class Wire {
     };
   }
 
-  #call(env: Env, path: string, draft: object): Promise<unknown> {
+  #call({ env, holdup, path }: WireCall, draft: object): Promise<unknown> {
     const { delayMsMax, callsPerLoss, callsPerEcho, echoMsMax } = this.#weather;
     const { clock } = this.#world.env;
     const draws = env.random;
     const isLost = callsPerLoss > 0 && draws.int(callsPerLoss) === 0;
     const isArriving = !isLost || draws.int(2) === 0;
     const isEchoed = callsPerEcho > 0 && isRepeatable(path) && draws.int(callsPerEcho) === 0;
-    const [thereMs, backMs] = [draws.fraction() * delayMsMax, draws.fraction() * delayMsMax];
+    const thereMs = draws.fraction() * delayMsMax + holdup.thereMs();
+    const backMs = draws.fraction() * delayMsMax;
     if (isEchoed) {
       clock.timer(thereMs + draws.fraction() * echoMsMax, () => {
         // Nobody hears what becomes of it.
@@ -125,12 +134,13 @@ export class Wire {
       });
     }
     return new Promise((resolve, reject) => {
-      const fail = (error: unknown) => env.clock.timer(backMs, () => reject(error));
+      const back = (arrive: () => void) => env.clock.timer(backMs + holdup.backMs(), arrive);
+      const fail = (error: unknown) => back(() => reject(error));
       clock.timer(thereMs, () => {
         const answer = isArriving ? this.#deliver(path, draft) : Promise.reject(lost);
         answer.then((value) => {
           if (isLost) fail(lost);
-          else env.clock.timer(backMs, () => resolve(value));
+          else back(() => resolve(value));
         }, fail);
       });
     });
@@ -153,7 +163,7 @@ export class Wire {
   }
 
   #stream(
-    { env, path, signal }: StreamCall,
+    { env, holdup, path, signal }: StreamCall,
     requests: AsyncIterable<object>,
   ): AsyncIterable<unknown> {
     const there = new Mailbox<unknown>();
@@ -176,7 +186,7 @@ export class Wire {
     else signal?.addEventListener("abort", abort, { once: true });
     const send = async () => {
       for await (const request of requests) {
-        await this.#pass();
+        await this.#pass(holdup.thereMs());
         const message = copied(route.request, request);
         life.clock.timer(0, () => there.push(message));
       }
@@ -185,26 +195,32 @@ export class Wire {
     const answer = async () => {
       for await (const response of route.answer(there, life)) {
         const message = copied(route.response, response);
-        await this.#pass();
+        await this.#pass(holdup.backMs());
         if (life.signal.aborted) return;
         env.clock.timer(0, () => back.push(message));
       }
       env.clock.timer(0, () => back.end());
     };
-    for (const way of [send, answer]) way().catch((error: unknown) => back.end(asTold(error)));
+    const fail = (error: unknown) =>
+      env.clock.timer(holdup.backMs(), () => back.end(asTold(error)));
+    for (const way of [send, answer]) way().catch(fail);
     return back;
   }
 
   /** One message of a stream goes its way before the next. */
-  #pass(): Promise<void> {
+  #pass(heldMs: number): Promise<void> {
     const { clock, random } = this.#world.env;
-    return clock.sleep(random.fraction() * this.#weather.delayMsMax);
+    return clock.sleep(heldMs + random.fraction() * this.#weather.delayMsMax);
   }
 }
 
-interface StreamCall {
+interface WireCall {
   readonly env: Env;
+  readonly holdup: Holdup;
   readonly path: string;
+}
+
+interface StreamCall extends WireCall {
   readonly signal: AbortSignal | undefined;
 }
 

@@ -44,7 +44,7 @@ export function createNodeWorkloads(
 }
 
 /** The workload on a part of the target. */
-function on<Part>(
+export function on<Part>(
   workload: Workload<Part>,
   part: (target: NodeTarget) => Part,
 ): Workload<NodeTarget> {

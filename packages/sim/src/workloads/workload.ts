@@ -40,6 +40,8 @@ export interface ClientsOptions {
   readonly tideMs: number;
   /** The part of a tide that is quiet, 0 to 1. */
   readonly quietShare: number;
+  /** Then clients hurry, as they do when a server is back; absent: never. */
+  readonly isBehind?: () => boolean;
 }
 
 export interface ClientsParts<Target> {
@@ -53,6 +55,8 @@ export interface RunningClients {
   /** Begins no more steps; resolves when those under way have ended. */
   stop(): Promise<void>;
 }
+
+const hasteBehind = 20;
 
 /**
  * Lets the clients of one life loose. They end with it, at a stop, or at a store that is closed.
@@ -84,7 +88,8 @@ async function runClient<Target>(
 ): Promise<void> {
   const { clock, random } = client.env;
   while (!options.signal.aborted) {
-    await clock.sleep(random.fraction() * options.pauseMsMax);
+    const haste = options.isBehind?.() ? hasteBehind : 1;
+    await clock.sleep((random.fraction() * options.pauseMsMax) / haste);
     const workload = parts.workloads[random.int(parts.workloads.length)];
     if (workload === undefined || options.signal.aborted) return;
     const tide = (clock.monotonic() % options.tideMs) / options.tideMs;

@@ -8,6 +8,7 @@ import type { JoinAnswer, JoinRequest } from "../../proto/driverpb.ts";
 import type { Draft } from "../../proto/message.ts";
 import type { Group } from "../../replication/group.ts";
 import { Groups } from "../../replication/groups.ts";
+import { type LogLimits, logLimitsUsual } from "../../replication/long-logs.ts";
 import type { Envelope } from "../../replication/message-form.ts";
 import { StoreLinks } from "../../replication/store-links.ts";
 import type { RpcConnection } from "../../rpc/client.ts";
@@ -30,6 +31,8 @@ export interface DriverMemberParts {
 
 export interface DriverMemberOptions extends SeatOptions {
   readonly placement: PlacementDriverOptions["placement"];
+  /** When its raft log is compacted; absent: at 8 MiB. */
+  readonly logLimits?: LogLimits;
 }
 
 interface Seated {
@@ -37,7 +40,7 @@ interface Seated {
   readonly membership: Membership;
 }
 
-const settings = { tickMs: 100, logBytesMax: 8 * 1024 * 1024, entriesKept: 1_000 };
+const tickMs = 100;
 const lookMs = 50;
 const handOverMsMax = 2_000;
 const failureLookMs = 1_000;
@@ -71,7 +74,8 @@ export class DriverMember {
       lost: ({ group, message }) => this.#groups.lost(group, message),
     });
     const send = (id: number, message: Message) => this.#send(id, message);
-    this.#groups = new Groups(env, { logs, data, send }, settings);
+    const { logLimits = logLimitsUsual } = options;
+    this.#groups = new Groups(env, { logs, data, send }, { tickMs, ...logLimits });
   }
 
   /** Waits for the members that it is to join, until the signal. */

@@ -1,0 +1,75 @@
+// Three of Raft's promises (Ongaro and Ousterhout, figure 3), judged by the messages that leaders send:
+//
+//   election safety        a term has one leader at most
+//   log matching           entries of one index and term are equal, and so are those before them
+//   state machine safety   of each index one entry is committed
+
+import type { Envelope } from "@sampan/kv/store";
+
+type Message = Envelope["message"];
+
+interface SeenEntry {
+  readonly data: Uint8Array;
+  readonly termBefore: number;
+}
+
+export class RaftSafety {
+  readonly #groups = new Map<number, GroupHistory>();
+
+  /** To be given every message that is sent. Null: it breaks no promise. */
+  check({ group, message }: Pick<Envelope, "group" | "message">): string | null {
+    // Region 0 is none: stores say by it that they live.
+    if (group === 0 || (message.type !== "append" && message.type !== "heartbeat")) return null;
+    const history = this.#groups.get(group) ?? new GroupHistory();
+    this.#groups.set(group, history);
+    const wrong = history.checkLeader(message) ?? history.checkEntries(message);
+    return wrong === null ? null : `region ${group}: ${wrong}`;
+  }
+}
+
+class GroupHistory {
+  /** By term. */
+  readonly #leaders = new Map<number, number>();
+  /** By term, then by index. */
+  readonly #entries = new Map<number, Map<number, SeenEntry>>();
+  /** Terms, by index. */
+  readonly #committed = new Map<number, number>();
+
+  checkLeader({ from, term }: Message): string | null {
+    const leader = firstOf(this.#leaders, term, from);
+    return leader === from ? null : `${leader} and ${from} both lead term ${term}`;
+  }
+
+  checkEntries({ commit, entries, index: before, logTerm, type }: Message): string | null {
+    if (type !== "append") return null;
+    let termBefore = logTerm;
+    let wrong = before <= commit ? this.#checkCommitted(before, logTerm) : null;
+    for (const { change, data, index, term } of entries) {
+      const entry = { data: change?.context ?? data, termBefore };
+      const ofTerm = this.#entries.get(term) ?? firstOf(this.#entries, term, new Map());
+      if (!isSame(firstOf(ofTerm, index, entry), entry)) {
+        wrong ??= `two logs have entry ${index} of term ${term}, and differ up to it`;
+      }
+      if (index <= commit) wrong ??= this.#checkCommitted(index, term);
+      termBefore = term;
+    }
+    return wrong;
+  }
+
+  #checkCommitted(index: number, term: number): string | null {
+    const first = firstOf(this.#committed, index, term);
+    return first === term ? null : `entry ${index} is committed of term ${first}, and of ${term}`;
+  }
+}
+
+/** What the map was given first for the key. */
+function firstOf<Value>(map: Map<number, Value>, key: number, value: Value): Value {
+  const first = map.get(key);
+  if (first === undefined) map.set(key, value);
+  return first ?? value;
+}
+
+function isSame(one: SeenEntry, other: SeenEntry): boolean {
+  if (one.termBefore !== other.termBefore) return false;
+  return one.data === other.data || Buffer.compare(one.data, other.data) === 0;
+}

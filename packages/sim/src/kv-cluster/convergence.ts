@@ -1,0 +1,117 @@
+// What the disks of a cluster must come to when faults and clients have stopped: every key is in one region,
+// every region has its voters and no other peer, they have the same rows, and no store has any other.
+
+import {
+  type DataRange,
+  GcScan,
+  HeldRegions,
+  type Region,
+  regionRange,
+  type StoreId,
+  type Timestamp,
+} from "@sampan/kv/core";
+import type { Engine, Family } from "@sampan/kv/engine";
+import { readRegions } from "@sampan/kv/store";
+
+export interface Converging {
+  /** The data of the stores that stay in the cluster. */
+  readonly engines: ReadonlyMap<StoreId, Engine>;
+  readonly replicas: number;
+  /** Each store collects what is below in its own time. */
+  readonly safePoint: Timestamp;
+}
+
+interface Copies {
+  readonly region: Region;
+  readonly stores: StoreId[];
+}
+
+/** Values by family and key, both in Latin-1. */
+type Rows = ReadonlyMap<string, string>;
+
+const dataFamilies: readonly Family[] = ["default", "lock", "write"];
+
+/** The first thing that is not so; null: the cluster has converged. */
+export async function findDivergence(cluster: Converging): Promise<string | null> {
+  const copies = new Map<string, Copies>();
+  for (const [store, engine] of cluster.engines) {
+    for (const region of await readRegions(engine)) {
+      const stores = copies.get(nameOf(region))?.stores ?? [];
+      copies.set(nameOf(region), { region, stores: [...stores, store] });
+    }
+  }
+  const all = [...copies.values()];
+  return (
+    findMisplaced(all, cluster.replicas) ??
+    (await findUnequal(all, cluster)) ??
+    (await findStrayRows(all, cluster))
+  );
+}
+
+function nameOf({ epoch, id }: Region): string {
+  return `region ${id} (version ${epoch.version}, configuration ${epoch.confVersion})`;
+}
+
+function findMisplaced(all: readonly Copies[], replicas: number): string | null {
+  for (const { region, stores } of all) {
+    const { peers } = region;
+    const isKept = peers.every(({ role, storeId }) => role === "voter" && stores.includes(storeId));
+    if (isKept && peers.length === replicas && stores.length === replicas) continue;
+    const wanted = peers.map(({ role, storeId }) => `${role} on ${storeId}`).join(", ");
+    return `${nameOf(region)} has ${wanted}, and is on stores ${stores.join(", ")}`;
+  }
+  const held = new HeldRegions();
+  held.put(all.map(({ region }) => region));
+  return held.isWhole && held.size === all.length ? null : "the regions overlap or leave a gap";
+}
+
+async function findUnequal(all: readonly Copies[], cluster: Converging): Promise<string | null> {
+  for (const { region, stores } of all) {
+    let first: Rows | null = null;
+    for (const [store, engine] of cluster.engines) {
+      if (!stores.includes(store)) continue;
+      const rows = await readRows(engine, regionRange(region), cluster.safePoint);
+      first ??= rows;
+      const key = lackingIn(rows, first) ?? lackingIn(first, rows);
+      if (key === null) continue;
+      return `${nameOf(region)}: stores ${stores[0]} and ${store} differ at ${JSON.stringify(key)}`;
+    }
+  }
+  return null;
+}
+
+async function findStrayRows(all: readonly Copies[], cluster: Converging): Promise<string | null> {
+  for (const [store, engine] of cluster.engines) {
+    for (const { region } of all.filter(({ stores }) => !stores.includes(store))) {
+      const rows = await readRows(engine, regionRange(region), 0n);
+      if (rows.size > 0)
+        return `store ${store} has ${rows.size} rows of ${nameOf(region)}, and no peer`;
+    }
+  }
+  return null;
+}
+
+function lackingIn(rows: Rows, others: Rows): string | null {
+  for (const [key, value] of others) if (rows.get(key) !== value) return key;
+  return null;
+}
+
+/** As a collection up to the safe point would leave them. */
+async function readRows(engine: Engine, range: DataRange, safePoint: Timestamp): Promise<Rows> {
+  const rows = new Map<string, string>();
+  const garbage = new GcScan(safePoint);
+  for (const family of dataFamilies) {
+    const found = engine.iterate(family, { ...range, reverse: false, snapshot: null });
+    while (await found.next()) {
+      const { key, value } = found;
+      rows.set(`${family} ${key.toString("latin1")}`, value.toString("latin1"));
+      if (family === "write") garbage.step(key, value);
+    }
+    found.close();
+  }
+  garbage.end();
+  for (const { family, key } of garbage.take()) {
+    rows.delete(`${family} ${Buffer.from(key).toString("latin1")}`);
+  }
+  return rows;
+}

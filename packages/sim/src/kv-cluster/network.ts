@@ -1,0 +1,66 @@
+// Which machines of a cluster reach one another now. Raft's messages and calls both go by it.
+
+import type { Clock, Env } from "@sampan/env";
+import type { Faults } from "../faults/faults.ts";
+import type { Block, Host, Outage } from "../faults/outages.ts";
+
+/** One direction between two hosts. */
+export class Link {
+  readonly #clock: Clock;
+  #blockedUntilMs = 0;
+  #dropsUntilMs = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Until anything passes again. */
+  get heldMs(): number {
+    return Math.max(0, this.#blockedUntilMs - this.#clock.monotonic());
+  }
+
+  /** A message that is sent now, and not repeated, never arrives. */
+  get drops(): boolean {
+    return this.#clock.monotonic() < this.#dropsUntilMs;
+  }
+
+  block(untilMs: number, drops: boolean): void {
+    this.#blockedUntilMs = Math.max(this.#blockedUntilMs, untilMs);
+    if (drops) this.#dropsUntilMs = Math.max(this.#dropsUntilMs, untilMs);
+  }
+}
+
+export class Network {
+  readonly #env: Env;
+  readonly #faults: Faults;
+  readonly #links = new Map<Host, Map<Host, Link>>();
+
+  constructor(env: Env, faults: Faults) {
+    this.#env = env;
+    this.#faults = faults;
+  }
+
+  link(from: Host, to: Host): Link {
+    const known = this.#links.get(from)?.get(to);
+    if (known !== undefined) return known;
+    const link = new Link(this.#env.clock);
+    this.#links.set(from, new Map(this.#links.get(from)).set(to, link));
+    return link;
+  }
+
+  /** Each at its time from now; after `durationMs` the network is whole. */
+  strike(outages: readonly Outage[], durationMs: number): void {
+    const { clock } = this.#env;
+    const endMs = clock.monotonic() + durationMs;
+    for (const { atMs, blocks, hosts, type } of outages) {
+      this.#faults.schedule(this.#env, { type, of: hosts.join(", "), atMs }, () => {
+        for (const block of blocks) clock.timer(block.atMs, () => this.#block(block, endMs));
+      });
+    }
+  }
+
+  #block({ directions, drops, forMs }: Block, endMs: number): void {
+    const untilMs = Math.min(this.#env.clock.monotonic() + forMs, endMs);
+    for (const [from, to] of directions) this.link(from, to).block(untilMs, drops);
+  }
+}

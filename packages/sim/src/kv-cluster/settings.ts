@@ -1,0 +1,70 @@
+// What one seed makes of a cluster, beyond what it makes of a node and its clients.
+
+import type { Env, Random } from "@sampan/env";
+import type { LogLimits } from "@sampan/kv/store";
+import { drawNodeSettings, type NodeSettings } from "../kv-node/settings.ts";
+import { prefixOf } from "../kv-node/target.ts";
+import { drawLives } from "../lives.ts";
+import type { LinkWeather } from "./store-links.ts";
+
+export interface ClusterSettings extends NodeSettings {
+  readonly stores: number;
+  readonly drivers: number;
+  readonly storeDownMs: number;
+  readonly logLimits: LogLimits;
+  readonly linkWeather: LinkWeather;
+  /** A registry keeps its records in the cluster, beside the other clients. */
+  readonly hasRegistry: boolean;
+}
+
+export const replicas = 3;
+const moreStoresMax = 2;
+export const operationsMin = 500;
+const usualLives = { durationMs: 30_000, moreMs: 1, steps: operationsMin, moreSteps: 1 };
+const busyLives = { ...usualLives, moreMs: 5_000, moreSteps: 2_000 };
+const seedsPerBusy = 10;
+const seedsPerChurn = 8;
+
+/** Between the keys of the workloads. */
+const churnKeys = {
+  raw: ["0.1", "0.3", "0.4", "1.0", "1.2", "1.3", "2.0", "2.2"],
+  transactional: ["bank/account/1", "bank/account/5", "cycle/1", "cycle/3", "list/0.1", "pair/1"],
+};
+/** A push then commits blob records, links and events in different regions (registry/meta/keys.ts). */
+const registryKeys = ["Sl", "So"];
+
+export function drawClusterSettings(env: Env): ClusterSettings {
+  const { random } = env;
+  const lives = drawLives(env, random.int(seedsPerBusy) === 0 ? busyLives : usualLives);
+  const node = drawNodeSettings(env, null, lives);
+  const hasRegistry = node.keys !== "raw" && node.hasRealClients && random.int(4) === 0;
+  const sometimes = (min: number, more: number) => random.int(2) * (min + random.int(more));
+  return {
+    ...node,
+    hasRegistry,
+    keepers: drawKeepers(random, node, hasRegistry ? registryKeys : []),
+    stores: replicas + random.int(moreStoresMax + 1),
+    drivers: random.int(3) === 0 ? 1 : 3,
+    storeDownMs: 2_000 + random.int(30_000),
+    // From logs that are compacted all the time to those that never are.
+    logLimits: { logBytesMax: 1_024 << random.int(10), entriesKept: random.int(20) },
+    linkWeather: {
+      delayMsMax: random.int(30),
+      messagesPerLoss: sometimes(5, 100),
+      messagesPerEcho: sometimes(5, 100),
+      snapshotsPerAbort: sometimes(2, 4),
+    },
+  };
+}
+
+/** With split churn regions are split all through the run, in any order. */
+function drawKeepers(random: Random, { keepers, node }: NodeSettings, more: readonly string[]) {
+  const face = keepers.isRaw ? "raw" : "transactional";
+  const churn = random.int(seedsPerChurn) === 0 ? churnKeys[face] : [];
+  const splitKeys = [...keepers.splitKeys];
+  for (const name of [...more, ...churn]) {
+    const key = Buffer.concat([prefixOf(node.apiVersion, face), Buffer.from(name)]);
+    splitKeys.splice(random.int(splitKeys.length + 1), 0, key);
+  }
+  return { ...keepers, splitKeys };
+}

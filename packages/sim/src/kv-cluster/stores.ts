@@ -1,0 +1,217 @@
+// The stores of a cluster, each on a machine with faults of its own. Three have the first region; others join
+// while clients work, and one may be told to leave.
+
+import { assert, type Env, errorCode } from "@sampan/env";
+import type { SimulatedWorld } from "@sampan/env/simulated";
+import type { StoreId } from "@sampan/kv/core";
+import type { Engine } from "@sampan/kv/engine";
+import { tikvpb } from "@sampan/kv/proto";
+import { routes } from "@sampan/kv/rpc";
+import {
+  beginTogether,
+  connectPlacement,
+  createStore,
+  type Envelope,
+  type Store,
+  type WaitQuestion,
+} from "@sampan/kv/store";
+import { planDrift } from "../faults/drift.ts";
+import type { Faults } from "../faults/faults.ts";
+import type { Host } from "../faults/outages.ts";
+import { planFaults, planHangs } from "../faults/plan.ts";
+import { Machine, type Running } from "../machine.ts";
+import type { ClusterWire } from "./cluster-wire.ts";
+import type { Drivers } from "./drivers.ts";
+import { type ClusterSettings, replicas } from "./settings.ts";
+import type { StoreLinks } from "./store-links.ts";
+import { TwinDisk } from "./twin-disk.ts";
+import { type Check, envWithout, partsWithout } from "./without.ts";
+
+export interface StoresParts {
+  readonly drivers: Drivers;
+  readonly wire: ClusterWire;
+  readonly links: StoreLinks;
+  readonly faults: Faults;
+  readonly problem: (text: string) => void;
+  /** The check that the stores lack; null: they are whole. */
+  readonly without: Check | null;
+}
+
+const hostOf = (id: StoreId): Host => `store-${id}`;
+export const storeAddress = (id: StoreId): string => `${hostOf(id)}:20160`;
+
+const idsUpTo = (length: number) => Array.from({ length }, (_, at) => at + 1);
+
+const first = {
+  id: 10,
+  startKey: Buffer.alloc(0),
+  endKey: null,
+  epoch: { confVersion: 1, version: 1 },
+  peers: idsUpTo(replicas).map((storeId) => ({
+    id: 10 + storeId,
+    storeId,
+    role: "voter" as const,
+  })),
+};
+
+/** Of the stores and their first region. */
+const idsTaken = 13;
+const downMsMax = 1_000;
+
+export class Stores {
+  readonly #world: SimulatedWorld;
+  readonly #parts: StoresParts;
+  readonly #settings: ClusterSettings;
+  readonly #machines = new Map<StoreId, Machine<TwinDisk>>();
+  #leaving: StoreId | null = null;
+
+  constructor(world: SimulatedWorld, parts: StoresParts, settings: ClusterSettings) {
+    this.#world = world;
+    this.#parts = parts;
+    this.#settings = settings;
+  }
+
+  /** Of those that are yet to join, too. */
+  get hosts(): readonly Host[] {
+    return idsUpTo(this.#settings.stores).map(hostOf);
+  }
+
+  get machines(): readonly Machine<TwinDisk>[] {
+    return [...this.#machines.values()];
+  }
+
+  /** The placement driver knows the first region before its stores are there. */
+  async start(): Promise<void> {
+    const { env } = this.#world;
+    const { signal } = new AbortController();
+    const link = this.#parts.drivers.link(env, "operator", signal);
+    const placement = await connectPlacement(env, link, signal);
+    await placement.allocateIds(idsTaken);
+    assert(await placement.begin(first, 1), "another cluster has begun");
+    link.close();
+    for (const id of idsUpTo(replicas)) this.#switchOn(id, this.#newMachine(id));
+    for (const machine of this.machines) await machine.up();
+  }
+
+  strike(durationMs: number): void {
+    const { clock, random } = this.#world.env;
+    for (const id of idsUpTo(this.#settings.stores)) {
+      const machine = this.#machines.get(id) ?? this.#newMachine(id);
+      const joinsMs = id <= replicas ? 0 : (random.fraction() * durationMs) / 2;
+      if (id > replicas) clock.timer(joinsMs, () => this.#switchOn(id, machine));
+      const plan = [...planFaults(random, durationMs), ...planHangs(random, durationMs)];
+      for (const fault of plan) if (fault.atMs > joinsMs) machine.apply(fault);
+    }
+    if (this.#settings.stores > replicas && random.int(2) === 0) this.#planRemoval(durationMs);
+  }
+
+  /** Copies of this moment, of those that stay in the cluster. */
+  async copyData(): Promise<ReadonlyMap<StoreId, Engine>> {
+    const name = `${this.#world.nowMs()}`;
+    const copies = new Map<StoreId, Engine>();
+    for (const [id, { disk }] of this.#machines) {
+      if (id === this.#leaving) continue;
+      await disk.data.checkpoint(name);
+      copies.set(id, disk.data.openCheckpoint(name, this.#world.env, {}));
+    }
+    return copies;
+  }
+
+  #switchOn(id: StoreId, machine: Machine<TwinDisk>): void {
+    if (id > replicas) this.#parts.faults.add("add-node");
+    this.#machines.set(id, machine);
+    machine.start();
+  }
+
+  #planRemoval(durationMs: number): void {
+    const { random } = this.#world.env;
+    const { drivers, faults } = this.#parts;
+    const id = 1 + random.int(this.#settings.stores);
+    const atMs = random.fraction() * durationMs;
+    faults.schedule(this.#world.env, { type: "remove-node", of: hostOf(id), atMs }, () => {
+      this.#leaving = id;
+      void drivers.order({ method: "DELETE", path: `/pd/api/v1/store/${id}` });
+    });
+  }
+
+  #newMachine(id: StoreId): Machine<TwinDisk> {
+    const { readsPerWait, lives } = this.#settings;
+    const { faults, problem } = this.#parts;
+    const drifting = planDrift(this.#world.env.random, faults, hostOf(id));
+    /** A store that has left is turned away, and stays out. */
+    const ifLeft = (error: unknown): Running => {
+      if (id !== this.#leaving || errorCode(error) !== "refused") throw error;
+      return { stop: async () => undefined };
+    };
+    const parts = {
+      name: hostOf(id),
+      firstEngine: (env: Env) => TwinDisk.create(env, { readsPerWait }),
+      boot: (env: Env, disk: TwinDisk) => this.#boot(drifting(env), id, disk).catch(ifLeft),
+      onCrash: () => this.#unplug(id),
+      faults,
+      problem,
+    };
+    return new Machine(this.#world, parts, lives.delayMsMax);
+  }
+
+  async #boot(env: Env, id: StoreId, disk: TwinDisk): Promise<Running> {
+    const { links, wire } = this.#parts;
+    const stopping = new AbortController();
+    const { signal } = stopping;
+    const { placement, store } = await this.#open(env, { id, disk }, signal);
+    const crash = () => this.#machines.get(id)?.crash(env.random.int(downMsMax));
+    wire.to(storeAddress(id)).serve(routes(tikvpb.Tikv, store.tikv), env);
+    links.serve(id, { host: hostOf(id), clock: env.clock, store, crash });
+    const running = Promise.all([store.run(signal), placement.run(this.#counted(store), signal)]);
+    return {
+      stop: async () => {
+        this.#unplug(id);
+        stopping.abort();
+        await running;
+      },
+    };
+  }
+
+  #unplug(id: StoreId): void {
+    this.#parts.wire.to(storeAddress(id)).cut();
+    this.#parts.links.serve(id, null);
+  }
+
+  async #open(
+    env: Env,
+    { disk, id }: { readonly disk: TwinDisk; readonly id: StoreId },
+    signal: AbortSignal,
+  ) {
+    const { drivers, links, without } = this.#parts;
+    const { logLimits, node } = this.#settings;
+    const { apiVersion, splitLimits } = node;
+    const placement = await connectPlacement(env, drivers.link(env, hostOf(id), signal), signal);
+    await beginTogether(disk.data, { id, apiVersion }, id <= replicas ? first : null);
+    const send = (to: StoreId, envelope: Envelope) => links.send(id, to, envelope);
+    const whole = { data: disk.data, logs: disk.logs, send };
+    let store: Store | null = null;
+    const parts = partsWithout(without, whole, (envelope) => store?.receive(envelope));
+    const ask = async (to: StoreId, question: WaitQuestion) => {
+      return links.reach(hostOf(id), to)?.answerWait(question) ?? null;
+    };
+    const replication = { ask, logLimits, logs: parts.logs, send: parts.send };
+    store = await createStore(
+      envWithout(without, env),
+      { engine: parts.data, placement, replication },
+      splitLimits === null ? { apiVersion } : { apiVersion, splitLimits },
+    );
+    await placement.register({ id, address: storeAddress(id), statusAddress: "", labels: [] });
+    return { placement, store };
+  }
+
+  /** What the placement driver orders shows among the faults. */
+  #counted({ place, split }: Store) {
+    return {
+      split,
+      place: async (...[region, order]: Parameters<NonNullable<typeof place>>) => {
+        this.#parts.faults.add(order.type === "hand-over" ? "hand-over" : "peer-change");
+        await place?.(region, order);
+      },
+    };
+  }
+}
