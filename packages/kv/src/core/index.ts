@@ -78,7 +78,7 @@ export { encodedEnd } from "./memcomparable.ts";
 export type { Modify, MvccFamily } from "./modify.ts";
 export type { Key, Mutation } from "./mutation.ts";
 export type { CommittedWrite, MvccReader } from "./mvcc-reader.ts";
-export { changePeers, type PeerChange } from "./region/change-peers.ts";
+export { changePeers, isJoint, type PeerChange } from "./region/change-peers.ts";
 export {
   checkEpoch,
   checkKey,

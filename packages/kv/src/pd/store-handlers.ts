@@ -153,7 +153,15 @@ function placeOf(order: PeerOrder): Order {
     const peer = toPeerMessage({ ...order.peer, role: "learner" });
     return { changePeer: { peer, changeType: ConfChangeType.addLearnerNode } };
   }
-  const { addNode, removeNode } = ConfChangeType;
+  if (order.type === "leave-joint") return { changePeerV2: { changes: [] } };
+  const { addLearnerNode, addNode, removeNode } = ConfChangeType;
+  if (order.type === "enter-joint") {
+    const changes = [
+      { peer: { id: BigInt(order.promote) }, changeType: addNode },
+      { peer: { id: BigInt(order.demote) }, changeType: addLearnerNode },
+    ];
+    return { changePeerV2: { changes } };
+  }
   const changeType = order.type === "promote" ? addNode : removeNode;
   return { changePeer: { peer: { id: BigInt(order.peer) }, changeType } };
 }

@@ -29,12 +29,9 @@ export const origin: EntryId = { index: 1, term: 1 };
 export function putNewGroup(
   batch: WriteBatch,
   id: GroupId,
-  {
-    learners,
-    voters,
-  }: { readonly voters: readonly PeerId[]; readonly learners: readonly PeerId[] },
+  first: Pick<ConfState, "voters" | "learners"> & Partial<ConfState>,
 ): void {
-  const members = { voters, learners, votersOutgoing: [], learnersNext: [], autoLeave: false };
+  const members = { votersOutgoing: [], learnersNext: [], autoLeave: false, ...first };
   batch.put("raft", appliedKey(id), encodeApplied({ ...origin, members }));
 }
 

@@ -380,9 +380,9 @@ export class Groups {
         group.take(entry, null);
         return { entry, refusals };
       }
-      // Without changes it ends one that was in two steps, of which the machine has heard.
-      const refusal =
-        change.changes.length === 0 ? null : group.machine.applyChange(batch, change.context);
+      // When raft leaves a joint configuration by itself, there is nothing to tell the machine.
+      const isAutoLeave = change.changes.length === 0 && change.context.length === 0;
+      const refusal = isAutoLeave ? null : group.machine.applyChange(batch, change.context);
       group.take(entry, refusal === null ? group.node.applyChange(change) : null);
       return { entry, refusals: [refusal] };
     });

@@ -17,7 +17,7 @@ test("an order is for the peers that the driver knew", async () => {
   let region: Region = { id: 7, ...range, epoch: { confVersion: 5, version: 1 }, peers };
   const removal = (peer: bigint) => ({
     ...{ regionId: 7n, regionEpoch: { confVer: 5n, version: 1n } },
-    ...{ splitRegion: null, transferLeader: null },
+    ...{ changePeerV2: null, splitRegion: null, transferLeader: null },
     changePeer: { changeType: ConfChangeType.removeNode, peer: { id: peer } },
   });
   async function* RegionHeartbeat() {

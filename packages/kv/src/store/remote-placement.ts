@@ -16,6 +16,7 @@ import type { Draft } from "../proto/message.ts";
 import { ErrorType } from "../proto/pdpb/header.ts";
 import {
   type ChangePeer,
+  type ChangePeerV2,
   ConfChangeType,
   type PD,
   type RegionHeartbeatRequest,
@@ -140,12 +141,13 @@ async function obey(
   commands: PlacementCommands,
   { order, region }: { readonly order: RegionHeartbeatResponse; readonly region: Region },
 ): Promise<void> {
-  const { changePeer, splitRegion, transferLeader } = order;
+  const { changePeer, changePeerV2, splitRegion, transferLeader } = order;
   const keys = splitRegion?.keys ?? [];
   if (keys.length > 0) await commands.split(region, keys);
   const heir = transferLeader?.peer ?? null;
+  const change = changePeerV2 === null ? changeOf(changePeer) : jointChangeOf(changePeerV2);
   const peerOrder: PeerOrder | null =
-    heir === null ? changeOf(changePeer) : { type: "hand-over", peer: Number(heir.id) };
+    heir === null ? change : { type: "hand-over", peer: Number(heir.id) };
   if (peerOrder === null || commands.place === null) return;
   // The driver had not heard of the newest peers: too few might be left.
   if (Number(order.regionEpoch?.confVer ?? 0n) !== region.epoch.confVersion) return;
@@ -163,6 +165,15 @@ function changeOf(change: ChangePeer | null): PeerOrder | null {
   if (changeType === ConfChangeType.removeNode) return { type: "remove", peer: id };
   if (changeType === ConfChangeType.addNode) return { type: "promote", peer: id };
   return { type: "add", peer: { id, storeId: Number(peer.storeId) } };
+}
+
+/** Null: it is anything but the replacement of one voter. */
+function jointChangeOf({ changes }: ChangePeerV2): PeerOrder | null {
+  if (changes.length === 0) return { type: "leave-joint" };
+  const idOf = (type: number) => changes.find(({ changeType }) => changeType === type)?.peer?.id;
+  const [promote, demote] = [idOf(ConfChangeType.addNode), idOf(ConfChangeType.addLearnerNode)];
+  if (changes.length !== 2 || promote === undefined || demote === undefined) return null;
+  return { type: "enter-joint", promote: Number(promote), demote: Number(demote) };
 }
 
 /** What is asked and answered at once. */

@@ -1,14 +1,17 @@
-// Changes of who keeps a region, one peer at a time: a new one begins as a learner, and votes when it has
-// the data.
+// Changes of who keeps a region. A new peer begins as a learner, and votes when it has the data. It replaces
+// a voter by joint consensus (Ongaro's thesis, section 4.3): between `enter-joint` and `leave-joint` every
+// decision needs a majority of the old voters and one of the new.
 
-import type { Peer, PeerId, Region } from "./region.ts";
+import type { Peer, PeerId, PeerRole, Region } from "./region.ts";
 
 export type PeerChange =
   | { readonly type: "add"; readonly peer: Pick<Peer, "id" | "storeId"> }
   | { readonly type: "promote"; readonly peer: PeerId }
+  | { readonly type: "enter-joint"; readonly promote: PeerId; readonly demote: PeerId }
+  | { readonly type: "leave-joint" }
   | { readonly type: "remove"; readonly peer: PeerId };
 
-/** The region after it; null: it does not fit, as the store has a peer already, or there is no such peer. */
+/** The region after it; null: it does not fit these peers. In a joint state only `leave-joint` fits. */
 export function changePeers(region: Region, change: PeerChange): Region | null {
   const peers = peersAfter(region.peers, change);
   if (peers === null) return null;
@@ -16,18 +19,38 @@ export function changePeers(region: Region, change: PeerChange): Region | null {
   return { ...region, epoch: { version, confVersion: confVersion + 1 }, peers };
 }
 
+export function isJoint(peers: readonly Peer[]): boolean {
+  return peers.some(({ role }) => role === "incoming-voter" || role === "demoting-voter");
+}
+
+/** It votes, and still does when a joint state is left. */
+export function staysVoter({ role }: Peer): boolean {
+  return role === "voter" || role === "incoming-voter";
+}
+
 function peersAfter(peers: readonly Peer[], change: PeerChange): readonly Peer[] | null {
+  if (isJoint(peers) !== (change.type === "leave-joint")) return null;
+  if (change.type === "leave-joint") {
+    return peers.map((peer) => ({ ...peer, role: staysVoter(peer) ? "voter" : "learner" }));
+  }
+  const roleOf = (id: PeerId) => peers.find((peer) => peer.id === id)?.role;
+  if (change.type === "enter-joint") {
+    const { demote, promote } = change;
+    if (roleOf(promote) !== "learner" || roleOf(demote) !== "voter") return null;
+    return withRole(withRole(peers, promote, "incoming-voter"), demote, "demoting-voter");
+  }
   if (change.type === "add") {
     const { id, storeId } = change.peer;
     if (peers.some((peer) => peer.id === id || peer.storeId === storeId)) return null;
     return [...peers, { id, storeId, role: "learner" }];
   }
-  const changed = peers.find(({ id }) => id === change.peer);
-  if (changed === undefined) return null;
   if (change.type === "promote") {
-    if (changed.role !== "learner") return null;
-    return peers.map((peer) => (peer === changed ? { ...peer, role: "voter" } : peer));
+    return roleOf(change.peer) === "learner" ? withRole(peers, change.peer, "voter") : null;
   }
-  const left = peers.filter((peer) => peer !== changed);
-  return left.some(({ role }) => role === "voter") ? left : null;
+  const left = peers.filter(({ id }) => id !== change.peer);
+  return left.length < peers.length && left.some(staysVoter) ? left : null;
+}
+
+function withRole(peers: readonly Peer[], id: PeerId, role: PeerRole): readonly Peer[] {
+  return peers.map((peer) => (peer.id === id ? { ...peer, role } : peer));
 }

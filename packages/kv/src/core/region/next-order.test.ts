@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Random } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { changePeers } from "./change-peers.ts";
+import { changePeers, staysVoter } from "./change-peers.ts";
 import { type LedRegion, nextOrder, type PlacedStore } from "./next-order.ts";
 import type { Region, StoreId } from "./region.ts";
 
@@ -41,7 +41,7 @@ function placed({ regions, stores }: Cluster): readonly PlacedStore[] {
   });
 }
 
-const votersOf = ({ peers }: Region) => peers.filter(({ role }) => role === "voter");
+const votersOf = ({ peers }: Region) => peers.filter(staysVoter);
 
 /** False: nothing is left to do. */
 function step(cluster: Cluster, random: Random): boolean {
@@ -54,7 +54,7 @@ function step(cluster: Cluster, random: Random): boolean {
     if (order === null) continue;
     if (order.type === "hand-over") {
       const heir = one.region.peers.find(({ id }) => id === order.peer);
-      assert.ok(heir?.role === "voter" && heir.storeId !== one.leader);
+      assert.ok(heir !== undefined && staysVoter(heir) && heir.storeId !== one.leader);
       one.leader = heir.storeId;
       return true;
     }
@@ -64,11 +64,12 @@ function step(cluster: Cluster, random: Random): boolean {
     const next = changePeers(one.region, change);
     assert.ok(next !== null, `the order does not fit: ${JSON.stringify(order)}`);
     assert.ok(
-      next.peers.some(({ storeId }) => storeId === one.leader),
-      "the leader is removed",
+      next.peers.some(({ role, storeId }) => storeId === one.leader && role !== "learner"),
+      "the leader loses its vote",
     );
     const least = Math.min(replicas, votersOf(one.region).length);
     assert.ok(votersOf(next).length >= least, "fewer voters than before");
+    assert.ok(votersOf(next).length <= replicas, "a move passes through a voter too many");
     one.region = next;
     return true;
   }
@@ -168,4 +169,18 @@ test("with even places no store has two regions more than another", () => {
     const counts = placed(cluster).map(({ peers }) => peers);
     assert.ok(Math.max(...counts) - Math.min(...counts) <= 1, `regions: ${counts.join(", ")}`);
   }
+});
+
+test("a new store takes over half of the regions of its zone, and no others", () => {
+  const { random } = createSimulatedWorld(4).env;
+  const stores = ["a", "b", "c", "c"].map((zone, at) => {
+    return { id: at + 1, isUp: true, isLeaving: false, place: [zone] };
+  });
+  const peers = [1, 2, 3].map((id) => ({ id, storeId: id, role: "voter" as const }));
+  const [one] = draw(random).regions;
+  assert.ok(one !== undefined);
+  const regions = [1, 2, 3, 4].map((id) => ({ region: { ...one.region, id, peers }, leader: 3 }));
+  settle({ regions, stores }, random);
+  const counts = placed({ regions, stores }).map((store) => store.peers);
+  assert.deepEqual(counts, [4, 4, 2, 2]);
 });

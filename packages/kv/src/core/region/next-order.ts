@@ -5,9 +5,10 @@
 //   too few peers   a learner on another store ─► it has the data ─► it votes
 //   too many        one goes: whose store is lost, then who does not answer, then who stands closest to
 //                   others, then where most are; never one without whom too few answer
-//   a full store    one peer more elsewhere; then there are too many
+//   a move          from a store that leaves, is full, or is too close to others: a learner elsewhere ─► enter
+//                   the joint state ─► a demoted leader hands over ─► leave it ─► the old peer, a learner now, goes
 
-import type { PeerChange } from "./change-peers.ts";
+import { isJoint, type PeerChange, staysVoter } from "./change-peers.ts";
 import type { Peer, PeerId, Region, StoreId } from "./region.ts";
 
 export interface PlacedStore {
@@ -75,25 +76,18 @@ export function nextOrder(
 ): PeerWish | null {
   const { pending, region } = led;
   const storeOf = (peer: Peer) => stores.find(({ id }) => id === peer.storeId);
-  const isLeaving = (peer: Peer) => storeOf(peer)?.isLeaving ?? true;
   const placed = region.peers.flatMap((peer): Placed[] => {
     const store = storeOf(peer);
     return store === undefined ? [] : [{ peer, store }];
   });
+  if (isJoint(region.peers)) return leaveJoint(led, placed);
   const learner = region.peers.find(({ role }) => role === "learner");
-  if (learner !== undefined) {
-    // Another store can have the data sooner.
-    const isLost = isLeaving(learner) || storeOf(learner)?.isUp === false;
-    if (isLost) return { type: "remove", peer: learner.id };
-    return pending.includes(learner.id) ? null : { type: "promote", peer: learner.id };
-  }
+  if (learner !== undefined) return settleLearner(led, learner, { placed, replicas });
   const staying = placed.filter(({ store }) => !store.isLeaving);
   const target = freestStore(region, stores, staying);
   if (staying.length < replicas) return target === null ? null : addTo(target);
-  const leaving = region.peers.filter(isLeaving);
-  const isLost = (peer: Peer) => !placed.some((one) => one.peer === peer && isReady(one, pending));
-  const gone = leaving.find(isLost) ?? leaving[0];
-  if (gone !== undefined) return remove(led, gone, placed);
+  const gone = firstToLeave(led, placed);
+  if (gone !== null) return remove(led, gone, placed);
   const worst = worstPlaced(staying);
   if (worst === null) return null;
   if (staying.length > replicas) {
@@ -103,26 +97,82 @@ export function nextOrder(
     return remove(led, (worstPlaced(silent) ?? worst).peer, placed);
   }
   if (!mayBalance) return null;
-  if (target !== null && isBetter(target, worst, staying)) return addTo(target);
+  if (target !== null && displacedBy(target, staying) !== null) return addTo(target);
   return shareLeaders(led, staying);
 }
 
 const addTo = ({ id }: PlacedStore): PeerWish => ({ type: "add", storeId: id });
 
-/** Who leads hands over first. Null while the region would lose its quorum without this peer. */
-function remove(
-  { leader, pending, region }: LedRegion,
-  peer: Peer,
-  placed: readonly Placed[],
+/** Always forward: the new voters alone have a quorum whenever the joint state has one. */
+function leaveJoint(led: LedRegion, placed: readonly Placed[]): PeerWish | null {
+  const leader = led.region.peers.find(({ storeId }) => storeId === led.leader);
+  if (leader?.role !== "demoting-voter") return { type: "leave-joint" };
+  return handOver(led, placed);
+}
+
+/**
+ * Nothing tells a new learner from a demoted voter, and nothing has to: it gets a vote if the region is better
+ * off so, and is removed if not.
+ */
+function settleLearner(
+  led: LedRegion,
+  learner: Peer,
+  { placed, replicas }: { readonly placed: readonly Placed[]; readonly replicas: number },
 ): PeerWish | null {
+  const { pending, region } = led;
+  const removal = { type: "remove", peer: learner.id } as const;
+  const home = placed.find(({ peer }) => peer === learner)?.store;
+  // Another store can have the data sooner.
+  if (home === undefined || home.isLeaving || !home.isUp) return removal;
+  const hasData = !pending.includes(learner.id);
+  const voterCount = region.peers.filter(staysVoter).length;
+  if (voterCount < replicas) return hasData ? { type: "promote", peer: learner.id } : null;
+  const voters = placed.filter(({ peer }) => staysVoter(peer));
+  // The store is judged as it was before it got the learner.
+  const old = firstToLeave(led, placed) ?? displacedBy({ ...home, peers: home.peers - 1 }, voters);
+  if (old === null) return removal;
+  return hasData ? { type: "enter-joint", promote: learner.id, demote: old.id } : null;
+}
+
+/** Of the voters on stores that leave: one that does not answer, then the closest to other peers. */
+function firstToLeave({ pending, region }: LedRegion, placed: readonly Placed[]): Peer | null {
+  const unknown = region.peers.find((peer) => placed.every((each) => each.peer !== peer));
+  if (unknown !== undefined && staysVoter(unknown)) return unknown;
+  const leaving = placed.filter(({ peer, store }) => store.isLeaving && staysVoter(peer));
+  const rank = (each: Placed) => [Number(isReady(each, pending)), -closeness(each.store, placed)];
+  return least(leaving, rank)?.peer ?? null;
+}
+
+/** The voter that had better be on this store, if any. */
+function displacedBy(store: PlacedStore, voters: readonly Placed[]): Peer | null {
+  const worse = voters.filter((each) => isBetter(store, each, voters));
+  return (
+    least(worse, (each) => {
+      const near = closeness(each.store, voters) + closeness(store, [each]);
+      return [-near, -each.store.peers, each.store.id];
+    })?.peer ?? null
+  );
+}
+
+/** Null: none of the candidates can lead now. */
+function handOver({ leader, pending }: LedRegion, candidates: readonly Placed[]): HandOver | null {
+  const able = candidates.filter((each) => {
+    return each.store.id !== leader && staysVoter(each.peer) && isReady(each, pending);
+  });
+  const heir = least(able, ({ store }) => [Number(store.isLeaving), store.leaders]);
+  return heir === null ? null : { type: "hand-over", peer: heir.peer.id };
+}
+
+/** Who leads hands over first. Null while the region would lose its quorum without this peer. */
+function remove(led: LedRegion, peer: Peer, placed: readonly Placed[]): PeerWish | null {
+  const { leader, pending, region } = led;
   const ready = placed.filter((each) => isReady(each, pending));
   const others = ready.filter((each) => each.peer !== peer);
   const isNeeded = others.length < ready.length && 2 * others.length <= region.peers.length - 1;
   if (isNeeded) return null;
   if (peer.storeId !== leader) return { type: "remove", peer: peer.id };
   const heirs = others.filter(({ store }) => !store.isLeaving);
-  const heir = least(heirs, ({ store }) => [store.leaders]);
-  return heir === null ? null : { type: "hand-over", peer: heir.peer.id };
+  return handOver(led, heirs);
 }
 
 function isReady({ peer, store }: Placed, pending: readonly PeerId[]): boolean {

@@ -107,6 +107,11 @@ const changePeer = { peer: one(1, metapb.Peer), changeType: enumeration(2) };
 export interface ChangePeer extends Values<typeof changePeer> {}
 export const ChangePeer = message<ChangePeer>("pdpb.ChangePeer", changePeer);
 
+/** Several changes enter a joint state; none leaves it. */
+const changePeerV2 = { changes: many(1, ChangePeer) };
+export interface ChangePeerV2 extends Values<typeof changePeerV2> {}
+export const ChangePeerV2 = message<ChangePeerV2>("pdpb.ChangePeerV2", changePeerV2);
+
 const transferLeader = { peer: one(1, metapb.Peer) };
 export interface TransferLeader extends Values<typeof transferLeader> {}
 export const TransferLeader = message<TransferLeader>("pdpb.TransferLeader", transferLeader);
@@ -123,6 +128,7 @@ const regionHeartbeatResponse = {
   regionEpoch: one(5, metapb.RegionEpoch),
   targetPeer: one(6, metapb.Peer),
   splitRegion: one(8, SplitRegion),
+  changePeerV2: one(9, ChangePeerV2),
 };
 export interface RegionHeartbeatResponse extends Values<typeof regionHeartbeatResponse> {}
 export const RegionHeartbeatResponse = message<RegionHeartbeatResponse>(

@@ -7,7 +7,7 @@ import { createWriteBatch } from "../../engine/write-batch.ts";
 import { appliedKey, putNewGroup } from "../../replication/group-records.ts";
 import type { ClusterPlacement } from "../placement.ts";
 import { deleteRegion, readRegions } from "../store-records.ts";
-import { membersOf } from "./region-replica.ts";
+import { membersOf } from "./raft-members.ts";
 
 /** The store has a first region that it may have made itself: it is asked whether the cluster has it, too. */
 export async function beginCluster(

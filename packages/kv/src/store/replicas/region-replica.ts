@@ -9,6 +9,7 @@ import { putNewGroup } from "../../replication/group-records.ts";
 import { deleteRows, type GroupRange, type Machine } from "../../replication/machine.ts";
 import { regionFromWire } from "../region-message.ts";
 import { decodeRegion, putRegion, readRegion } from "../store-records.ts";
+import { membersOf } from "./raft-members.ts";
 import { decodeEntry } from "./region-entry.ts";
 
 export interface ReplicaParts {
@@ -110,9 +111,4 @@ export function regionOfSnapshot(data: Uint8Array): Region {
 
 export function staleRegion({ id }: Region): IoError {
   return new IoError("stale-region", `region ${id} has changed meanwhile`);
-}
-
-export function membersOf({ peers }: Region) {
-  const idsOf = (role: string) => peers.filter((peer) => peer.role === role).map(({ id }) => id);
-  return { voters: idsOf("voter"), learners: idsOf("learner") };
 }

@@ -8,12 +8,13 @@ import { FailingStores, first, playStores } from "./testing/failing-stores.ts";
 const seeds = 5;
 
 async function playSeeds(options: Parameters<typeof playStores>[1]) {
-  const total = { written: 0, splits: 0, moves: 0 };
+  const total = { written: 0, splits: 0, jointSplits: 0, moves: 0 };
   for (let seed = 1; seed <= seeds; seed++) {
     try {
-      const { moves, splits, written } = await playStores(seed, options);
+      const { jointSplits, moves, splits, written } = await playStores(seed, options);
       total.written += written.size;
       total.splits += splits;
+      total.jointSplits += jointSplits;
       total.moves += moves;
     } catch (error) {
       throw new Error(`seed ${seed}`, { cause: error });
@@ -29,8 +30,9 @@ test("replicated regions: splits lose nothing, through kills and a network that 
 });
 
 test("replicated regions: they go from store to store and lose nothing", async () => {
-  const { moves } = await playSeeds({ count: 5, isMoved: true });
+  const { jointSplits, moves } = await playSeeds({ count: 5, isMoved: true });
   assert.ok(moves > 10 * seeds, `only ${moves} changes of peers`);
+  assert.ok(jointSplits > 0, "no region was split in a joint state");
 });
 
 test("replicated regions: a write that was decided before a split changes nothing", async () => {

@@ -7,7 +7,7 @@
 //              still ask for the peer
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import type { ConfChange, Message } from "@sampan/raft";
+import type { Message } from "@sampan/raft";
 import {
   changePeers,
   HeldRegions,
@@ -35,8 +35,9 @@ import {
   readRegions,
 } from "../store-records.ts";
 import { Neighbours } from "./neighbours.ts";
+import { confChangeOf, membersOf } from "./raft-members.ts";
 import { encodeChanges, encodeSplit } from "./region-entry.ts";
-import { membersOf, RegionReplica, regionOfSnapshot, staleRegion } from "./region-replica.ts";
+import { RegionReplica, regionOfSnapshot, staleRegion } from "./region-replica.ts";
 
 export interface ReplicasParts {
   /** Stay the caller's to close. */
@@ -157,9 +158,14 @@ export class Replicas {
     if (next === null || machine.region?.epoch.confVersion !== region.epoch.confVersion) {
       return Promise.reject(staleRegion(region));
     }
-    const isReady = change.type !== "promote" || this.isCurrent(region.id, change.peer);
+    const votesIn = ({ peers }: Region, peer: PeerId) => {
+      return peers.some(({ id, role }) => id === peer && role !== "learner");
+    };
+    const promoted = next.peers.filter(({ id }) => votesIn(next, id) && !votesIn(region, id));
+    const isReady = promoted.every(({ id }) => this.isCurrent(region.id, id));
     if (!isReady) return Promise.reject(new IoError("busy", "the new peer lacks data still"));
-    if (change.type === "remove" && change.peer === group.node.status.id) {
+    const own = group.node.status.id;
+    if (votesIn(region, own) && !votesIn(next, own)) {
       const heir = next.peers.find(({ id, role, storeId }) => {
         const answers = !this.#neighbours.isSilent(storeId);
         return role === "voter" && answers && this.isCurrent(region.id, id);
@@ -370,15 +376,6 @@ export class Replicas {
     if (early !== undefined) this.#groups.receive(id, early.message);
     return group;
   }
-}
-
-function confChangeOf(change: PeerChange, next: Region): ConfChange {
-  const peer = change.type === "add" ? change.peer.id : change.peer;
-  const type = { add: "add-learner", promote: "add-voter", remove: "remove" } as const;
-  return {
-    ...{ version: 1, transition: "auto", context: encodeRegion(next) },
-    changes: [{ type: type[change.type], peer }],
-  };
 }
 
 /** By these a peer is found out whom nobody has told of its region. */

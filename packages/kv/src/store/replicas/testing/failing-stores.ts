@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import type { Env } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import {
+  isJoint,
   type PeerChange,
   peerOnStore,
   type Region,
@@ -50,6 +51,8 @@ export class FailingStores {
   readonly all: readonly Store[];
   readonly written = new Set<string>();
   splits = 0;
+  /** Of these, in a joint state. */
+  jointSplits = 0;
   /** Changes of peers. */
   moves = 0;
   #lastId = 100;
@@ -174,7 +177,9 @@ async function splitter(stores: FailingStores): Promise<void> {
     const ids = { regionId: stores.newId(), peerIds: region.peers.map(() => stores.newId()) };
     const parts = splitRegion(region, [key], [ids]);
     if (!parts.ok) continue;
-    if (await isDone(stores.env, replicas.split(region, parts.value))) stores.splits += 1;
+    if (!(await isDone(stores.env, replicas.split(region, parts.value)))) continue;
+    stores.splits += 1;
+    if (isJoint(region.peers)) stores.jointSplits += 1;
   }
 }
 
@@ -194,8 +199,16 @@ async function mover(stores: FailingStores): Promise<void> {
 }
 
 function anyChange(stores: FailingStores, region: Region): PeerChange | null {
+  const { random } = stores.env;
+  // It lasts a while, so that splits, snapshots and crashes meet it.
+  if (isJoint(region.peers)) return random.int(2) === 0 ? { type: "leave-joint" } : null;
   const learner = region.peers.find(({ role }) => role === "learner");
-  if (learner !== undefined) return { type: "promote", peer: learner.id };
+  if (learner !== undefined) {
+    const old = region.peers[random.int(region.peers.length + 1)];
+    if (old === undefined) return { type: "promote", peer: learner.id };
+    if (old === learner) return { type: "remove", peer: learner.id };
+    return { type: "enter-joint", promote: learner.id, demote: old.id };
+  }
   if (region.peers.length > firstStores.length) {
     const peer = region.peers[stores.env.random.int(region.peers.length)];
     return peer === undefined ? null : { type: "remove", peer: peer.id };
@@ -216,6 +229,7 @@ async function assertSettled(stores: FailingStores): Promise<void> {
       const region = stores.region(held.id) ?? held;
       assert.deepEqual(held, region, `store ${storeId} has an old region`);
       assert.ok(peerOnStore(region, storeId), `store ${storeId} has left region ${region.id}`);
+      assertSameRoles(replicas, region);
       const own = keys.filter((key) => isIn(region, key));
       const others = keysAt.get(`${region.id}`) ?? own;
       assert.deepEqual(own, others, `peers of region ${region.id} have different keys`);
@@ -226,6 +240,20 @@ async function assertSettled(stores: FailingStores): Promise<void> {
     assert.equal(keys.length, count, `store ${storeId} has keys of regions that it has left`);
   }
   assert.deepEqual([...missing], [], "written keys are gone");
+}
+
+/** Raft counts the votes of those whom the region names as voters. */
+function assertSameRoles(replicas: Replicas | null, { id, peers }: Region): void {
+  const status = replicas?.group(id)?.node.status;
+  assert.ok(status !== undefined);
+  const { incoming, learners, learnersNext, outgoing } = status.configuration;
+  const roles = new Map<number, string>();
+  for (const peer of learners) roles.set(peer, "learner");
+  for (const peer of learnersNext) roles.set(peer, "demoting-voter");
+  for (const peer of incoming) {
+    roles.set(peer, outgoing.size === 0 || outgoing.has(peer) ? "voter" : "incoming-voter");
+  }
+  assert.deepEqual(roles, new Map(peers.map((peer) => [peer.id, peer.role])));
 }
 
 /** Runs a cluster of the seed for a while, then lets it come to rest, and looks whether all is there. */
