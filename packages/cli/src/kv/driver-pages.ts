@@ -16,10 +16,12 @@ export interface DriverAnswer {
   readonly text: string;
 }
 
-interface Question {
+export interface Question {
   readonly method: "GET" | "DELETE" | "POST";
   /** Behind `/pd/api/v1/`. */
   readonly path: string;
+  /** JSON. */
+  readonly body?: string;
 }
 
 /** Any member of the driver answers, once one of them leads: an election takes some seconds. */
@@ -63,7 +65,11 @@ async function readTls({ ca, cert, key }: ClusterOptions): Promise<Tls> {
   return Object.fromEntries((await Promise.all(read)).flat());
 }
 
-function askMember(place: string, tls: Tls, { method, path }: Question): Promise<DriverAnswer> {
+function askMember(
+  place: string,
+  tls: Tls,
+  { body, method, path }: Question,
+): Promise<DriverAnswer> {
   const [host = "", port = ""] = place.split(/:(?=\d+$)/);
   const target = { host: host.replace(/^\[|\]$/g, ""), port, path: `/pd/api/v1/${path}`, method };
   const isSecure = Object.keys(tls).length > 0;
@@ -78,6 +84,6 @@ function askMember(place: string, tls: Tls, { method, path }: Question): Promise
     });
     sent.on("timeout", () => sent.destroy(new Error("it does not answer")));
     sent.on("error", reject);
-    sent.end();
+    sent.end(body);
   });
 }

@@ -1,15 +1,21 @@
-// `sampan kv cluster status|remove|keep`: the stores of a cluster and the members of its placement driver,
-// and which of them are to leave it.
+// `sampan kv cluster status|remove|keep|evict|unevict`: the stores of a cluster and the members of its
+// placement driver, and which of them are to leave it or to lead nothing.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { addClusterOptions, type ClusterOptions } from "./cluster.ts";
-import { askDriver, type DriverAnswer } from "./driver-pages.ts";
+import { askDriver, type DriverAnswer, type Question } from "./driver-pages.ts";
 
 const storeWords = "its number, as `kv cluster status` shows it";
 const memberWords = "a store's number, or a member's name, as `kv cluster status` shows them";
+
+const evictLeader = "evict-leader-scheduler";
+const evictionLookMs = 250;
+/** Without a leader less for so long, the wait is given up. */
+const evictionStallMsMax = 30_000;
 
 /** `cluster` is the noun's command. */
 export function addStores(cluster: Command, terminal: Terminal): void {
@@ -40,6 +46,23 @@ export function addStores(cluster: Command, terminal: Terminal): void {
     .description("Let a store stay, and get regions again, after `sampan kv cluster remove`.")
     .addHelpText("after", "\nExamples:\n  sampan kv cluster keep 4")
     .action((store: string, options: ClusterOptions) => keep(terminal, store, options));
+  addEviction(cluster, terminal);
+}
+
+function addEviction(cluster: Command, terminal: Terminal): void {
+  addClusterOptions(cluster.command("evict").argument("<STORE>", storeWords))
+    .summary("move all leaders off a store, before it is restarted")
+    .description(
+      "Have other stores lead the regions of this one, and wait until it leads none. It keeps its data, " +
+        "and gets no leaders until `sampan kv cluster unevict`, not after a restart either.",
+    )
+    .addHelpText("after", "\nExamples:\n  sampan kv cluster evict 4")
+    .action((store: string, options: ClusterOptions) => evict(terminal, store, options));
+  addClusterOptions(cluster.command("unevict").argument("<STORE>", storeWords))
+    .summary("let a store lead regions again")
+    .description("Let a store lead regions again, after `sampan kv cluster evict`.")
+    .addHelpText("after", "\nExamples:\n  sampan kv cluster unevict 4")
+    .action((store: string, options: ClusterOptions) => unevict(terminal, store, options));
 }
 
 interface StoresPage {
@@ -55,9 +78,11 @@ interface StoresPage {
 
 async function status(terminal: Terminal, options: ClusterOptions): Promise<void> {
   const { stores } = await read<StoresPage>(terminal, options, "stores");
+  const evictedIds = await evictedStores(terminal, options);
   const found = stores.map(({ status: { leader_count, region_count }, store }) => ({
     ...{ id: store.id, address: store.address, state: store.state_name },
     ...{ regions: region_count ?? 0, leads: leader_count ?? 0 },
+    evicted: evictedIds.includes(store.id),
   }));
   const { leader, members } = await read<MembersPage>(terminal, options, "members");
   const healthy = await read<HealthPage>(terminal, options, "health");
@@ -67,7 +92,9 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     return { name, address, state: isUp ? "Up" : "Down", leads: name === leader?.name };
   });
   if (options.json === true) return printJson(terminal, { stores: found, drivers });
-  const rows = found.map((store) => Object.values(store).map(String));
+  const rows = found.map(({ evicted, leads, ...store }) => {
+    return [...Object.values(store).map(String), evicted ? `${leads} (evicted)` : `${leads}`];
+  });
   printTable(terminal, ["STORE", "ADDRESS", "STATE", "REGIONS", "LEADS"], rows);
   terminal.out("\n");
   const driverRows = drivers.map(({ address, leads, name, state }) => {
@@ -112,7 +139,7 @@ export async function storeIds(
 
 async function remove(terminal: Terminal, store: string, options: ClusterOptions): Promise<void> {
   const path = `store/${idOf(store)}`;
-  await change(terminal, options, { method: "DELETE", path, store });
+  await askAboutStore(terminal, options, { method: "DELETE", path, store });
   const { "max-replicas": replicas } = await read<ReplicationPage>(
     terminal,
     options,
@@ -143,18 +170,58 @@ async function read<Page>(
 
 async function keep(terminal: Terminal, store: string, options: ClusterOptions): Promise<void> {
   const path = `store/${idOf(store)}/state?state=Up`;
-  await change(terminal, options, { method: "POST", path, store });
+  await askAboutStore(terminal, options, { method: "POST", path, store });
   terminal.out(`store ${store} stays\n`);
 }
 
-async function change(
+async function evict(terminal: Terminal, store: string, options: ClusterOptions): Promise<void> {
+  const id = idOf(store);
+  const body = JSON.stringify({ name: evictLeader, store_id: id });
+  await askAboutStore(terminal, options, { method: "POST", path: "schedulers", body, store });
+  const undo = `sampan kv cluster unevict ${id}`;
+  let fewest = { leads: Number.POSITIVE_INFINITY, atMs: 0 };
+  for (; ; await sleep(evictionLookMs)) {
+    const page = await read<StoresPage["stores"][number]>(terminal, options, `store/${id}`);
+    const leads = page.status.leader_count ?? 0;
+    if (leads === 0) break;
+    const left = `store ${id} still leads ${leads} ${leads === 1 ? "region" : "regions"}`;
+    if (leads < fewest.leads) {
+      fewest = { leads, atMs: performance.now() };
+      terminal.out(`${left}\n`);
+    } else if (performance.now() - fewest.atMs > evictionStallMsMax) {
+      const why = "it takes another store that has the data, is up and is not evicted";
+      throw new CommandFailure(`${left}: ${why}. The eviction goes on until: ${undo}`);
+    }
+  }
+  terminal.out(`store ${id} leads no region; to undo: ${undo}\n`);
+}
+
+async function unevict(terminal: Terminal, store: string, options: ClusterOptions): Promise<void> {
+  const id = idOf(store);
+  const path = `schedulers/${evictLeader}-${id}`;
+  const answer = await askDriver(terminal, options, { method: "DELETE", path });
+  // A store that is not evicted is as it should be, if there is one.
+  if (answer.status === 404)
+    await askAboutStore(terminal, options, { method: "GET", path: `store/${id}`, store });
+  else required(answer);
+  terminal.out(`store ${id} may lead regions\n`);
+}
+
+async function evictedStores(
   terminal: Terminal,
   options: ClusterOptions,
-  asked: {
-    readonly method: "DELETE" | "POST";
-    readonly path: string;
-    readonly store: string;
-  },
+): Promise<readonly number[]> {
+  const path = `scheduler-config/${evictLeader}/list`;
+  const answer = await askDriver(terminal, options, { method: "GET", path });
+  if (answer.status === 404) return [];
+  const page = JSON.parse(required(answer).text) as { readonly "store-id-ranges": object };
+  return Object.keys(page["store-id-ranges"]).map(Number);
+}
+
+async function askAboutStore(
+  terminal: Terminal,
+  options: ClusterOptions,
+  asked: Question & { readonly store: string },
 ): Promise<void> {
   const answer = await askDriver(terminal, options, asked);
   if (answer.status === 404) {

@@ -6,6 +6,7 @@ import type { Draft } from "../proto/message.ts";
 import * as metapb from "../proto/metapb.ts";
 import type { Member } from "../proto/pdpb.ts";
 import type { DriverMembers } from "./driver-members.ts";
+import { type EvictionOrder, evictLeader, parseEvictionOrder } from "./eviction-order.ts";
 import type { Regions } from "./regions.ts";
 import { type Scheduler, silentMs } from "./scheduler.ts";
 import { release, type StoreMessage, type Stores } from "./stores.ts";
@@ -65,7 +66,11 @@ const pages: Readonly<Record<string, Page>> = {
     const all = regions.isBootstrapped ? regions.scan(Buffer.alloc(0), null, null) : [];
     return { count: all.length, regions: all.map((region) => regionPage(regions, region)) };
   },
-  schedulers: () => [],
+  [`scheduler-config/${evictLeader}/list`]: ({ stores }) => {
+    const ranges = stores.evicted().map((id) => [`${id}`, [{ "start-key": "", "end-key": "" }]]);
+    return ranges.length === 0 ? undefined : { "store-id-ranges": Object.fromEntries(ranges) };
+  },
+  schedulers: ({ stores }) => (stores.evicted().length === 0 ? [] : [evictLeader]),
   status: () => ({ version: `v${release}` }),
   "store/{}": (parts, id) => {
     const store = parts.stores.all().find((each) => `${each.id}` === id);
@@ -82,6 +87,8 @@ const pages: Readonly<Record<string, Page>> = {
 export interface PageQuestion {
   readonly method: string;
   readonly path: string;
+  /** JSON, of a POST. */
+  readonly body?: string;
 }
 
 export interface PageAnswer {
@@ -116,11 +123,13 @@ function pageAt(parts: PageParts, path: string): string | null {
   return value === undefined ? null : renderJson(value);
 }
 
-/** What pd-ctl changes by `store delete` and `store cancel-delete`. */
+/** What pd-ctl changes by `store delete`, `store cancel-delete` and `scheduler`. */
 async function obey(
   { stores }: Pick<PageParts, "stores">,
-  { method, path }: PageQuestion,
+  { body = "", method, path }: PageQuestion,
 ): Promise<PageAnswer> {
+  const eviction = parseEvictionOrder(method, path.replace(prefix, ""), body);
+  if (eviction !== null) return await obeyEviction(stores, eviction);
   const [, id, rest] = /^\/pd\/api\/v1\/store\/(\d+)(\/state\?state=Up)?$/.exec(path) ?? [];
   const isLeaving = method === "DELETE" && rest === undefined;
   if (id === undefined || (!isLeaving && (method !== "POST" || rest === undefined))) {
@@ -130,6 +139,19 @@ async function obey(
     return refusedPage(404, `store ${id} not found`);
   }
   return donePage(isLeaving ? "The store is set as Offline." : "The store's state is updated.");
+}
+
+async function obeyEviction(stores: Stores, order: EvictionOrder): Promise<PageAnswer> {
+  if (order.type === "malformed") return refusedPage(400, order.reason);
+  if (order.type === "evict") {
+    if (await stores.setEvicted(order.store, true))
+      return donePage("The store's leaders are evicted.");
+    return refusedPage(404, `store ${order.store} not found`);
+  }
+  const ended = stores.evicted().filter((id) => order.store === null || id === order.store);
+  if (ended.length === 0) return refusedPage(404, "scheduler not found");
+  for (const id of ended) await stores.setEvicted(id, false);
+  return donePage("The eviction has ended.");
 }
 
 function renderJson(value: PageValue): string {

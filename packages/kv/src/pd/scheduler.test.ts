@@ -2,8 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Env } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { changePeers, type PeerOrder, type Region, type StoreId } from "../core/index.ts";
+import type { Engine } from "../engine/engine.ts";
 import { createMemoryEngine } from "../engine/memory.ts";
 import { createPlacementDriver, type LocalPlacementDriver } from "./pd.ts";
 
@@ -17,6 +19,8 @@ class SlowReports {
   readonly #pd: LocalPlacementDriver;
   readonly #later: (tell: () => void) => void;
   moves = 0;
+  /** Stores that were asked to lead. */
+  readonly heirs = new Set<StoreId | undefined>();
 
   constructor(pd: LocalPlacementDriver, later: (tell: () => void) => void) {
     this.#pd = pd;
@@ -48,10 +52,38 @@ class SlowReports {
     this.moves += 1;
     if (order.type === "hand-over") {
       const heir = one.region.peers.find(({ id }) => id === order.peer);
+      this.heirs.add(heir?.storeId);
       Object.assign(one, { leader: heir?.storeId, term: one.term + 1 });
     } else one.region = changePeers(one.region, order) ?? one.region;
     this.#later(() => void this.tell(asked.id));
   };
+}
+
+async function startDriver(env: Env, engine: Engine, delayMs: number) {
+  const options = { engine, clientUrls: ["http://pd"], placement: { replicas: 3 } };
+  const pd = await createPlacementDriver(env, options);
+  await pd.allocateIds(1_000);
+  const reports = new SlowReports(pd, (tell) => env.clock.timer(delayMs, tell));
+  for (const id of stores) {
+    await pd.register({ id, address: `store-${id}`, statusAddress: "", labels: {} });
+    pd.attach(id, { split: async () => undefined, place: reports.place });
+  }
+  await pd.report(reports.all, 1, { term: 1, pending: [] });
+  for (const { id } of reports.all) await reports.tell(id);
+  const settle = async () => {
+    const over = new AbortController();
+    const running = pd.run(over.signal);
+    const end = env.clock.monotonic() + settledAfterMs;
+    for (; env.clock.monotonic() < end; await env.clock.sleep(1_000)) {
+      for (const id of stores) await pd.beat(id);
+    }
+    over.abort();
+    await running;
+  };
+  const ask = (method: string, path: string, body = "") => {
+    return pd.page({ method, path: `/pd/api/v1/${path}`, body });
+  };
+  return { ask, reports, settle };
 }
 
 for (const delayMs of [100, 600, 1_000]) {
@@ -59,33 +91,44 @@ for (const delayMs of [100, 600, 1_000]) {
     const world = createSimulatedWorld(1);
     const { env } = world;
     const play = async () => {
-      const engine = createMemoryEngine(env, {});
-      const options = { engine, clientUrls: ["http://pd"], placement: { replicas: 3 } };
-      const pd = await createPlacementDriver(env, options);
-      await pd.allocateIds(1_000);
-      const reports = new SlowReports(pd, (tell) => env.clock.timer(delayMs, tell));
-      for (const id of stores) {
-        await pd.register({ id, address: `store-${id}`, statusAddress: "", labels: {} });
-        pd.attach(id, { split: async () => undefined, place: reports.place });
-      }
-      await pd.report(reports.all, 1, { term: 1, pending: [] });
-      for (const { id } of reports.all) await reports.tell(id);
-      const over = new AbortController();
-      const running = pd.run(over.signal);
-      const passTime = async (ms: number) => {
-        const end = env.clock.monotonic() + ms;
-        for (; env.clock.monotonic() < end; await env.clock.sleep(1_000)) {
-          for (const id of stores) await pd.beat(id);
-        }
-      };
-      await passTime(settledAfterMs);
+      const { reports, settle } = await startDriver(env, createMemoryEngine(env, {}), delayMs);
+      await settle();
       const { moves } = reports;
       assert.ok(moves > 0, "the fourth store is given nothing");
-      await passTime(settledAfterMs);
-      over.abort();
-      await running;
+      await settle();
       assert.equal(reports.moves - moves, 0, "regions go on moving");
     };
     await world.drive(play());
   });
 }
+
+test("an evicted store leads nothing, under the next driver too, until that is undone", async () => {
+  const world = createSimulatedWorld(1);
+  const { env } = world;
+  const name = "evict-leader-scheduler";
+  const play = async () => {
+    const engine = createMemoryEngine(env, {});
+    const before = await startDriver(env, engine, 100);
+    const post = async (body: string) => (await before.ask("POST", "schedulers", body)).status;
+    for (const bad of ["", "null", '{"name":"other","store_id":2}', `{"name":"${name}"}`]) {
+      assert.equal(await post(bad), 400);
+    }
+    assert.equal(await post(JSON.stringify({ name, store_id: 9 })), 404);
+    assert.equal(await post(JSON.stringify({ name, store_id: 2 })), 200);
+
+    const { ask, reports, settle } = await startDriver(env, engine, 100);
+    const read = async (path: string) => JSON.parse((await ask("GET", path)).body);
+    assert.deepEqual(await read("schedulers"), [name]);
+    await settle();
+    assert.equal((await read("store/2")).status.leader_count, 0);
+    assert.ok(!reports.heirs.has(2), "the evicted store was asked to lead");
+
+    assert.equal((await ask("DELETE", `schedulers/${name}-1`)).status, 404);
+    assert.equal((await ask("DELETE", `schedulers/${name}-2`)).status, 200);
+    await settle();
+    assert.ok((await read("store/2")).status.leader_count > 0);
+    const after = await startDriver(env, engine, 100);
+    assert.equal((await after.ask("GET", "schedulers")).body, "[]");
+  };
+  await world.drive(play());
+});

@@ -5,6 +5,7 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import {
   type LedRegion,
   nextOrder,
+  type PeerId,
   type PeerOrder,
   type PeerWish,
   type PlacedStore,
@@ -84,7 +85,7 @@ export class Scheduler {
     const { replicas } = this.#options;
     const all = regions.scan(Buffer.alloc(0), null, null);
     const led = all.flatMap((region) => regions.ledBy(region) ?? []);
-    const stores = this.#placed(led);
+    let stores = this.#placed(led);
     // Before all leaders have been heard, nobody knows what a store has.
     if (led.length === all.length) await this.#buryEmpty(stores);
     // One at a time: the next one is to see what has come of it, or all would go to the same store, and back.
@@ -101,6 +102,7 @@ export class Scheduler {
       if (wish === null || (wish.type === "add" && adding >= addingMax)) continue;
       if (needed === null) mayBalance = false;
       if (wish.type === "add") adding += 1;
+      if (wish.type === "hand-over") stores = afterHandOver(stores, one, wish.peer);
       this.#given.set(region.id, { name: nameOf(one), at: this.#env.clock.monotonic() });
       const order = await this.#orderOf(wish);
       this.#env.log.info("a region's peers change", { region: region.id, leader, ...wish });
@@ -141,6 +143,7 @@ export class Scheduler {
       for (const { storeId } of region.peers) peers.set(storeId, (peers.get(storeId) ?? 0) + 1);
     }
     const present = this.#parts.stores.all().filter(({ id }) => !this.#parts.stores.hasLeft(id));
+    const evicted = this.#parts.stores.evicted();
     return present.map((store) => {
       const id = Number(store.id);
       const silence = this.silenceMs(id);
@@ -148,10 +151,24 @@ export class Scheduler {
         ...{ id, peers: peers.get(id) ?? 0, leaders: leaders.get(id) ?? 0 },
         isUp: silence < silentMs,
         isLeaving: this.#parts.stores.isLeaving(id) || silence >= this.#options.storeDownMs,
+        isEvicted: evicted.includes(store.id),
         place: placeOf(store.labels ?? []),
       };
     });
   }
+}
+
+/** Counted ahead, or all leaders of an evicted store would go to the same other one. */
+function afterHandOver(
+  stores: readonly PlacedStore[],
+  { leader, region }: LedRegion,
+  heir: PeerId,
+): readonly PlacedStore[] {
+  const to = region.peers.find(({ id }) => id === heir)?.storeId;
+  return stores.map((store) => {
+    const gain = Number(store.id === to) - Number(store.id === leader);
+    return { ...store, leaders: store.leaders + gain };
+  });
 }
 
 /** As TiKV's clusters name them, the widest first. */

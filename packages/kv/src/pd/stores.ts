@@ -4,7 +4,7 @@ import type { StoreId } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Draft } from "../proto/message.ts";
 import * as metapb from "../proto/metapb.ts";
-import { readMessages, storePrefix, writeMessages } from "./records.ts";
+import { evictionPrefix, readMessages, storePrefix, writeMessages } from "./records.ts";
 import { Turns } from "./turns.ts";
 
 /** The release of TiKV whose calls we answer: TiDB and its tools choose by it. */
@@ -25,8 +25,10 @@ export class Stores {
   readonly #engine: Engine;
   readonly #turns = new Turns();
   readonly #byId: Map<bigint, StoreMessage>;
+  readonly #evicted: Set<bigint>;
 
-  constructor(engine: Engine, stores: readonly StoreMessage[]) {
+  constructor(engine: Engine, stores: readonly StoreMessage[], evicted: readonly bigint[]) {
+    this.#evicted = new Set(evicted);
     this.#engine = engine;
     this.#byId = new Map(stores.map((store) => [store.id, store]));
   }
@@ -81,6 +83,23 @@ export class Stores {
     });
   }
 
+  /** Stores that are to lead no region. */
+  evicted(): readonly bigint[] {
+    return [...this.#evicted].filter((id) => !this.hasLeft(id));
+  }
+
+  /** Lasts over restarts of the store and of the driver. False: there is no such store. */
+  setEvicted(id: bigint, isEvicted: boolean): Promise<boolean> {
+    return this.#turns.take(async () => {
+      if (this.byId(id) === null || this.hasLeft(id)) return false;
+      const changes = isEvicted ? { put: [{ id }], deleted: [] } : { put: [], deleted: [id] };
+      await writeMessages(this.#engine, evictionPrefix, metapb.Store, changes);
+      if (isEvicted) this.#evicted.add(id);
+      else this.#evicted.delete(id);
+      return true;
+    });
+  }
+
   /** A new store, or one that starts again, perhaps elsewhere. */
   register(store: StoreAddress): Promise<void> {
     return this.put({
@@ -111,5 +130,6 @@ export class Stores {
 }
 
 export async function openStores(engine: Engine): Promise<Stores> {
-  return new Stores(engine, await readMessages(engine, storePrefix, metapb.Store));
+  const evicted = (await readMessages(engine, evictionPrefix, metapb.Store)).map(({ id }) => id);
+  return new Stores(engine, await readMessages(engine, storePrefix, metapb.Store), evicted);
 }

@@ -37,7 +37,7 @@ export const HasStartedAnswer = message<HasStartedAnswer>(
 );
 
 /** Over HTTP, as it came to a member that does not lead. */
-const pageRequest = { method: string(1), path: string(2) };
+const pageRequest = { method: string(1), path: string(2), body: string(3) };
 export interface PageRequest extends Values<typeof pageRequest> {}
 export const PageRequest = message<PageRequest>("sampan.PageRequest", pageRequest);
 

@@ -1,4 +1,5 @@
-// The placement driver's pages, on the port of its calls, and what is ordered there: that a store leaves.
+// The placement driver's pages, on the port of its calls, and what is ordered there: that a store leaves, or
+// leads nothing.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { errorMessage } from "@sampan/env";
@@ -11,6 +12,8 @@ export interface PdPages {
   /** As the admin port: a browser must not read it through a name of its own. */
   readonly loopbackOnly: boolean;
 }
+
+const bodyBytesMax = 16 * 1024;
 
 export function createPdPages({ ask, loopbackOnly }: PdPages): Server {
   return createServer((request, response) => {
@@ -34,12 +37,31 @@ async function answer(
     return;
   }
   try {
-    const { body, status } = await ask({ method, path: isRead ? pathOf(request) : url });
+    const sent = isRead ? "" : await readBody(request);
+    if (sent === null) {
+      send(response, 413, { error: `a body has at most ${bodyBytesMax} bytes` });
+      return;
+    }
+    const { body, status } = await ask({
+      method,
+      path: isRead ? pathOf(request) : url,
+      body: sent,
+    });
     if (status === 405) response.setHeader("allow", "GET, HEAD");
     send(response, status, body);
   } catch (error) {
     send(response, 500, { error: errorMessage(error) });
   }
+}
+
+/** Null: it is too long. */
+async function readBody(request: IncomingMessage): Promise<string | null> {
+  let body = Buffer.alloc(0);
+  for await (const part of request.iterator({ destroyOnReturn: false })) {
+    body = Buffer.concat([body, part]);
+    if (body.length > bodyBytesMax) return null;
+  }
+  return body.toString();
 }
 
 function send(response: ServerResponse, status: number, body: string | object): void {

@@ -2,11 +2,13 @@
 // should, far apart, and every store its share. One small step at a time: whoever fails in between leaves a
 // region that is served, and the next look goes on from there.
 //
+//   an eviction     before all else, a leader on an evicted store hands over
 //   too few peers   a learner on another store ─► it has the data ─► it votes
 //   too many        one goes: whose store is lost, then who does not answer, then who stands closest to
 //                   others, then where most are; never one without whom too few answer
-//   a move          from a store that leaves, is full, or is too close to others: a learner elsewhere ─► enter
-//                   the joint state ─► a demoted leader hands over ─► leave it ─► the old peer, a learner now, goes
+//   a move          from a store that leaves, is full, or is too close to others: a learner elsewhere
+//                   ─► enter the joint state ─► a demoted leader hands over ─► leave the joint state
+//                   ─► the old peer, a learner now, goes
 
 import { isJoint, type PeerChange, staysVoter } from "./change-peers.ts";
 import type { Peer, PeerId, Region, StoreId } from "./region.ts";
@@ -17,6 +19,8 @@ export interface PlacedStore {
   readonly isUp: boolean;
   /** Its peers are to be elsewhere: it was away for too long, or leaves the cluster. */
   readonly isLeaving: boolean;
+  /** It keeps its peers, and is to lead none of them. */
+  readonly isEvicted?: boolean;
   /** How many it has, and how many of them lead. */
   readonly peers: number;
   readonly leaders: number;
@@ -80,6 +84,9 @@ export function nextOrder(
     const store = storeOf(peer);
     return store === undefined ? [] : [{ peer, store }];
   });
+  const isEvicted = placed.some((each) => each.store.id === led.leader && !mayLead(each));
+  const eviction = isEvicted ? handOver(led, placed.filter(mayLead)) : null;
+  if (eviction !== null) return eviction;
   if (isJoint(region.peers)) return leaveJoint(led, placed);
   const learner = region.peers.find(({ role }) => role === "learner");
   if (learner !== undefined) return settleLearner(led, learner, { placed, replicas });
@@ -101,18 +108,21 @@ export function nextOrder(
   return shareLeaders(led, staying);
 }
 
+const mayLead = ({ store }: Placed): boolean => store.isEvicted !== true;
+
 const addTo = ({ id }: PlacedStore): PeerWish => ({ type: "add", storeId: id });
 
 /** Always forward: the new voters alone have a quorum whenever the joint state has one. */
 function leaveJoint(led: LedRegion, placed: readonly Placed[]): PeerWish | null {
   const leader = led.region.peers.find(({ storeId }) => storeId === led.leader);
   if (leader?.role !== "demoting-voter") return { type: "leave-joint" };
-  return handOver(led, placed);
+  // Rather an evicted store than a joint state without end, in which no peer could be repaired.
+  return handOver(led, placed.filter(mayLead)) ?? handOver(led, placed);
 }
 
 /**
- * Nothing tells a new learner from a demoted voter, and nothing has to: it gets a vote if the region is better
- * off so, and is removed if not.
+ * Nothing tells a new learner from a demoted voter, and nothing has to: it gets a vote if the region is
+ * better off so, and is removed if not.
  */
 function settleLearner(
   led: LedRegion,
@@ -172,7 +182,7 @@ function remove(led: LedRegion, peer: Peer, placed: readonly Placed[]): PeerWish
   if (isNeeded) return null;
   if (peer.storeId !== leader) return { type: "remove", peer: peer.id };
   const heirs = others.filter(({ store }) => !store.isLeaving);
-  return handOver(led, heirs);
+  return handOver(led, heirs.filter(mayLead));
 }
 
 function isReady({ peer, store }: Placed, pending: readonly PeerId[]): boolean {
@@ -207,7 +217,7 @@ function isBetter(
 
 function shareLeaders({ leader, pending }: LedRegion, staying: readonly Placed[]): PeerWish | null {
   const now = staying.find(({ store }) => store.id === leader);
-  const ready = staying.filter((each) => isReady(each, pending));
+  const ready = staying.filter((each) => mayLead(each) && isReady(each, pending));
   const next = least(ready, ({ store }) => [store.leaders, store.id]);
   if (now === undefined || next === null || next.store.leaders + 2 > now.store.leaders) return null;
   return { type: "hand-over", peer: next.peer.id };
