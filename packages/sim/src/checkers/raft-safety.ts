@@ -6,7 +6,7 @@
 
 import type { Envelope } from "@sampan/kv/store";
 
-type Message = Envelope["message"];
+type Message = Pick<Envelope["message"], "commit" | "entries" | "from" | "index" | "logTerm" | "term" | "type">;
 
 interface SeenEntry {
   readonly data: Uint8Array;
@@ -17,7 +17,7 @@ export class RaftSafety {
   readonly #groups = new Map<number, GroupHistory>();
 
   /** To be given every message that is sent. Null: it breaks no promise. */
-  check({ group, message }: Pick<Envelope, "group" | "message">): string | null {
+  check({ group, message }: { readonly group: number; readonly message: Message }): string | null {
     // Region 0 is none: stores say by it that they live.
     if (group === 0 || (message.type !== "append" && message.type !== "heartbeat")) return null;
     const history = this.#groups.get(group) ?? new GroupHistory();

@@ -5,6 +5,7 @@ import { assert, type Env, errorCode } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { StoreId } from "@sampan/kv/core";
 import type { Engine } from "@sampan/kv/engine";
+import type { PageQuestion } from "@sampan/kv/pd";
 import { tikvpb } from "@sampan/kv/proto";
 import { routes } from "@sampan/kv/rpc";
 import {
@@ -103,6 +104,7 @@ export class Stores {
       for (const fault of plan) if (fault.atMs > joinsMs) machine.apply(fault);
     }
     if (this.#settings.stores > replicas && random.int(2) === 0) this.#planRemoval(durationMs);
+    if (random.int(4) === 0) this.#planEviction(durationMs);
   }
 
   /** Copies of this moment, of those that stay in the cluster. */
@@ -124,13 +126,27 @@ export class Stores {
   }
 
   #planRemoval(durationMs: number): void {
+    this.#planOrder("remove-node", durationMs, (id) => {
+      this.#leaving = id;
+      return { method: "DELETE", path: `/pd/api/v1/store/${id}` };
+    });
+  }
+
+  #planEviction(durationMs: number): void {
+    this.#planOrder("evict-leader", durationMs, (id) => {
+      const body = `{"name": "evict-leader-scheduler", "store_id": ${id}}`;
+      return { method: "POST", path: "/pd/api/v1/schedulers", body };
+    });
+  }
+
+  /** An operator's, about any store and at any time. */
+  #planOrder(type: string, durationMs: number, order: (id: StoreId) => PageQuestion): void {
     const { random } = this.#world.env;
     const { drivers, faults } = this.#parts;
     const id = 1 + random.int(this.#settings.stores);
     const atMs = random.fraction() * durationMs;
-    faults.schedule(this.#world.env, { type: "remove-node", of: hostOf(id), atMs }, () => {
-      this.#leaving = id;
-      void drivers.order({ method: "DELETE", path: `/pd/api/v1/store/${id}` });
+    faults.schedule(this.#world.env, { type, of: hostOf(id), atMs }, () => {
+      void drivers.order(order(id));
     });
   }
 
