@@ -1,5 +1,6 @@
 // The face of the package: the contracts of the world, the kinds of error, and results.
 
+export { withAnySignal } from "./any-signal.ts";
 export type {
   Clock,
   Counter,

@@ -51,22 +51,18 @@ export class Patience {
   /** Waits for what others do, as long as patience lasts; how that ends says nothing to this one. */
   async await(others: Promise<unknown>): Promise<void> {
     const { clock } = this.#env;
-    const over = new AbortController();
-    const leftMs = this.#untilMs - clock.monotonic();
-    const signal =
-      this.signal === undefined ? over.signal : AbortSignal.any([over.signal, this.signal]);
-    const end = clock.sleep(Math.max(leftMs, 0), signal).then(
-      () => true,
-      () => false,
-    );
-    const isOver = await Promise.race([
-      others.then(
-        () => false,
-        () => false,
-      ),
-      end,
-    ]);
-    over.abort();
+    const isOver = await new Promise<boolean>((resolve) => {
+      const end = (isLate: boolean): void => {
+        timer.cancel();
+        this.signal?.removeEventListener("abort", endInTime);
+        resolve(isLate);
+      };
+      const endInTime = (): void => end(false);
+      const timer = clock.timer(this.#untilMs - clock.monotonic(), () => end(true));
+      this.signal?.addEventListener("abort", endInTime);
+      others.then(endInTime, endInTime);
+      if (this.signal?.aborted) endInTime();
+    });
     this.signal?.throwIfAborted();
     if (isOver) throw new IoError("unavailable", "others waited for the same, and nobody answered");
   }

@@ -55,18 +55,18 @@ export class StoreLink {
         await this.#untilWoken();
         continue;
       }
-      const broken = new AbortController();
+      let isBroken = false;
       let connection: RpcConnection | null = null;
       try {
         connection = await this.#parts.connect();
         const { Deliver } = connection.client(Replication);
-        const frames = this.#frames(AbortSignal.any([signal, broken.signal]));
+        const frames = this.#frames(() => isBroken || signal.aborted);
         for await (const _ of Deliver(frames, { signal }));
       } catch (error) {
         if (signal.aborted) return;
         this.#env.log.debug("a store is not reached", { error: errorMessage(error) });
       } finally {
-        broken.abort();
+        isBroken = true;
         this.#wake();
         connection?.close();
       }
@@ -82,8 +82,8 @@ export class StoreLink {
     });
   }
 
-  async *#frames(signal: AbortSignal): AsyncGenerator<Draft<MessageFrame>> {
-    while (!signal.aborted) {
+  async *#frames(isOver: () => boolean): AsyncGenerator<Draft<MessageFrame>> {
+    while (!isOver()) {
       if (this.#waiting.length === 0 && this.#snapshots.isIdle) {
         await this.#untilWoken();
         continue;

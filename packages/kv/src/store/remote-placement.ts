@@ -1,7 +1,7 @@
 // The placement driver of other processes, by its calls. What it knows of the regions it is told again on
 // each new stream, so that neither side's restart leaves it with less, nor does another leader.
 
-import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import {
   composeTimestamp,
   type Leading,
@@ -109,17 +109,20 @@ export async function connectPlacement<Leader extends DriverLeader>(
       }
     },
     async run(commands, signal) {
+      const obeyAll = async (pd: Leader["pd"], over: AbortSignal): Promise<void> => {
+        for await (const order of pd.RegionHeartbeat(beats(), { signal: over })) {
+          const region = known.get(Number(order.regionId))?.region;
+          if (region !== undefined) await obey(env, commands, { order, region });
+        }
+      };
       let isLost = false;
       while (!signal.aborted) {
         const start = env.clock.monotonic();
         let leader: Leader | null = null;
         try {
           leader = await calls.leader();
-          const over = AbortSignal.any([signal, leader.lost]);
-          for await (const order of leader.pd.RegionHeartbeat(beats(), { signal: over })) {
-            const region = known.get(Number(order.regionId))?.region;
-            if (region !== undefined) await obey(env, commands, { order, region });
-          }
+          const { lost, pd } = leader;
+          await withAnySignal([signal, lost], (over) => obeyAll(pd, over));
         } catch (error) {
           if (signal.aborted) return;
           if (leader !== null) calls.lose(leader);
