@@ -1,4 +1,4 @@
-// Sleeping is a timer and a signal, in every world the same.
+// Sleeping is a timer and a signal.
 
 import type { Clock } from "./env.ts";
 

@@ -4,7 +4,7 @@ import { EventHeap, type SimulatedEvent } from "./event-heap.ts";
 import { createSimulatedRandom } from "./random.ts";
 
 function event(dueMs: number, sequence: number): SimulatedEvent {
-  return { dueMs, sequence, process: "test", cancelled: false, fire: () => undefined };
+  return { dueMs, sequence, cancelled: false };
 }
 
 test("events come out by time, then by the order of scheduling", () => {

@@ -5,15 +5,13 @@ export interface SimulatedEvent {
   readonly dueMs: number;
   /** Counts up over the whole world: no two events are equal, so that the order is total. */
   readonly sequence: number;
-  readonly process: string;
-  fire(): void;
   cancelled: boolean;
 }
 
-export class EventHeap {
-  readonly #events: SimulatedEvent[] = [];
+export class EventHeap<Event extends SimulatedEvent> {
+  readonly #events: Event[] = [];
 
-  push(event: SimulatedEvent): void {
+  push(event: Event): void {
     const events = this.#events;
     let at = events.length;
     while (at > 0) {
@@ -27,12 +25,12 @@ export class EventHeap {
   }
 
   /** The next event that was not cancelled, without taking it out; null when there is none. */
-  peek(): SimulatedEvent | null {
+  peek(): Event | null {
     while (this.#events[0]?.cancelled === true) this.#removeFirst();
     return this.#events[0] ?? null;
   }
 
-  pop(): SimulatedEvent | null {
+  pop(): Event | null {
     const first = this.peek();
     if (first !== null) this.#removeFirst();
     return first;

@@ -66,5 +66,7 @@ function keyOf(metric: Metric, labels: Labels): string {
   for (const name of Object.keys(labels)) {
     assert(metric.labels.includes(name), `label ${name} was not declared`);
   }
-  return JSON.stringify(metric.labels.map((name) => labels[name] ?? ""));
+  let key = "";
+  for (const name of metric.labels) key += `${labels[name] ?? ""}\0`;
+  return key;
 }

@@ -5,7 +5,7 @@
 
 import { createHash } from "node:crypto";
 import type { Random } from "../env.ts";
-import { assert } from "../errors.ts";
+import { AssertionError } from "../errors.ts";
 
 const wordRange = 2 ** 32;
 
@@ -55,7 +55,8 @@ function rotateLeft(word: number, bits: number): number {
 
 /** Draws again above the last multiple of `below`, so that every number is equally likely. */
 function randomInt(word: () => number, below: number): number {
-  assert(Number.isInteger(below) && below >= 1 && below <= wordRange, `a number below ${below}`);
+  const isInRange = Number.isInteger(below) && below >= 1 && below <= wordRange;
+  if (!isInRange) throw new AssertionError(`a number below ${below}`);
   const limit = wordRange - (wordRange % below);
   for (;;) {
     const drawn = word();

@@ -44,7 +44,7 @@ test("the same seed gives the same run, another seed another", async () => {
 test("the trace of a seed is the same on every machine and in every release of Node", async () => {
   const world = createSimulatedWorld(42);
   await bustle(world);
-  assert.equal(world.traceHash().slice(0, 16), "f3b92fa3086b5531");
+  assert.equal(world.traceHash().slice(0, 16), "97a1d63c439072da");
 });
 
 test("a year passes at once", async () => {
@@ -200,4 +200,12 @@ test("a process that is paused does afterwards what was due, and the others go o
   await world.runUntilIdle();
   const late = ["other 10", "other 20", "paused 10", "paused 20", "paused 200", "other 200"];
   assert.deepEqual(done, late);
+});
+
+test("a timer that a pause has put off can still be cancelled", async () => {
+  const world = createSimulatedWorld(1);
+  const late = world.env.clock.timer(20, () => assert.fail("it was cancelled"));
+  world.env.clock.timer(10, () => late.cancel());
+  world.main.pause(100);
+  await world.runUntilIdle();
 });

@@ -8,14 +8,14 @@
 // worker threads, asynchronous crypto) answers at moments of the machine's choosing and has no
 // place in a simulated process.
 
-import { createHash } from "node:crypto";
 import type { Clock, Env, Timer } from "../env.ts";
-import { assert } from "../errors.ts";
-import { sleepOn } from "../sleep.ts";
+import { AssertionError, assert } from "../errors.ts";
 import { EventHeap, type SimulatedEvent } from "./event-heap.ts";
 import { createSimulatedLog, type LogLine, renderLine } from "./log.ts";
 import { createSimulatedMetrics, type SimulatedMetrics } from "./metrics.ts";
 import { createSimulatedRandom, type SimulatedRandom } from "./random.ts";
+import { Sleepers } from "./sleepers.ts";
+import { Trace } from "./trace.ts";
 
 export interface WorldOptions {
   /** Switch on, by seed, a quarter of the sites that ask `buggify`; false when not given. */
@@ -78,7 +78,6 @@ const eventsPerRunMax = 50_000_000;
 /** The wall clock at the start: a moment in November 2023. */
 const wallStartMs = 1_700_000_000_000;
 const callsAtOnce = 64;
-const tracedMax = 65_536;
 const buggifySiteChance = 0.25;
 const buggifyFireChance = 0.25;
 
@@ -92,10 +91,9 @@ class World implements SimulatedWorld {
   readonly lines: LogLine[] = [];
   readonly marks = new Map<string, number>();
   readonly #buggify: boolean;
-  readonly #heap = new EventHeap();
-  readonly #hash = createHash("sha256");
-  /** What the hash is yet to be given: many small pieces cost more than one. */
-  #traced = "";
+  readonly #heap = new EventHeap<TimerEvent>();
+  readonly #trace = new Trace();
+  readonly #sleepers = new Sleepers();
   readonly #streams: SimulatedRandom[] = [];
   readonly #sites = new Map<string, BuggifySite>();
   readonly #names = new Set<string>();
@@ -123,8 +121,8 @@ class World implements SimulatedWorld {
     assert(!this.#names.has(name), `a process ${name} was there before; number them`);
     this.#names.add(name);
     const metrics = createSimulatedMetrics();
-    const life = { alive: true, pausedUntilMs: 0, wallOffsetMs: 0 };
-    const clock = this.#clock(name, life);
+    const life = { id: this.#names.size, alive: true, pausedUntilMs: 0, wallOffsetMs: 0 };
+    const clock = this.#clock(life);
     const log = createSimulatedLog({
       line: (level, message, fields) =>
         this.#line({ atMs: this.#nowMs, process: name, level, message, fields }),
@@ -172,20 +170,11 @@ class World implements SimulatedWorld {
   }
 
   trace(fact: string): void {
-    this.#record(`fact ${fact}\n`);
+    this.#trace.addLine(`fact ${fact}`);
   }
 
   traceHash(): string {
-    const hash = this.#hash.copy().update(this.#traced);
-    for (const stream of this.#streams) hash.update(`${stream.state()}\n`);
-    return hash.digest("hex");
-  }
-
-  #record(text: string): void {
-    this.#traced += text;
-    if (this.#traced.length < tracedMax) return;
-    this.#hash.update(this.#traced);
-    this.#traced = "";
+    return this.#trace.digest(this.#streams.map((stream) => stream.state()).join("\n"));
   }
 
   async #run(isDone: () => boolean, endMs: number): Promise<void> {
@@ -208,48 +197,41 @@ class World implements SimulatedWorld {
     }
   }
 
-  #fire(event: SimulatedEvent): void {
+  #fire(event: TimerEvent): void {
+    const { dueMs, fire, life, sequence } = event;
     this.#heap.pop();
-    this.#nowMs = event.dueMs;
-    event.cancelled = true;
-    this.#record(`event ${event.sequence} ${event.dueMs} ${event.process}\n`);
-    event.fire();
+    this.#nowMs = dueMs;
+    this.#trace.addEvent(sequence, dueMs, life.id);
+    if (!life.alive) return;
+    if (dueMs < life.pausedUntilMs) this.#schedule(event, life.pausedUntilMs);
+    else fire();
   }
 
-  #clock(process: string, life: ProcessLife): Clock {
+  #schedule(event: TimerEvent, dueMs: number): void {
+    event.dueMs = dueMs;
+    event.sequence = this.#scheduled;
+    this.#scheduled += 1;
+    if (event.life.alive) this.#heap.push(event);
+  }
+
+  #clock(life: ProcessLife): Clock {
     const timer = (ms: number, fire: () => void): Timer => {
-      assert(Number.isFinite(ms), `a timer of ${ms} ms`);
-      const dueMs = this.#nowMs + Math.max(ms, 0);
-      const event: SimulatedEvent = {
-        dueMs,
-        sequence: this.#scheduled,
-        process,
-        cancelled: !life.alive,
-        fire: () => {
-          if (!life.alive) return;
-          if (this.#nowMs < life.pausedUntilMs) timer(life.pausedUntilMs - this.#nowMs, fire);
-          else fire();
-        },
-      };
-      this.#scheduled += 1;
-      this.#heap.push(event);
-      return {
-        cancel: () => {
-          event.cancelled = true;
-        },
-      };
+      if (!Number.isFinite(ms)) throw new AssertionError(`a timer of ${ms} ms`);
+      const event = new TimerEvent(life, fire);
+      this.#schedule(event, this.#nowMs + Math.max(ms, 0));
+      return event;
     };
     return {
       now: () => wallStartMs + Math.floor(this.#nowMs) + life.wallOffsetMs,
       monotonic: () => this.#nowMs,
       timer,
-      sleep: (ms, signal) => sleepOn(timer, ms, signal),
+      sleep: (ms, signal) => this.#sleepers.sleep(timer, ms, signal),
     };
   }
 
   #line(line: LogLine): void {
     const text = renderLine(line);
-    this.#record(`line ${text}\n`);
+    this.#trace.addLine(`line ${text}`);
     this.lines.push(line);
     if (this.lines.length > linesMax) this.lines.shift();
     const isFailure = line.level === "error" && !this.#expected.some((each) => each.test(text));
@@ -257,7 +239,7 @@ class World implements SimulatedWorld {
   }
 
   #mark(name: string): void {
-    this.#record(`mark ${name}\n`);
+    this.#trace.addLine(`mark ${name}`);
     this.marks.set(name, (this.marks.get(name) ?? 0) + 1);
   }
 
@@ -293,9 +275,28 @@ interface BuggifySite {
 }
 
 interface ProcessLife {
+  readonly id: number;
   alive: boolean;
   pausedUntilMs: number;
   wallOffsetMs: number;
+}
+
+/** A pause puts the same event into the heap again, so that it can still be cancelled. */
+class TimerEvent implements SimulatedEvent, Timer {
+  readonly life: ProcessLife;
+  readonly fire: () => void;
+  dueMs = 0;
+  sequence = 0;
+  cancelled = false;
+
+  constructor(life: ProcessLife, fire: () => void) {
+    this.life = life;
+    this.fire = fire;
+  }
+
+  cancel(): void {
+    this.cancelled = true;
+  }
 }
 
 /**
