@@ -63,10 +63,13 @@ export interface Message {
 
 export type MessageFields = Partial<Omit<Message, "type" | "to">>;
 
+/** Its maker may still change it. */
+type UnsentMessage = { -readonly [Name in keyof Message]: Message[Name] };
+
 const none = [] as const;
 
 /** What is not given is 0, nobody or nothing. */
-export function newMessage(type: MessageType, to: PeerId, fields: MessageFields): Message {
+export function newMessage(type: MessageType, to: PeerId, fields: MessageFields): UnsentMessage {
   return {
     type,
     from: fields.from ?? nobody,

@@ -120,7 +120,7 @@ export class RaftNode {
   /** What another peer has sent, or this one's own disk. */
   step(message: Message): Refusal | null {
     const { from, type } = message;
-    if (type.startsWith("storage-") && !isStorageThread(from)) return "local-message";
+    if (!isStorageThread(from) && type.startsWith("storage-")) return "local-message";
     if (isResponse(type) && !this.#raft.members.progress.has(from)) return "unknown-peer";
     return step(this.#raft, message) ? null : "proposal-dropped";
   }
@@ -176,7 +176,7 @@ export class RaftNode {
     const { hardState, log } = raft;
     const entries = log.tail.nextEntries();
     const before = this.#hardState;
-    const work = {
+    const ready = {
       softState: this.#isSoftStateOld ? null : this.#softStateNow,
       hardState: isSame(hardState, before) || isEmpty(hardState) ? null : hardState,
       readStates: raft.readStates,
@@ -184,10 +184,11 @@ export class RaftNode {
       snapshot: log.tail.nextSnapshot(),
       committedEntries: log.nextCommitted(!this.#isAsync),
       messages: raft.messages,
+      mustSync: needsSync(hardState, before, entries.length),
     };
-    const messages = [...raft.messages, ...this.#messagesOfDisk(work)];
-    this.#accept(work);
-    return { ...work, messages, mustSync: needsSync(hardState, before, entries.length) };
+    for (const message of this.#messagesOfDisk(ready)) ready.messages.push(message);
+    this.#accept(ready);
+    return ready;
   }
 
   /** Ticks until it campaigns, if it hears no leader; drawn by lot again with its next role. */
@@ -223,14 +224,14 @@ export class RaftNode {
   }
 
   /** Either work for the disk, with what may be said after it; or that, as `ready` is done in its order. */
-  #messagesOfDisk(work: Omit<Ready, "mustSync">): readonly Message[] {
+  #messagesOfDisk(work: Ready): readonly Message[] {
     const raft = this.#raft;
     if (!this.#isAsync) return raft.messagesAfterAppend.filter(({ to }) => to !== raft.id);
     const messages = [appendWork(raft, work), applyWork(raft, work.committedEntries)];
     return messages.filter((message) => message !== null);
   }
 
-  #accept({ committedEntries, hardState, snapshot, softState }: Omit<Ready, "mustSync">): void {
+  #accept({ committedEntries, hardState, snapshot, softState }: Ready): void {
     const raft = this.#raft;
     if (!this.#isAsync) {
       const own = raft.messagesAfterAppend.filter(({ to }) => to === raft.id);

@@ -114,12 +114,14 @@ export class Raft {
   }
 
   send(type: MessageType, to: PeerId, fields: MessageFields = {}): void {
-    const message = newMessage(type, to, { term: this.#term, ...fields, from: this.id });
+    const message = newMessage(type, to, fields);
+    message.from = this.id;
+    message.term = fields.term ?? this.#term;
     if (restsOnDisk(type)) {
       this.messagesAfterAppend.push(message);
       return;
     }
-    assert(to !== this.id, `raft: ${type} to itself`);
+    assert(to !== this.id, "raft: a message to itself");
     this.messages.push(message);
   }
 

@@ -2,7 +2,7 @@
 // to the disk, in one write and synced where `mustSync` says so; then `messages` are sent, and
 // `committedEntries` applied.
 
-import type { Entry, PeerId } from "./entry.ts";
+import { type Entry, nobody, type PeerId } from "./entry.ts";
 import type { Role } from "./event.ts";
 import type { HardState, Snapshot } from "./log/storage.ts";
 import type { Message } from "./message.ts";
@@ -41,7 +41,7 @@ export function needsSync(now: HardState, before: HardState, entries: number): b
 }
 
 /** Null: nothing has to be written, and no answer waits for what is being written. */
-export function appendWork(raft: Raft, ready: Omit<Ready, "mustSync">): Message | null {
+export function appendWork(raft: Raft, ready: Ready): Message | null {
   const { entries, hardState, snapshot } = ready;
   const responses = raft.messagesAfterAppend;
   const isIdle = entries.length === 0 && hardState === null && snapshot === null;
@@ -50,7 +50,9 @@ export function appendWork(raft: Raft, ready: Omit<Ready, "mustSync">): Message 
   return newMessage("storage-append", appendThread, {
     from: raft.id,
     entries,
-    ...(hardState ?? {}),
+    term: hardState?.term ?? 0,
+    vote: hardState?.vote ?? nobody,
+    commit: hardState?.commit ?? 0,
     snapshot,
     // Its own votes and appends first: they still find the entries in memory.
     responses: answer === null ? responses : [...responses, answer],
@@ -69,7 +71,8 @@ export function appendAnswer(raft: Raft, snapshot: Snapshot | null): Message | n
   return newMessage("storage-append-response", raft.id, {
     from: appendThread,
     term: raft.term,
-    ...(hasTail ? { index: last.index, logTerm: last.term } : {}),
+    index: hasTail ? last.index : 0,
+    logTerm: hasTail ? last.term : 0,
     snapshot,
   });
 }
