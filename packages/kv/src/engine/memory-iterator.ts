@@ -2,10 +2,11 @@
 // and over, so that code which keeps a row without copying it fails on the twin too.
 
 import { assert } from "@sampan/env";
+import { compareKeys } from "./compare-keys.ts";
 import type { EngineIterator, IterateOptions, Maybe } from "./engine.ts";
 import { MapCursor, type MapEntry, type MapView } from "./sorted-map.ts";
 
-const capacityBytesFirst = 256;
+const noPage = Buffer.alloc(0);
 
 /** What the engine says at each step: a promise stands for a read that waits, or never comes. */
 export interface IteratorGate {
@@ -15,9 +16,9 @@ export interface IteratorGate {
 
 export class MemoryIterator implements EngineIterator {
   readonly #gate: IteratorGate;
-  readonly #options: IterateOptions;
+  readonly #options: Omit<IterateOptions, "snapshot">;
   readonly #cursor: MapCursor;
-  #page: Buffer = Buffer.alloc(capacityBytesFirst);
+  #page: Buffer = noPage;
   #keyBytes = 0;
   #valueBytes = 0;
   #isOnRow = false;
@@ -27,7 +28,8 @@ export class MemoryIterator implements EngineIterator {
     this.#gate = gate;
     // The bounds are the caller's again when `iterate` has answered.
     this.#options = {
-      ...options,
+      reverse: options.reverse,
+      keysOnly: options.keysOnly ?? false,
       lower: Buffer.from(options.lower),
       upper: options.upper === null ? null : Buffer.from(options.upper),
     };
@@ -56,10 +58,10 @@ export class MemoryIterator implements EngineIterator {
     this.#forget();
     const { lower, upper, reverse } = this.#options;
     if (!reverse) {
-      this.#cursor.seek(Buffer.compare(key, lower) < 0 ? lower : key);
+      this.#cursor.seek(compareKeys(key, lower) < 0 ? lower : key);
       return;
     }
-    if (upper !== null && Buffer.compare(key, upper) >= 0) this.#toStart();
+    if (upper !== null && compareKeys(key, upper) >= 0) this.#toStart();
     // An entry with this very key belongs to it: the next thing behind it is the key with a 0.
     else this.#cursor.seek(Buffer.concat([key, Buffer.of(0)]));
   }
@@ -95,17 +97,17 @@ export class MemoryIterator implements EngineIterator {
 
   #isInside({ key }: MapEntry): boolean {
     const { lower, upper } = this.#options;
-    if (Buffer.compare(key, lower) < 0) return false;
-    return upper === null || Buffer.compare(key, upper) < 0;
+    if (compareKeys(key, lower) < 0) return false;
+    return upper === null || compareKeys(key, upper) < 0;
   }
 
   #show({ key, value }: MapEntry): void {
     this.#keyBytes = key.length;
     this.#valueBytes = this.#options.keysOnly === true ? 0 : value.length;
     const bytes = this.#keyBytes + this.#valueBytes;
-    if (bytes > this.#page.length) this.#page = Buffer.alloc(2 * bytes);
-    key.copy(this.#page, 0);
-    value.copy(this.#page, this.#keyBytes, 0, this.#valueBytes);
+    if (bytes > this.#page.length) this.#page = Buffer.allocUnsafe(2 * bytes);
+    this.#page.set(key);
+    if (this.#valueBytes > 0) this.#page.set(value, this.#keyBytes);
     this.#isOnRow = true;
   }
 

@@ -114,10 +114,10 @@ class Twin implements MemoryEngine {
 
   first(
     family: Family,
-    bounds: EngineBounds,
+    { lower, upper }: EngineBounds,
     snapshot: EngineSnapshot | null,
   ): Maybe<EngineRow | null> {
-    const rows = this.iterate(family, { ...bounds, reverse: false, snapshot });
+    const rows = this.iterate(family, { lower, upper, reverse: false, snapshot });
     const take = (isRow: boolean): EngineRow | null => {
       const row = isRow ? { key: Buffer.from(rows.key), value: Buffer.from(rows.value) } : null;
       rows.close();
@@ -229,7 +229,9 @@ class Twin implements MemoryEngine {
       for (const entry of entries) applyEntry(maps, entry);
       this.#images.push(imageOf(maps));
     }
-    this.#images = this.#images.slice(-unsyncedImagesMax);
+    if (this.#images.length > unsyncedImagesMax) {
+      this.#images = this.#images.slice(-unsyncedImagesMax);
+    }
   }
 
   /** All that was applied by now is on the disk when this is over. */

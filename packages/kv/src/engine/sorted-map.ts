@@ -2,6 +2,8 @@
 // in one array, copied when they are changed for the first time after a view was taken. Two
 // searches by halves find a key; a change copies one leaf and, at most, the array.
 
+import { compareKeys } from "./compare-keys.ts";
+
 export interface MapEntry {
   readonly key: Buffer;
   readonly value: Buffer;
@@ -50,8 +52,8 @@ export class SortedMap {
     const leafIndex = leafOf(this.#leaves, key);
     const { entries } = this.#ownLeaf(leafIndex);
     const at = lowerBound(entries, key);
-    const isThere = entries[at]?.key.equals(key) ?? false;
-    entries.splice(at, isThere ? 1 : 0, { key, value });
+    if (at === entries.length || hasKey(entries[at], key)) entries[at] = { key, value };
+    else entries.splice(at, 0, { key, value });
     if (entries.length <= leafEntriesMax) return;
     // Keys that come in order leave full leaves behind.
     const isAppend = at === entries.length - 1 && leafIndex === this.#leaves.length - 1;
@@ -62,7 +64,7 @@ export class SortedMap {
     if (this.#leaves.length === 0) return;
     const leafIndex = leafOf(this.#leaves, key);
     const at = lowerBound(this.#leaves[leafIndex]?.entries ?? [], key);
-    if (this.#leaves[leafIndex]?.entries[at]?.key.equals(key) !== true) return;
+    if (!hasKey(this.#leaves[leafIndex]?.entries[at], key)) return;
     this.#ownLeaf(leafIndex).entries.splice(at, 1);
     this.#dropEmpty(leafIndex);
   }
@@ -109,7 +111,11 @@ export class SortedMap {
 export function getFrom(view: MapView, key: Uint8Array): Buffer | null {
   const { entries } = view[leafOf(view, key)] ?? { entries: [] };
   const entry = entries[lowerBound(entries, key)];
-  return entry?.key.equals(key) ? entry.value : null;
+  return hasKey(entry, key) ? entry.value : null;
+}
+
+function hasKey(entry: MapEntry | undefined, key: Uint8Array): entry is MapEntry {
+  return entry !== undefined && compareKeys(entry.key, key) === 0;
 }
 
 /** A place between the entries of a view. */
@@ -168,7 +174,7 @@ function leafOf(view: MapView, key: Uint8Array): number {
   while (low < high) {
     const middle = (low + high + 1) >>> 1;
     const first = view[middle]?.entries[0];
-    if (first !== undefined && Buffer.compare(first.key, key) <= 0) low = middle;
+    if (first !== undefined && compareKeys(first.key, key) <= 0) low = middle;
     else high = middle - 1;
   }
   return low;
@@ -181,7 +187,7 @@ function lowerBound(entries: readonly MapEntry[], key: Uint8Array): number {
   while (low < high) {
     const middle = (low + high) >>> 1;
     const entry = entries[middle];
-    if (entry !== undefined && Buffer.compare(entry.key, key) < 0) low = middle + 1;
+    if (entry !== undefined && compareKeys(entry.key, key) < 0) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -13,7 +13,7 @@ import { type Family, families, type WriteBatch } from "./engine.ts";
 const headerBytes = 12;
 const countOffset = 8;
 /** Below half of Node's buffer pool, so that a small batch takes a slice of it. */
-const capacityBytesFirst = 1024;
+const capacityBytesFirst = 256;
 /** Tag, family and two lengths at their longest. */
 const entryOverheadBytesMax = 1 + 1 + 5 + 5;
 
@@ -51,7 +51,7 @@ export function createWriteBatch(): WriteBatch {
 
 // hot path
 class EncodedWriteBatch implements WriteBatch {
-  #buffer: Buffer = Buffer.allocUnsafe(capacityBytesFirst).fill(0, 0, countOffset);
+  #buffer: Buffer = Buffer.allocUnsafe(capacityBytesFirst);
   #length = headerBytes;
   #count = 0;
 
@@ -95,6 +95,7 @@ class EncodedWriteBatch implements WriteBatch {
   }
 
   encoded(): Buffer {
+    for (let at = 0; at < countOffset; at++) this.#buffer[at] = 0;
     this.#buffer.writeUInt32LE(this.#count, countOffset);
     return this.#buffer.subarray(0, this.#length);
   }
@@ -229,7 +230,7 @@ class BatchReader {
   #family(): Family {
     const id = this.#varint();
     const family = familiesById[id];
-    assert(family !== undefined, `write batch: unknown family id ${id}`);
+    if (family === undefined) throw new AssertionError(`write batch: unknown family id ${id}`);
     return family;
   }
 

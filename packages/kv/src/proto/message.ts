@@ -77,33 +77,28 @@ interface Compilers {
 /** Most programs use few of the messages: their code is made when it is needed. */
 function framed<Value>(name: string, fields: Fields, compilers: Compilers): Message<Value> {
   checkFields(fields);
-  let compiledRead: Read | null = null;
-  let compiledWrite: Write | null = null;
-
-  function read(reader: WireReader, end: number): Value {
-    compiledRead ??= compilers.read(fields);
-    return compiledRead(reader, end) as Value;
-  }
-
-  function write(writer: WireWriter, value: Draft<Value>): void {
-    compiledWrite ??= compilers.write(fields);
-    compiledWrite(writer, value);
-  }
-
-  return {
+  // The code takes the place of the method that made it, so that V8 can inline it in other messages.
+  const self: Message<Value> = {
     name,
-    read,
-    write,
+    read(reader, end) {
+      self.read = compilers.read(fields) as Message<Value>["read"];
+      return self.read(reader, end);
+    },
+    write(writer, value) {
+      self.write = compilers.write(fields);
+      self.write(writer, value);
+    },
     decode(bytes) {
       const reader = new WireReader(bytes, elementsMax);
-      const value = read(reader, bytes.length);
+      const value = self.read(reader, bytes.length);
       if (reader.failure === null) return ok(value);
       return err({ code: "malformed-message", text: `${name}: ${reader.failure}` });
     },
     encode(value) {
       const writer = new WireWriter();
-      write(writer, value);
+      self.write(writer, value);
       return writer.finish();
     },
   };
+  return self;
 }

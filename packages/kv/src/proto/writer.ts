@@ -2,7 +2,7 @@
 // Writes protobuf's primitives from the last byte to the first. A message's length stands before it,
 // and is known only when the message is written: backwards, nothing is measured or moved.
 
-const bytesFirst = 1024;
+const bytesFirst = 256;
 
 /** Of one number at a time, and of all writers: to make one costs as much as to write a small message. */
 const scratch = new DataView(new ArrayBuffer(8));
@@ -71,7 +71,10 @@ export class WireWriter {
   #reserve(count: number): void {
     if (this.#start >= count) return;
     const written = this.length;
-    const grown = Buffer.allocUnsafe(Math.max(this.#bytes.length * 2, written + count));
+    // With room for the lengths and tags that come before a long value.
+    const grown = Buffer.allocUnsafe(
+      Math.max(this.#bytes.length * 2, written + count + bytesFirst),
+    );
     const start = grown.length - written;
     this.#bytes.copy(grown, start, this.#start);
     this.#bytes = grown;
