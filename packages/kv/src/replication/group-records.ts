@@ -37,11 +37,13 @@ export function putNewGroup(
 
 const part = { entry: 1, hardState: 2, applied: 3, start: 4 } as const;
 const numberBytes = 8;
+const prefixBytes = 3 + numberBytes;
 
-function keyOf(group: GroupId, kind: number): Buffer {
-  const key = Buffer.alloc(3 + numberBytes, 0x01);
+function keyOf(group: GroupId, kind: number, bytes = prefixBytes): Buffer {
+  const key = Buffer.allocUnsafe(bytes);
+  key[0] = 0x01;
   key[1] = 0x02;
-  key.writeBigUInt64BE(BigInt(group), 2);
+  writeNumber(key, group, 2);
   key[2 + numberBytes] = kind;
   return key;
 }
@@ -51,9 +53,9 @@ export const appliedKey = (group: GroupId): Buffer => keyOf(group, part.applied)
 export const startKey = (group: GroupId): Buffer => keyOf(group, part.start);
 
 export function entryKey(group: GroupId, index: Index): Buffer {
-  const place = Buffer.alloc(numberBytes);
-  place.writeBigUInt64BE(BigInt(index));
-  return Buffer.concat([keyOf(group, part.entry), place]);
+  const key = keyOf(group, part.entry, prefixBytes + numberBytes);
+  writeNumber(key, index, prefixBytes);
+  return key;
 }
 
 const endOfEntries = Number.MAX_SAFE_INTEGER;
@@ -130,10 +132,15 @@ export function decodeApplied(bytes: Buffer): AppliedState {
 
 function numbers(...values: readonly number[]): Buffer {
   const bytes = Buffer.allocUnsafe(values.length * numberBytes);
-  for (const [at, value] of values.entries()) {
-    bytes.writeBigUInt64BE(BigInt(value), at * numberBytes);
-  }
+  let offset = 0;
+  for (const value of values) offset = writeNumber(bytes, value, offset);
   return bytes;
+}
+
+/** In two halves, which saves a BigInt. Answers the offset behind it. */
+function writeNumber(bytes: Buffer, value: number, offset: number): number {
+  bytes.writeUInt32BE(Math.floor(value / 2 ** 32), offset);
+  return bytes.writeUInt32BE(value >>> 0, offset + numberBytes / 2);
 }
 
 /** Of our own records: one that is cut short is damage. */

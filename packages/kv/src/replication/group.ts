@@ -227,7 +227,7 @@ export class Group {
 
   #await(index: Index, entry: WaitingEntry): void {
     // Another leader has cut the log there, and his entry was not applied here yet.
-    this.#rejectEntry(index, superseded());
+    if (this.#proposed.has(index)) this.#rejectEntry(index, superseded());
     this.#proposed.set(index, entry);
     this.#proposedCount += entry.waiting.length;
   }
@@ -274,8 +274,9 @@ export class Group {
     const context = this.#readCount;
     return new Promise((resolve, reject) => {
       const { role, term } = this.node.status;
-      const asked = { askedMs: this.#clock.monotonic(), ledTerm: role === "leader" ? term : 0 };
-      this.#reads.set(context, { ...asked, index: null, resolve, reject });
+      const askedMs = this.#clock.monotonic();
+      const ledTerm = role === "leader" ? term : 0;
+      this.#reads.set(context, { askedMs, ledTerm, index: null, resolve, reject });
       this.node.readIndex(context);
     });
   }

@@ -261,7 +261,7 @@ export class Groups {
         const { messages, readStates } = group.node.ready();
         group.readsConfirmed(readStates);
         for (const message of messages) this.#dispatch(group, message);
-        group.answered.clear();
+        if (group.answered.size > 0) group.answered.clear();
       }
       group.answerReads();
     }

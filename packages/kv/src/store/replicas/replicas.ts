@@ -81,6 +81,8 @@ export class Replicas {
   readonly #replicas = new Map<RegionId, Replica>();
   /** As others have them, of regions that are still empty here, or of old: who their peers are. */
   readonly #heardOf = new Map<RegionId, Region>();
+  /** Every heartbeat carries its region. */
+  readonly #encoded = new WeakMap<Region, Uint8Array>();
   /** What the store has left, with the version of the configuration that knows it. */
   #left: Map<RegionId, number> = new Map();
   /** They came before the split that brings their region. */
@@ -277,8 +279,11 @@ export class Replicas {
   }
 
   #storesOfRegions(): ReadonlySet<StoreId> {
-    const stores = this.held.all.flatMap(({ peers }) => peers.map(({ storeId }) => storeId));
-    return new Set(stores.filter((store) => store !== this.storeId));
+    const stores = new Set<StoreId>();
+    for (const { peers } of this.held.all) {
+      for (const { storeId } of peers) if (storeId !== this.storeId) stores.add(storeId);
+    }
+    return stores;
   }
 
   /** Groups that rest would never notice. */
@@ -293,11 +298,20 @@ export class Replicas {
 
   #send(id: RegionId, message: Message, rests: boolean): void {
     const region = this.held.byId(id);
-    const known = [region, this.#heardOf.get(id)].flatMap((each) => each?.peers ?? []);
-    const peer = known.find((each) => each.id === message.to);
+    const isReceiver = (each: { readonly id: PeerId }) => each.id === message.to;
+    const peer = region?.peers.find(isReceiver) ?? this.#heardOf.get(id)?.peers.find(isReceiver);
     if (peer === undefined) return;
-    const about = region !== null && beginsPeers(message) ? encodeRegion(region) : nothing;
+    const about = region !== null && beginsPeers(message) ? this.#encode(region) : nothing;
     this.#parts.send(peer.storeId, { group: id, message, about, rests });
+  }
+
+  #encode(region: Region): Uint8Array {
+    const known = this.#encoded.get(region);
+    if (known !== undefined) return known;
+    // A copy of its own, as a slice would keep Node's whole pool alive.
+    const bytes = new Uint8Array(encodeRegion(region));
+    this.#encoded.set(region, bytes);
+    return bytes;
   }
 
   /** A message has come for a region that the store has no peer of. */

@@ -19,7 +19,9 @@ export async function reportLeaders(
   while (!signal.aborted) {
     try {
       await env.clock.sleep(lookMs, signal);
-      for (const { leading, name, region } of await newlyLed(replicas, told)) {
+      const news = newlyLed(replicas, told);
+      if (news.length === 0) continue;
+      for (const { leading, name, region } of await confirmed(replicas, news)) {
         await placement.report([region], replicas.storeId, leading);
         told.set(region.id, name);
       }
@@ -38,30 +40,31 @@ interface Led {
   readonly name: string;
 }
 
-/** Confirmed by a quorum: a store that is cut off may take itself for the leader still. */
-async function newlyLed(
-  replicas: Replicas,
-  told: ReadonlyMap<RegionId, string>,
-): Promise<readonly Led[]> {
-  const found = replicas.held.all.map(async (region): Promise<Led | null> => {
+function newlyLed(replicas: Replicas, told: ReadonlyMap<RegionId, string>): readonly Led[] {
+  const news: Led[] = [];
+  for (const region of replicas.held.all) {
     const group = replicas.group(region.id);
-    if (group === null) return null;
-    const { status } = group.node;
-    if (group.isResting && told.get(region.id)?.startsWith(`${status.term} `)) return null;
-    if (status.role !== "leader") return null;
+    if (group === null) continue;
+    const { role, term } = group.node.status;
+    if (role !== "leader") continue;
+    if (group.isResting && told.get(region.id)?.startsWith(`${term} `)) continue;
     const { confVersion, version } = region.epoch;
     const pending = region.peers
       .map(({ id }) => id)
       .filter((peer) => !replicas.isCurrent(region.id, peer));
-    const name = [status.term, confVersion, version, ...pending].join(" ");
-    if (told.get(region.id) === name) return null;
+    const name = `${term} ${confVersion} ${version} ${pending.join(" ")}`;
+    if (told.get(region.id) !== name) news.push({ region, leading: { term, pending }, name });
+  }
+  return news;
+}
+
+/** By a quorum: a store that is cut off may take itself for the leader still. */
+async function confirmed(replicas: Replicas, news: readonly Led[]): Promise<readonly Led[]> {
+  const asked = news.map(async ({ leading, region }) => {
     await replicas.read(region);
     const now = replicas.group(region.id)?.node.status;
-    const leads = now?.role === "leader" && now.term === status.term;
-    return leads ? { region, leading: { term: status.term, pending }, name } : null;
+    return now?.role === "leader" && now.term === leading.term;
   });
-  const settled = await Promise.allSettled(found);
-  return settled.flatMap((each) => {
-    return each.status === "fulfilled" && each.value !== null ? [each.value] : [];
-  });
+  const leads = await Promise.all(asked.map((answer) => answer.catch(() => false)));
+  return news.filter((_, at) => leads[at]);
 }
