@@ -3,7 +3,7 @@
 //   key → region (cache, else placement driver) → leader's store → stream → answer
 //                     ↑______ region error: another leader, other regions, wait ______|
 
-import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { type Env, errorCode, IoError } from "@sampan/env";
 import type { RegionError } from "../proto/errorpb.ts";
 import type { Draft } from "../proto/message.ts";
 import type * as metapb from "../proto/metapb.ts";
@@ -67,7 +67,9 @@ export class Cluster {
   ): Promise<ResponseOf<Name> | null> {
     const send = async (leader: metapb.Peer) => {
       const context = contextOf(space, region, { leader, patience });
-      const value = { ...command.value, context: { ...context, ...command.extras } };
+      // Spreads would give each request a hidden class of its own, which slows its encoder down.
+      Object.assign(context, command.extras);
+      const value = Object.assign({}, command.value, { context });
       const request = { type: command.type, value } as unknown as Draft<CommandRequest>;
       const stream = await this.#stores.stream(leader.storeId, patience);
       const response = await stream.send(request, patience.signal);
@@ -131,7 +133,7 @@ export class Cluster {
   ): Promise<metapb.Peer | null> {
     const { leader, error } = failed;
     const remedy: Remedy = remedyOf(error);
-    const cause = new Error(error.message === "" ? remedy.type : error.message);
+    const cause = error.message === "" ? remedy.type : error.message;
     switch (remedy.type) {
       case "ask-leader":
         this.regions.lead(region, remedy.leader);
@@ -161,9 +163,9 @@ export class Cluster {
       case "undetermined":
         // Only who asked knows whether it would have committed anything: most commands do not.
         patience.isOpen = true;
-        throw new IoError("unavailable", errorMessage(cause));
+        throw new IoError("unavailable", cause);
       case "refused":
-        throw new IoError(remedy.code, errorMessage(cause));
+        throw new IoError(remedy.code, cause);
     }
   }
 }
@@ -174,11 +176,11 @@ function contextOf(
   { leader, patience }: { readonly leader: metapb.Peer; readonly patience: Patience },
 ): Context {
   return {
-    ...space.context,
     regionId: region.id,
     regionEpoch: region.epoch,
     peer: leader,
     // The store looks whether it did the same before.
     isRetryRequest: patience.isOpen,
+    ...space.context,
   };
 }

@@ -110,8 +110,9 @@ export class CommandStream {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#silence?.cancel();
-    this.#ender.abort();
+    this.#ender.abort(reason);
     this.#wake();
+    if (this.#open.size === 0) return;
     const lost = new Error("the connection to the store was lost", { cause: reason });
     for (const { reject } of this.#open.values()) reject(lost);
     this.#open.clear();

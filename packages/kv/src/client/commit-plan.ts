@@ -56,7 +56,7 @@ export function planOf({ keys, locks, mutations, ...times }: Written): CommitPla
   if (Buffer.compare(planned[next]?.key ?? nothing, primary) !== 0) {
     planned.splice(next, 0, { op: Op.lock, key: primary, value: nothing });
   }
-  return { ...times, mutations: planned, primary, forUpdateTs: locks?.forUpdateTs ?? 0n };
+  return { mutations: planned, primary, forUpdateTs: locks?.forUpdateTs ?? 0n, ...times };
 }
 
 export interface CommitParts {

@@ -8,7 +8,6 @@ import type { TsoRequest, TsoResponse } from "../proto/pdpb.ts";
 import { Outbox } from "./outbox.ts";
 import { Patience } from "./patience.ts";
 import type { Leader, Placement } from "./placement.ts";
-import { withTimeLimit } from "./time-limit.ts";
 
 /** Of one request. The others wait for the next. */
 const countMax = 10_000;
@@ -80,12 +79,9 @@ export class Timestamps {
       const { leader, requests, answers } = this.#stream;
       try {
         requests.push({ header: leader.header, count });
-        const limit = { ms: callMsMax, outer: undefined };
-        const answer = await withTimeLimit(this.#env.clock, limit, (signal) => {
-          // A stream that was given up must not be asked again, even if its answer still comes.
-          signal.addEventListener("abort", () => this.#drop());
-          return answers.next();
-        });
+        // A stream that was given up must not be asked again, even if its answer still comes.
+        const limit = this.#env.clock.timer(callMsMax, () => this.#drop());
+        const answer = await answers.next().finally(() => limit.cancel());
         const timestamp = answer.done === true ? null : answer.value.timestamp;
         if (timestamp !== null) {
           return composeTimestamp(Number(timestamp.physical), Number(timestamp.logical));

@@ -3,7 +3,7 @@
 // 2^53, so a face shows them as bigint, while code that runs once a row compares their eight bytes
 // in place.
 
-import { assert } from "./assertion.ts";
+import { AssertionError } from "./assertion.ts";
 
 export type Timestamp = bigint;
 
@@ -19,14 +19,13 @@ const low32 = 0xffff_ffffn;
 
 /** The timestamp of a millisecond since the Unix epoch and a count within it. */
 export function composeTimestamp(physicalMs: number, logical: number): Timestamp {
-  assert(
-    Number.isInteger(physicalMs) && physicalMs >= 0 && physicalMs <= physicalMsMax,
-    `timestamp: ${physicalMs} ms is out of range`,
-  );
-  assert(
-    Number.isInteger(logical) && logical >= 0 && logical < logicalCount,
-    `timestamp: logical ${logical} is out of range`,
-  );
+  // Not by `assert`: its message would be made for every timestamp.
+  if (!Number.isInteger(physicalMs) || physicalMs < 0 || physicalMs > physicalMsMax) {
+    throw new AssertionError(`timestamp: ${physicalMs} ms is out of range`);
+  }
+  if (!Number.isInteger(logical) || logical < 0 || logical >= logicalCount) {
+    throw new AssertionError(`timestamp: logical ${logical} is out of range`);
+  }
   return (BigInt(physicalMs) << logicalBits) | BigInt(logical);
 }
 

@@ -51,7 +51,8 @@ export function on<Part>(
   return {
     name: workload.name,
     setUp: (client) => workload.setUp({ ...client, target: part(client.target) }),
-    step: (client, isQuiet) => workload.step({ ...client, target: part(client.target) }, isQuiet),
+    step: ({ env, slot, target }, isQuiet) =>
+      workload.step({ env, slot, target: part(target) }, isQuiet),
     check: (client) => workload.check({ ...client, target: part(client.target) }),
   };
 }

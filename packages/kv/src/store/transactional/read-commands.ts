@@ -97,8 +97,8 @@ export function createReadCommands(store: KeyWriter) {
       Buffer.compare(key, range.start) >= 0 &&
       (range.end === null || Buffer.compare(key, range.end) < 0);
     return read(request, times.begin(request.version, isIn), async (view) => {
-      const bounds = dataRange(range.start, range.end);
-      return pairsOf(view, await view.scan({ ...bounds, limit, reverse, keysOnly }), false);
+      const { lower, upper } = dataRange(range.start, range.end);
+      return pairsOf(view, await view.scan({ lower, upper, limit, reverse, keysOnly }), false);
     });
   }
 
@@ -129,7 +129,8 @@ async function pairsOf(
   let bytes = 0;
   for (let start = 0; start < sights.length; start += valuesAtOnce) {
     const part = sights.slice(start, start + valuesAtOnce);
-    const values = await view.values(part.flatMap((each) => (each.type === "row" ? each.row : [])));
+    const rows = part.filter((each) => each.type === "row").map(({ row }) => row);
+    const values = await view.values(rows);
     let next = 0;
     for (const sight of part) {
       if (sight.type === "none") continue;

@@ -63,8 +63,10 @@ export class ReadView {
     if (locked !== null) return locked;
     const read = new PointGet(key, this.#readTs, {});
     let sight: Sight = { type: "none", key };
-    const rows = { ...read.range, family: "write", reverse: false } as const;
-    await walkRows(this.#parts, { ...rows, snapshot: this.#snapshot }, (iterator) => {
+    const { lower, upper } = read.range;
+    const snapshot = this.#snapshot;
+    const rows = { family: "write", lower, upper, reverse: false, snapshot } as const;
+    await walkRows(this.#parts, rows, (iterator) => {
       const step = read.step(iterator.value);
       if (step === "malformed") throw malformed(iterator.key);
       const version = decodeVersionKey(iterator.key);
@@ -101,7 +103,7 @@ export class ReadView {
 
   /** In the order of the rows: long ones are read at once. */
   async values(rows: readonly VisibleRow[]): Promise<readonly Buffer[]> {
-    const keys = rows.flatMap(({ valueKey }) => (valueKey === null ? [] : [valueKey]));
+    const keys = rows.map(({ valueKey }) => valueKey).filter((key) => key !== null);
     const found =
       keys.length === 0 ? [] : await this.#parts.engine.getMany("default", keys, this.#snapshot);
     let next = 0;
@@ -137,7 +139,8 @@ export class ReadView {
     const walk = scan.reverse
       ? new BackwardScan(this.#readTs, scan)
       : new ForwardScan(this.#readTs, scan);
-    const range = { ...scan, family: "write", snapshot: this.#snapshot, keysOnly: false } as const;
+    const { lower, upper, reverse } = scan;
+    const range = { family: "write", lower, upper, reverse, snapshot: this.#snapshot } as const;
     await walkRows(this.#parts, range, (iterator) => {
       const step = walk.step(iterator.key, iterator.value);
       if (step === "malformed") throw malformed(iterator.key);
@@ -154,7 +157,7 @@ export class ReadView {
     const found: Sight[] = [];
     if (!this.#hasLocks) return found;
     let answers = 0;
-    const range = { ...scan, snapshot: this.#snapshot };
+    const range = { snapshot: this.#snapshot, ...scan };
     await walkLocks(this.#parts, range, ({ key, lock }) => {
       const sight = this.#through(key, lock);
       if (sight !== null) found.push(sight);

@@ -118,7 +118,7 @@ export class Cluster {
       const parts = await this.#partsOf(rest, keyOf);
       rest = [];
       for (const [{ context }, part] of parts) {
-        const answer = await this.#attempt(() => ask({ ...context, isRetryRequest }, part), tries);
+        const answer = await this.#attempt(() => ask({ isRetryRequest, ...context }, part), tries);
         if (answer !== null && answer.regionError === null) answers.push(answer);
         else rest = [...rest, ...part];
         if (answer === null) isRetryRequest = true;
@@ -206,7 +206,9 @@ export class Cluster {
     const parts = new Map<Region, Item[]>();
     for (const item of items) {
       const region = await this.region(keyOf(item));
-      parts.set(region, [...(parts.get(region) ?? []), item]);
+      const part = parts.get(region);
+      if (part === undefined) parts.set(region, [item]);
+      else part.push(item);
     }
     return parts;
   }

@@ -97,9 +97,9 @@ export class View {
 
   #context(context: object): object {
     return {
-      ...context,
       resolvedLocks: [...this.#later],
       committedLocks: [...this.#committed],
+      ...context,
     };
   }
 
