@@ -17,6 +17,17 @@ interface SeedsToPlay extends SeedOptions {
   readonly processes: number;
 }
 
+/**
+ * Every core has a player, so threads of the collector only add work; and each full collection drops
+ * optimized code that the next seed needs again. A young generation of 128 MB was slower.
+ */
+const v8Flags = [
+  "--single-threaded-gc",
+  "--no-flush-bytecode",
+  "--initial-old-space-size=512",
+  "--min-semi-space-size=16",
+];
+
 /** `told` has the results as they come, not in the order of the seeds. */
 export async function playSeeds(
   played: Played,
@@ -44,7 +55,8 @@ export class Player {
   constructor({ name, without }: Played) {
     const script = fileURLToPath(new URL("./seed-process.js", import.meta.url));
     const words = without === null ? [name] : [name, without];
-    this.#process = fork(script, words, { serialization: "advanced" });
+    const execArgv = [...v8Flags, ...process.execArgv];
+    this.#process = fork(script, words, { execArgv, serialization: "advanced" });
   }
 
   /** Null: the process has ended over it. */

@@ -6,6 +6,9 @@ import type { Asked } from "./players.ts";
 import { runSeed } from "./run-seed.ts";
 import { findSimulation } from "./simulations/index.ts";
 
+// Fewer pools to allocate and collect; what a slice keeps alive goes with its seed.
+Buffer.poolSize = 256 * 1024;
+
 const [name = "", without = null] = process.argv.slice(2);
 const play = await findSimulation(name)?.prepare(without);
 if (play === undefined) throw new Error(`there is no simulation ${name}`);
