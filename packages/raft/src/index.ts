@@ -15,7 +15,13 @@ export { MemoryStorage } from "./log/memory-storage.ts";
 export type { HardState, Snapshot, Storage } from "./log/storage.ts";
 export type { ConfChange, MemberChange } from "./members/conf-change.ts";
 export { type Configuration, type ConfState, isVoter } from "./members/configuration.ts";
-export { appendThread, applyThread, type Message, type MessageType } from "./message.ts";
+export {
+  appendThread,
+  applyThread,
+  type Message,
+  type MessageType,
+  newMessage,
+} from "./message.ts";
 export type { RaftOptions, RaftSettings } from "./options.ts";
 export type { ReadState } from "./raft.ts";
 export { createRaft, type RaftNode, type RaftStatus, type Refusal } from "./raft-node.ts";

@@ -35,6 +35,17 @@ const snapshot = {
 export interface Snapshot extends Values<typeof snapshot> {}
 export const Snapshot = message<Snapshot>("sampan.Snapshot", snapshot);
 
+/** What a follower is about to read. */
+const readScope = {
+  /** 0: raw keys. */
+  readTs: uint64(1),
+  /** User keys, both inclusive; an empty one is no bound. */
+  firstKey: bytes(2),
+  lastKey: bytes(3),
+};
+export interface ReadScope extends Values<typeof readScope> {}
+export const ReadScope = message<ReadScope>("sampan.ReadScope", readScope);
+
 const groupMessage = {
   group: uint64(1),
   type: enumeration(2),
@@ -53,6 +64,7 @@ const groupMessage = {
   about: bytes(14),
   /** A leader's last word: silence behind it does not mean that it is gone. */
   rests: bool(15),
+  read: one(20, ReadScope),
 };
 export interface GroupMessage extends Values<typeof groupMessage> {}
 export const GroupMessage = message<GroupMessage>("sampan.GroupMessage", groupMessage);

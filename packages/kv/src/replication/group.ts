@@ -266,18 +266,21 @@ export class Group {
     this.node.transferLeader(to);
   }
 
-  /** Resolves when the data here have all that was answered before this call, whoever leads. */
-  read(): Promise<void> {
+  /**
+   * Resolves when the data here have all that was answered before this call, whoever leads. With an `index`
+   * it waits for that entry, asks nobody, and so renews no lease.
+   */
+  read(index: Index | null = null): Promise<void> {
     if (this.#reads.size >= waitingMax) return refuse("busy", "too many reads wait");
     this.stir();
     this.#readCount += 1;
     const context = this.#readCount;
     return new Promise((resolve, reject) => {
       const { role, term } = this.node.status;
+      const ledTerm = role === "leader" && index === null ? term : 0;
       const askedMs = this.#clock.monotonic();
-      const ledTerm = role === "leader" ? term : 0;
-      this.#reads.set(context, { askedMs, ledTerm, index: null, resolve, reject });
-      this.node.readIndex(context);
+      this.#reads.set(context, { askedMs, ledTerm, index, resolve, reject });
+      if (index === null) this.node.readIndex(context);
     });
   }
 

@@ -203,10 +203,10 @@ export class Groups {
     return proposed;
   }
 
-  read(group: Group): Promise<void> {
+  read(group: Group, index: number | null = null): Promise<void> {
     const refusal = this.#refusal;
     if (refusal !== null) return Promise.reject(refusal);
-    const read = group.read();
+    const read = group.read(index);
     this.wake(group);
     return read;
   }

@@ -34,12 +34,15 @@ export interface Envelope {
   readonly about: Uint8Array;
   /** A leader's last word until somebody wants something. */
   readonly rests?: boolean;
+  /** Marks the request and the response of a follower read: they are for the store, not for raft. */
+  readonly read?: wire.ReadScope;
 }
 
 export function messageToWire({
   about,
   group,
   message,
+  read,
   rests = false,
 }: Envelope): Draft<wire.GroupMessage> {
   const { entries, snapshot } = message;
@@ -58,6 +61,7 @@ export function messageToWire({
     context: BigInt(message.context),
     about,
     rests,
+    read: read ?? null,
     entries: entries.map(entryToWire),
     snapshot: snapshot === null ? null : snapshotToWire(snapshot),
   };
@@ -68,7 +72,7 @@ export function messageFromWire(message: wire.GroupMessage): Envelope | null {
   const type = types[message.type];
   if (type === undefined) return null;
   const { entries, reject, snapshot } = message;
-  return {
+  const envelope: Envelope = {
     group: Number(message.group),
     about: message.about,
     rests: message.rests,
@@ -89,6 +93,7 @@ export function messageFromWire(message: wire.GroupMessage): Envelope | null {
       snapshot: snapshot === null ? null : snapshotFromWire(snapshot),
     },
   };
+  return message.read === null ? envelope : { ...envelope, read: message.read };
 }
 
 function entryToWire({ change, data, index, term }: Entry): Draft<wire.Entry> {

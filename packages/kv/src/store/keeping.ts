@@ -17,8 +17,10 @@ import type { Envelope } from "../replication/message-form.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 import { beginCluster, beginGroups, hasGroups } from "./replicas/beginning.ts";
 import { type AskAboutWait, ClusterWaits } from "./replicas/cluster-waits.ts";
+import { type FollowerRead, readAsFollower } from "./replicas/follower-reads.ts";
 import { Leadership, leadFirst } from "./replicas/leadership.ts";
 import { leaveRemoved } from "./replicas/leave-removed.ts";
+import { type LeaderTimes, ReadIndex } from "./replicas/read-index.ts";
 import { putFirstRegion, Replicas } from "./replicas/replicas.ts";
 import { createReplicatedEngine } from "./replicas/replicated-engine.ts";
 import { reportLeaders } from "./replicas/report-leaders.ts";
@@ -44,11 +46,8 @@ export interface Keeping {
   divide(region: Region, parts: readonly Region[]): Promise<void>;
   /** Has others keep a region that the store leads. Null: it keeps them alone. */
   readonly place: ((region: Region, order: PeerOrder) => Promise<void>) | null;
-  /**
-   * Has handlers run only where the store leads the region. `learnTime` is asked before it serves one that
-   * others have led: no commit may be computed to lie before what was read there.
-   */
-  lead(learnTime: () => Promise<void>): <Handlers extends object>(handlers: Handlers) => Handlers;
+  /** Has handlers run only where the store leads the region, or as follower reads. To be called once. */
+  lead(times: LeaderTimes): <Handlers extends object>(handlers: Handlers) => Handlers;
   hasFailed(): boolean;
   /** The work behind it, until the signal. */
   run(signal: AbortSignal): Promise<void>;
@@ -136,6 +135,7 @@ export async function keepTogether(
   const parts = { data: engine, logs, send };
   const replicas = await Replicas.open(env, parts, { ...settings, ...logLimits, storeId });
   const leadership = new Leadership(replicas);
+  let reads: ReadIndex | null = null;
   const knower = (): Promise<StoreId | null> => {
     const region = replicas.held.byKey(Buffer.alloc(0));
     const leader = region === null ? 0 : (replicas.group(region.id)?.node.status.leader ?? 0);
@@ -153,7 +153,12 @@ export async function keepTogether(
       else await replicas.changePeers(region, order);
     },
     watch: (id) => leadership.watch(id),
-    lead: (learnTime) => (handlers) => leadFirst(handlers, { leadership, learnTime }),
+    lead: ({ learnTime, times }) => {
+      const readIndex = new ReadIndex(env, { leadership, learnTime, replicas, send, times });
+      reads = readIndex;
+      const follow = (read: FollowerRead) => readAsFollower({ readIndex, replicas }, read);
+      return (handlers) => leadFirst(handlers, { follow, leadership, learnTime });
+    },
     hasFailed: () => replicas.hasFailed,
     run: async (signal) => {
       await Promise.all([
@@ -163,7 +168,10 @@ export async function keepTogether(
         beat(env, { placement, replicas }, signal),
       ]);
     },
-    receive: (envelope) => replicas.receive(envelope),
+    receive: (envelope) => {
+      if (envelope.read === undefined) replicas.receive(envelope);
+      else reads?.receive(envelope, envelope.read);
+    },
     lost: (envelope) => replicas.lost(envelope),
   };
 }

@@ -132,7 +132,7 @@ export async function createStore(
   const requests = new RawRequests({ admission, regions }, apiVersion);
   const raw = { engine: keeping.engine, rows, requests, latches: new Latches() };
   const writer = new KeyWriter(env, { ...keeping, known, placement, regions });
-  const led = keeping.lead(() => writer.learnTimeAgain());
+  const led = keeping.lead({ learnTime: () => writer.learnTimeAgain(), times: writer.times });
   const counted = countCommands(
     env,
     led({

@@ -10,6 +10,8 @@ import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Draft } from "../../proto/message.ts";
 import type { Call } from "../../rpc/handlers.ts";
+import { regionErrorToWire } from "../region-message.ts";
+import type { FollowerRead } from "./follower-reads.ts";
 import type { Replicas } from "./replicas.ts";
 
 type LearnTime = () => Promise<void>;
@@ -27,14 +29,22 @@ export class Leadership {
   }
 
   /**
-   * Null: the store may answer now. A region that is not here at all is for others to refuse. `learnTime` is
-   * asked in a new term: no commit may be computed to lie before what was read so far.
+   * Null: the store may answer now. A request for another store, or no region, is for others to refuse.
+   * `learnTime` is asked in a new term: no commit may be computed to lie before what was read so far.
    */
   check(context: Context, learnTime: LearnTime): Refusal | null | Promise<Refusal | null> {
     const id = Number(context.regionId);
     const region = this.#replicas.held.byId(id);
+    if (region !== null) return this.confirm(region, learnTime);
+    if (id === 0 || Number(context.peer?.storeId) !== this.#replicas.storeId) return null;
+    // Not left to the handler: while that waits for admission, a split or a snapshot may bring the region.
+    return regionErrorToWire({ code: "region-not-found", regionId: id });
+  }
+
+  /** As `check`, for a region that is here. */
+  confirm(region: Region, learnTime: LearnTime): Refusal | null | Promise<Refusal | null> {
+    const { id } = region;
     const group = this.#replicas.group(id);
-    if (region === null) return null;
     if (group === null) return leaderOf(region, null);
     const term = group.ledTerm;
     if (term !== null && this.#ready.get(id) === term) return null;
@@ -104,10 +114,17 @@ function leaderOf({ id, peers }: Region, leader: number | null): Refusal {
 
 type Handler = (request: { readonly context: Context | null }, call: Call) => unknown;
 
-/** Runs each only where the store leads; what has no context is about no region. */
+interface LeadParts {
+  readonly leadership: Leadership;
+  readonly learnTime: LearnTime;
+  /** As `readAsFollower`. */
+  readonly follow: (read: FollowerRead) => Promise<unknown>;
+}
+
+/** Runs each only where the store leads, or as a follower read; what has no context is about no region. */
 export function leadFirst<Handlers extends object>(
   handlers: Handlers,
-  { leadership, learnTime }: { readonly leadership: Leadership; readonly learnTime: LearnTime },
+  { follow, leadership, learnTime }: LeadParts,
 ): Handlers {
   const guarded = Object.entries(handlers).map(([name, handle]) => {
     const run = handle as Handler;
@@ -115,8 +132,13 @@ export function leadFirst<Handlers extends object>(
       const { context } = request;
       const refusal = context == null ? null : leadership.check(context, learnTime);
       if (refusal === null) return run(request, call);
-      if (!(refusal instanceof Promise)) return { regionError: refusal };
-      return refusal.then((late) => (late === null ? run(request, call) : { regionError: late }));
+      if (refusal instanceof Promise) {
+        return refusal.then((late) => (late === null ? run(request, call) : { regionError: late }));
+      }
+      if (context?.replicaRead !== true) return { regionError: refusal };
+      const regionId = Number(context.regionId);
+      const read = follow({ regionId, command: name, request, run: () => run(request, call) });
+      return read.then((response) => response ?? { regionError: refusal });
     };
     return [name, lead];
   });

@@ -237,6 +237,12 @@ export class Replicas {
     return group === null ? Promise.reject(notHere(id)) : this.#groups.read(group);
   }
 
+  /** Resolves when this store shows the group's entries up to `index`; fails as `read` does. */
+  untilApplied(group: Group, index: number): Promise<void> {
+    if (this.group(group.id) !== group) return Promise.reject(notHere(group.id));
+    return this.#groups.read(group, index);
+  }
+
   receive(envelope: Envelope): void {
     const { group: id, message, rests } = envelope;
     if (id === noRegion) {
