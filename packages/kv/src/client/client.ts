@@ -25,6 +25,7 @@ import { Placement } from "./placement.ts";
 import { RawClient } from "./raw-client.ts";
 import { RawRequests } from "./raw-requests.ts";
 import { RegionClient } from "./region-client.ts";
+import type { ReplicaRead } from "./replica-selector.ts";
 import { Timestamps } from "./timestamps.ts";
 import { KvTransaction, type TransactionOptions, type TransactionParts } from "./transaction.ts";
 import type { Transport } from "./transport.ts";
@@ -41,6 +42,8 @@ export interface ClientOptions {
   readonly patienceMs?: number;
   /** The same for the first answer of the placement driver; `patienceMs` when not given. */
   readonly openMs?: number;
+  /** Which peers serve gets and scans; `leader` when not given. All give the same answers. */
+  readonly replicaRead?: ReplicaRead;
 }
 
 const patienceMsDefault = 20_000;
@@ -51,7 +54,7 @@ export async function openClient(
   { transport }: { readonly transport: Transport },
   options: ClientOptions,
 ): Promise<KvClient> {
-  const { patienceMs = patienceMsDefault, openMs = patienceMs } = options;
+  const { patienceMs = patienceMsDefault, openMs = patienceMs, replicaRead = "leader" } = options;
   const placement = new Placement(env, transport, options.endpoints);
   try {
     const patience = new Patience(env, { forMs: openMs });
@@ -61,7 +64,8 @@ export async function openClient(
         ? null
         : await loadKeyspace(placement, options.keyspace, patience);
     const { clusterId } = header;
-    return new KvClient(env, { transport, placement, clusterId, keyspace, patienceMs });
+    const parts = { transport, placement, clusterId, keyspace, patienceMs, replicaRead };
+    return new KvClient(env, parts);
   } catch (error) {
     placement.close();
     throw error;
@@ -74,6 +78,7 @@ interface ClientParts {
   readonly clusterId: bigint;
   readonly keyspace: KeyspaceId | null;
   readonly patienceMs: number;
+  readonly replicaRead: ReplicaRead;
 }
 
 export class KvClient {
@@ -92,7 +97,7 @@ export class KvClient {
     this.clusterId = parts.clusterId;
     this.#env = env;
     this.#placement = placement;
-    this.#cluster = new Cluster(env, { transport, placement });
+    this.#cluster = new Cluster(env, { transport, placement }, parts.replicaRead);
     const cluster = this.#cluster;
     this.#rawPlace = { cluster, space: new KeySpace("raw", keyspace) };
     this.raw = new RawClient(new RawRequests(env, this.#rawPlace, { patienceMs }));

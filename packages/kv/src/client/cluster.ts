@@ -15,7 +15,9 @@ import type { Placement } from "./placement.ts";
 import { type KnownRegion, RegionCache } from "./region-cache.ts";
 import { type Remedy, remedyOf } from "./region-errors.ts";
 import { Regions } from "./regions.ts";
+import { type ReplicaRead, ReplicaSelector } from "./replica-selector.ts";
 import { Stores } from "./stores.ts";
+import { withTimeLimit } from "./time-limit.ts";
 import type { CallOptions, Client, Transport } from "./transport.ts";
 
 /** What goes with a request beside the region. */
@@ -37,11 +39,22 @@ export type StoreCall<Response> = (
   options: CallOptions,
 ) => Promise<Response>;
 
+/** A follower that hangs or lags holds up a read for so long; then the leader is asked. */
+const followerMsMax = 1_000;
+
 export class Cluster {
   readonly regions: Regions;
   readonly #stores: Stores;
+  readonly #env: Env;
+  readonly #selector: ReplicaSelector;
 
-  constructor(env: Env, parts: { readonly transport: Transport; readonly placement: Placement }) {
+  constructor(
+    env: Env,
+    parts: { readonly transport: Transport; readonly placement: Placement },
+    replicaRead: ReplicaRead,
+  ) {
+    this.#env = env;
+    this.#selector = new ReplicaSelector(env.clock, replicaRead);
     this.regions = new Regions(parts.placement, new RegionCache());
     this.#stores = new Stores(env, parts);
   }
@@ -51,7 +64,8 @@ export class Cluster {
   }
 
   /**
-   * Asks the region's leader. Null: the keys may be in other regions now, so look for them again.
+   * Asks the region's leader; for a read perhaps a follower first.
+   * Null: the keys may be in other regions now, so look for them again.
    * Fails with an `IoError` when patience ends or the store refuses; `patience.isOpen` tells whether
    * a write may have been done.
    */
@@ -65,19 +79,27 @@ export class Cluster {
     },
     patience: Patience,
   ): Promise<ResponseOf<Name> | null> {
-    const send = async (leader: metapb.Peer) => {
-      const context = contextOf(space, region, { leader, patience });
+    const send = async (peer: metapb.Peer, signal = patience.signal, replicaRead = false) => {
+      const context = contextOf(space, region, { peer, patience });
       // Spreads would give each request a hidden class of its own, which slows its encoder down.
-      Object.assign(context, command.extras);
+      Object.assign(context, command.extras, { replicaRead });
       const value = Object.assign({}, command.value, { context });
       const request = { type: command.type, value } as unknown as Draft<CommandRequest>;
-      const stream = await this.#stores.stream(leader.storeId, patience);
-      const response = await stream.send(request, patience.signal);
+      const stream = await this.#stores.stream(peer.storeId, patience);
+      if (replicaRead) signal?.throwIfAborted();
+      const response = await stream.send(request, signal);
       if (response !== null) return response.value as ResponseOf<Name> & Answered;
       throw new IoError("unsupported", `the store does not know the command ${command.type}`);
     };
+    const follower = this.#selector.follower(region, command.type);
+    const askLeader = () => this.#untilAnswered(region, send, patience);
     // Which answer belongs to which command, the compiler cannot follow through a generic name.
-    const answering: Promise<unknown> = this.#untilAnswered(region, send, patience);
+    const answering: Promise<unknown> =
+      follower === null
+        ? askLeader()
+        : this.#askFollower(follower, (signal) => send(follower, signal, true), patience).then(
+            (response): unknown => response ?? askLeader(),
+          );
     return answering as Promise<ResponseOf<Name> | null>;
   }
 
@@ -89,12 +111,31 @@ export class Cluster {
     patience: Patience,
   ): Promise<Response | null> {
     const send = async (leader: metapb.Peer) => {
-      const context = contextOf(space, region, { leader, patience });
+      const context = contextOf(space, region, { peer: leader, patience });
       const connection = await this.#stores.connection(leader.storeId, patience);
       const { signal } = patience;
       return call(connection.client(Tikv), context, signal === undefined ? {} : { signal });
     };
     return this.#untilAnswered(region, send, patience);
+  }
+
+  /** Null: the leader is to be asked, who also knows better what has become of the region. */
+  async #askFollower(
+    follower: metapb.Peer,
+    send: (signal: AbortSignal) => Promise<Answered>,
+    { signal: outer }: Patience,
+  ): Promise<Answered | null> {
+    try {
+      const response = await withTimeLimit(this.#env.clock, { ms: followerMsMax, outer }, send);
+      if (response.regionError === null) return response;
+      if (response.regionError.epochNotMatch !== null) return null;
+      if (response.regionError.storeNotMatch !== null) this.#stores.lose(follower.storeId);
+    } catch {
+      outer?.throwIfAborted();
+      this.#stores.lose(follower.storeId);
+    }
+    this.#selector.avoid(follower);
+    return null;
   }
 
   async #untilAnswered<Response extends Answered>(
@@ -173,12 +214,12 @@ export class Cluster {
 function contextOf(
   space: KeySpace,
   region: KnownRegion,
-  { leader, patience }: { readonly leader: metapb.Peer; readonly patience: Patience },
+  { peer, patience }: { readonly peer: metapb.Peer; readonly patience: Patience },
 ): Context {
   return {
     regionId: region.id,
     regionEpoch: region.epoch,
-    peer: leader,
+    peer,
     // The store looks whether it did the same before.
     isRetryRequest: patience.isOpen,
     ...space.context,

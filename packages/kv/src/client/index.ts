@@ -28,6 +28,7 @@ export type {
 } from "./raw-client.ts";
 export type { CallerOptions } from "./raw-requests.ts";
 export type { RegionClient, RegionInfo } from "./region-client.ts";
+export type { ReplicaRead } from "./replica-selector.ts";
 export type { KvTransaction, ScanOptions, TransactionOptions } from "./transaction.ts";
 export { TransactionError, type TransactionErrorCode } from "./transaction-error.ts";
 export type { CallOptions, Client, RpcConnection, Transport } from "./transport.ts";

@@ -13,7 +13,7 @@ import type { Envelope } from "../../replication/message-form.ts";
 import { FailingNetwork, FailingNode } from "../../replication/testing/failing-node.ts";
 import { type Route, routes } from "../../rpc/routes.ts";
 import { beginTogether, createStore, type Store, type WaitQuestion } from "../../store/store.ts";
-import { type KvClient, openClient } from "../client.ts";
+import { type ClientOptions, type KvClient, openClient } from "../client.ts";
 import { createHandlerTransport } from "./handler-transport.ts";
 
 const storeIds = [1, 2, 3];
@@ -71,14 +71,14 @@ export class ReplicatedCluster {
     }
   }
 
-  connect(): Promise<KvClient> {
+  connect(options: Partial<ClientOptions> = {}): Promise<KvClient> {
     const pd = this.#pd;
     const transport = createHandlerTransport((address) => {
       if (address === pdAddress && pd !== null) return this.#pdRoutes;
       const store = this.stores.find(({ id }) => addressOf(id) === address);
       return store?.running?.routes ?? null;
     });
-    return openClient(this.world.env, { transport }, { endpoints: [pdAddress] });
+    return openClient(this.world.env, { transport }, { ...options, endpoints: [pdAddress] });
   }
 
   /** The one that the placement driver sends clients to; null: it is down. */
