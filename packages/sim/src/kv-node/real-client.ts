@@ -21,7 +21,7 @@ export async function withRealClient(
   rough: NodeTarget,
   { endpoints = nodeEndpoints, node }: RealClientOptions,
 ): Promise<NodeTarget> {
-  const options = { endpoints, patienceMs };
+  const options = { endpoints, patienceMs, replicaRead: "mixed" } as const;
   const keyspace = node.apiVersion === "v2" ? { keyspace: "DEFAULT" } : {};
   for (;;) {
     try {

@@ -24,6 +24,7 @@ export type Tikv = Client<(typeof tikvpb.Tikv)["methods"]>;
 type Placement = Client<(typeof pdpb.PD)["methods"]>;
 export type Region = Pick<metapb.Region, "startKey" | "endKey"> & {
   readonly context: Draft<kvrpcpb.Context>;
+  readonly followers: readonly metapb.Peer[];
 };
 
 /** A node that is down comes again within these tries, as a rule. */
@@ -31,6 +32,8 @@ const triesMax = 25;
 const pauseMsMax = 300;
 /** One timestamp in so many comes by a stream, which takes a simulation longer. */
 const callsPerStream = 8;
+/** One read in so many goes to a follower or a learner, where there is one. */
+const readsPerFollowerRead = 3;
 
 export interface ClusterOptions {
   /** As `Context.api_version` has it. */
@@ -102,6 +105,15 @@ export class Cluster {
       if (found !== undefined) return found;
       await this.#reload();
     }
+  }
+
+  /** The context of a read: now and then that of a follower read. */
+  forRead(context: Draft<kvrpcpb.Context>): Draft<kvrpcpb.Context> {
+    const { random } = this.env;
+    const region = this.#regions.find((each) => each.context.regionId === context.regionId);
+    const followers = region?.followers ?? [];
+    if (followers.length === 0 || random.int(readsPerFollowerRead) > 0) return context;
+    return { ...context, peer: followers[random.int(followers.length)] ?? null, replicaRead: true };
   }
 
   /** To each region its own of the items, some at a time until all are answered. */
@@ -219,7 +231,11 @@ export class Cluster {
     this.#regions = regions.flatMap(({ region, leader: peer }) => {
       if (region === null) return [];
       const { id: regionId, regionEpoch, startKey, endKey } = region;
-      return [{ startKey, endKey, context: { regionId, regionEpoch, peer, apiVersion } }];
+      const followers =
+        region.peers.length < 2 ? [] : region.peers.filter(({ id }) => id !== peer?.id);
+      return [
+        { startKey, endKey, followers, context: { regionId, regionEpoch, peer, apiVersion } },
+      ];
     });
     if (this.#regions.length === 0) await this.#pause(1);
   }

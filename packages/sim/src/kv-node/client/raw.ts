@@ -17,7 +17,9 @@ export function createRawClient(cluster: Cluster, options: RawOptions): Register
   const { forCas } = options;
 
   async function read(key: Uint8Array): Promise<RegisterAction | null> {
-    const answer = await cluster.once(key, (context) => tikv.RawGet({ context, key }));
+    const answer = await cluster.once(key, (context) =>
+      tikv.RawGet({ context: cluster.forRead(context), key }),
+    );
     if (answer === null) return null;
     requireNone(answer.error);
     return { type: "read", found: answer.notFound ? null : textOf(answer.value) };

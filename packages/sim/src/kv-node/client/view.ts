@@ -99,7 +99,7 @@ export class View {
     return {
       resolvedLocks: [...this.#later],
       committedLocks: [...this.#committed],
-      ...context,
+      ...this.#cluster.forRead(context),
     };
   }
 
