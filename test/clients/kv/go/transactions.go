@@ -16,6 +16,7 @@ var transactionChecks = []check{
 	{"commits in one phase", withTransactions(commitInOnePhase)},
 	{"commits asynchronously", withTransactions(commitAsynchronously)},
 	{"reads what was when a transaction began", withTransactions(readSnapshot)},
+	{"reads from followers what was just committed", withTransactions(readFromFollowers)},
 	{"goes on when regions are split under it", splitUnder},
 	{"sees a conflict of two transactions", withTransactions(conflict)},
 	{"counts right with optimistic transactions that conflict", withTransactions(countOptimistic)},
