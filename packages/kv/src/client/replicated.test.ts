@@ -53,3 +53,33 @@ test("replicated stores: who has left a region does not answer reads that waited
     assert.equal(String(await seen), String(await reader.get("k")));
     for (const each of [client, writer]) await each.close();
   }));
+
+test("replicated stores: all lose their power at once, at any moment, and start with all writes", () =>
+  withReplicatedCluster(1, async (cluster) => {
+    const { clock, random } = cluster.world.env;
+    const client = await cluster.connect();
+    for (let round = 0; round < 30; round++) {
+      await client.raw.put("k", `${round}`);
+      await clock.sleep(random.int(2) * random.int(2_500));
+      await Promise.all(cluster.stores.map((store) => cluster.losePower(store, 100)));
+      assert.equal(String(await client.raw.get("k")), `${round}`);
+    }
+    await client.close();
+  }));
+
+test("replicated stores: without a majority a write fails and says why, until it is back", () =>
+  withReplicatedCluster(1, async (cluster) => {
+    const client = await cluster.connect();
+    await client.raw.put("k", "before");
+    await cluster.world.env.clock.sleep(2_000);
+    const leader = await cluster.leader();
+    const others = cluster.stores.filter((store) => store !== leader);
+    const back = Promise.all(others.map((store) => cluster.losePower(store, 120_000)));
+    await assert.rejects(client.raw.put("other", "1"), {
+      code: "unavailable",
+      message: /needs more than half of its 3 stores/,
+    });
+    await back;
+    assert.equal(String(await client.raw.get("k")), "before");
+    await client.close();
+  }));

@@ -83,7 +83,7 @@ test("a call for more ids than anybody needs is refused", async () => {
   });
 });
 
-test("who asks for the stores that are left is not told of others", async () => {
+test("a store that has left is not listed with the others, and may not come back", async () => {
   await withPd(async (world) => {
     await world.pd.register(store);
     const peers = [{ id: 2, storeId: 8, role: "voter" as const }];
@@ -101,6 +101,8 @@ test("who asks for the stores that are left is not told of others", async () => 
     assert.equal((await world.ask(GetAllStores, {})).stores.length, 1);
     const left = await world.ask(GetAllStores, { excludeTombstoneStores: true });
     assert.equal(left.stores.length, 0);
+    const { header } = await world.ask(PutStore, { store: { id: 7n, address: store.address } });
+    assert.match(header?.error?.message ?? "", /store 7 has left the cluster: give it an empty/);
   });
 });
 

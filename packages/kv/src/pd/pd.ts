@@ -59,6 +59,7 @@ export interface LocalPlacementDriver {
   firstLeader(): Promise<StoreId | null>;
   addressOf(storeId: StoreId): Promise<string | null>;
   beat(storeId: StoreId): Promise<void>;
+  raiseGeneration(storeId: StoreId, generation: bigint): Promise<bigint>;
   /** Clients find the store so from now on. */
   register(store: StoreAddress): Promise<void>;
   /** From now on the store does what its regions need. */
@@ -135,6 +136,7 @@ export async function createPlacementDriver(
     firstLeader: async () => regions.leaderOf(regions.byKey(Buffer.alloc(0)))?.storeId ?? null,
     addressOf: async (storeId) => stores.byId(BigInt(storeId))?.address || null,
     beat: async (storeId) => scheduler.heard(storeId),
+    raiseGeneration: (storeId, generation) => stores.raiseGeneration(BigInt(storeId), generation),
     run: (signal) => scheduler.run(signal),
     register: (store) => stores.register(store),
     attach,

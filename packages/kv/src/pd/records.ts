@@ -4,6 +4,7 @@
 //   01 70 62 barrier id  timestamp, then when it ends in milliseconds since the Unix epoch (all ones:
 //                        never)
 //   01 70 63             cluster id, drawn once
+//   01 70 64 store id    the highest generation of its disk that the store has reported
 //   01 70 65 store id    metapb.Store, the id alone: its leaders are evicted
 //   01 70 69             id bound: none at or above it was ever given out
 //   01 70 6d member id   pdpb.Member, where several keep the driver together
@@ -22,6 +23,7 @@ const numberBytes = 8;
 
 export const barrierPrefix = localKey(0x62);
 export const clusterIdKey = localKey(0x63);
+export const generationPrefix = localKey(0x64);
 export const evictionPrefix = localKey(0x65);
 export const idBoundKey = localKey(0x69);
 export const memberPrefix = localKey(0x6d);

@@ -63,6 +63,10 @@ export function storeHandlers(env: Env, parts: StoreCallParts) {
       scheduler.heard(Number(stats?.storeId ?? 0));
       return {};
     }),
+    // No sign of life: a store that is refused at each start must lose its regions to others.
+    RaiseGeneration: headers.checked(async ({ generation, storeId }) => {
+      return { generation: await stores.raiseGeneration(storeId, generation) };
+    }),
     PutStore: headers.checked(async ({ store }) => {
       if (store !== null && stores.hasLeft(store.id)) {
         const why = `store ${store.id} has left the cluster: give it an empty directory to join anew`;

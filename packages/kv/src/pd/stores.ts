@@ -4,7 +4,16 @@ import type { StoreId } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Draft } from "../proto/message.ts";
 import * as metapb from "../proto/metapb.ts";
-import { evictionPrefix, readMessages, storePrefix, writeMessages } from "./records.ts";
+import {
+  evictionPrefix,
+  generationPrefix,
+  readMessages,
+  readNumber,
+  recordKey,
+  storePrefix,
+  writeMessages,
+  writeNumber,
+} from "./records.ts";
 import { Turns } from "./turns.ts";
 
 /** The release of TiKV whose calls we answer: TiDB and its tools choose by it. */
@@ -119,6 +128,17 @@ export class Stores {
       // Who is to leave is so after a restart, too.
       const { nodeState = serving, state = up } = this.byId(store.id) ?? {};
       return this.#write({ ...store, version: release, state, nodeState });
+    });
+  }
+
+  /** Of the store's disk; it never falls. Answers the highest one so far. */
+  raiseGeneration(id: bigint, generation: bigint): Promise<bigint> {
+    return this.#turns.take(async () => {
+      const key = recordKey(generationPrefix, id);
+      const known = (await readNumber(this.#engine, key)) ?? 0n;
+      if (generation <= known) return known;
+      await writeNumber(this.#engine, key, generation);
+      return generation;
     });
   }
 

@@ -20,6 +20,7 @@ import { splitProposals } from "./joined-proposals.ts";
 import { type LogLimits, type LongLog, longLogs } from "./long-logs.ts";
 import { withPlainDeletes } from "./plain-deletes.ts";
 import { SnapshotRoom } from "./snapshot-room.ts";
+import { provesStaleLog, staleMark } from "./stale-log.ts";
 
 export interface ReplicationParts {
   /** Stay the caller's to close. */
@@ -68,6 +69,7 @@ export class Groups {
   readonly #appends: Queue;
   readonly #applies: Queue;
   #failure: IoError | null = null;
+  #isStale = false;
   #dataWritten: Promise<void> = Promise.resolve();
   readonly #leaseMs: number;
   /** Monotonic. Who has just started may have promised a leader not to vote, and forgotten it. */
@@ -106,6 +108,11 @@ export class Groups {
   /** An engine takes no more: only a new start helps. */
   get hasFailed(): boolean {
     return this.#failure !== null;
+  }
+
+  /** It has failed because a log lacks what this node had acknowledged: no new start helps. */
+  get isStale(): boolean {
+    return this.#isStale;
   }
 
   has(id: GroupId): boolean {
@@ -150,6 +157,11 @@ export class Groups {
   receive(id: GroupId, message: Message, rests = false): void {
     const group = this.#groups.get(id);
     if (group === undefined || this.#failure !== null) return;
+    if (provesStaleLog(group.node, message)) {
+      this.#isStale = true;
+      this.#fail(new IoError("stale-disk", `group ${id} has lost entry ${message.commit}`));
+      return;
+    }
     const isAskedToVote = message.type === "vote" || message.type === "pre-vote";
     if (isAskedToVote && this.#env.clock.monotonic() < this.#mayVoteMs) return;
     group.heardMs = this.#env.clock.monotonic();
@@ -237,6 +249,8 @@ export class Groups {
       this.#shortenLong();
     }
     await this.#shortening;
+    // A disk that takes no mark takes no vote either.
+    if (this.#isStale) await this.#writeLog(staleMark(), true).catch(() => undefined);
     this.#isOver = true;
     for (const group of this.#groups.values()) group.close();
   }
@@ -459,10 +473,15 @@ export class Groups {
       await work();
     } catch (error) {
       if (!(error instanceof IoError)) throw error;
-      this.#failure ??= new IoError("busy", `this node writes no more: ${error.message}`, error);
-      this.#env.log.error("a node's disk fails", { error: errorMessage(error) });
-      for (const group of this.#groups.values()) group.fail();
+      this.#fail(error);
     }
+  }
+
+  #fail(error: IoError): void {
+    this.#failure ??= new IoError("busy", `this node writes no more: ${error.message}`, error);
+    const what = this.#isStale ? "a node's log lacks acknowledged entries" : "a node's disk fails";
+    this.#env.log.error(what, { error: errorMessage(error) });
+    for (const group of this.#groups.values()) group.fail();
   }
 }
 

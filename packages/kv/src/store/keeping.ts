@@ -17,6 +17,7 @@ import type { Envelope } from "../replication/message-form.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 import { beginCluster, beginGroups, hasGroups } from "./replicas/beginning.ts";
 import { type AskAboutWait, ClusterWaits } from "./replicas/cluster-waits.ts";
+import { openGeneration } from "./replicas/disk-generation.ts";
 import { type FollowerRead, readAsFollower } from "./replicas/follower-reads.ts";
 import { Leadership, leadFirst } from "./replicas/leadership.ts";
 import { leaveRemoved } from "./replicas/leave-removed.ts";
@@ -130,9 +131,10 @@ export async function keepTogether(
   { ask, engine, logLimits = logLimitsUsual, logs, placement, send }: TogetherParts,
   storeId: StoreId,
 ): Promise<Keeping> {
+  const generation = await openGeneration(env, { logs, placement, storeId });
   await beginCluster(engine, placement, storeId);
   await beginGroups(engine);
-  const parts = { data: engine, logs, send };
+  const parts = { data: engine, logs: generation.logs, send };
   const replicas = await Replicas.open(env, parts, { ...settings, ...logLimits, storeId });
   const leadership = new Leadership(replicas);
   let reads: ReadIndex | null = null;
@@ -163,6 +165,7 @@ export async function keepTogether(
     run: async (signal) => {
       await Promise.all([
         replicas.run(signal),
+        generation.run(replicas, signal),
         reportLeaders(env, { replicas, placement }, signal),
         leaveRemoved(env, { replicas, placement }, signal),
         beat(env, { placement, replicas }, signal),

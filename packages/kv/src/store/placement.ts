@@ -27,4 +27,6 @@ export interface ClusterPlacement extends PlacementDriver {
   addressOf(storeId: StoreId): Promise<string | null>;
   /** The store lives: who says nothing for long loses its regions to others. */
   beat(storeId: StoreId): Promise<void>;
+  /** The highest generation ever reported for the store's disk, this one included; durable. */
+  raiseGeneration(storeId: StoreId, generation: bigint): Promise<bigint>;
 }

@@ -233,6 +233,12 @@ function driverCalls<Leader extends DriverLeader>(
       const stats = { storeId: BigInt(storeId) };
       await reach(({ header, pd }, signal) => pd.StoreHeartbeat({ header, stats }, { signal }));
     },
+    async raiseGeneration(id, generation) {
+      const answer = await reach(({ header, pd }, signal) => {
+        return pd.RaiseGeneration({ header, storeId: BigInt(id), generation }, { signal });
+      });
+      return answer.generation;
+    },
     async addressOf(storeId) {
       const { store } = await reach(({ header, pd }, signal) => {
         return pd.GetStore({ header, storeId: BigInt(storeId) }, { signal });

@@ -81,7 +81,7 @@ export interface StoreOptions {
 
 export interface Store {
   readonly id: StoreId;
-  /** The work behind the requests, until the signal. */
+  /** The work behind the requests, until the signal. Fails with an `IoError`, `stale-disk`. */
   run(signal: AbortSignal): Promise<void>;
   /** The engine refuses writes since one has failed: only a new start helps. */
   hasFailed(): boolean;
@@ -104,7 +104,7 @@ export interface Store {
 /**
  * Opens what the engine has, or begins with one region of all keys. Reports all regions to the
  * placement driver. Fails with an `IoError`: `api-version`, when the data are of another,
- * `corrupt`, or the engine's.
+ * `stale-disk`, when they are an old copy, `corrupt`, or the engine's.
  */
 export async function createStore(
   env: Env,

@@ -2,7 +2,7 @@
 // there when one is gone.
 
 import assert from "node:assert/strict";
-import { mkdtemp, rm } from "node:fs/promises";
+import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -124,6 +124,24 @@ test("kv: a store does not open with the placement driver of another cluster", a
     );
   } finally {
     for (const node of nodes) await node.stop();
+    await rm(root, { recursive: true });
+  }
+});
+
+test("kv: an old copy of a store's directory is refused, and the current one still starts", async () => {
+  const root = await mkdtemp(join(tmpdir(), "sampan-kv-"));
+  const first = await startNode(join(root, "1"), { replicas: "3" });
+  const startAndStop = async (name: string) => {
+    await (await startNode(join(root, name), { pd: first.ready.pd })).stop();
+  };
+  try {
+    await startAndStop("2");
+    await cp(join(root, "2"), join(root, "copy"), { recursive: true });
+    await startAndStop("2");
+    await assert.rejects(startAndStop("copy"), /is an old copy.*sampan kv cluster remove \d+/);
+    await startAndStop("2");
+  } finally {
+    await first.stop();
     await rm(root, { recursive: true });
   }
 });

@@ -7,7 +7,7 @@
 // together: their logs lie in an engine of their own, and a link leads to each of the others.
 
 import { join } from "node:path";
-import { err, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import type { Engine } from "@sampan/kv/engine";
 import { openRocksEngine } from "@sampan/kv/engine/rocksdb";
@@ -48,7 +48,7 @@ export interface KvReady {
   readonly dataDirectory: string;
 }
 
-/** Until the signal is aborted. The error is why it could not start, one line for the operator. */
+/** Until the signal is aborted. The error is why it could not start or go on, one line for the operator. */
 export async function runKv(
   env: NodeEnv,
   role: KvRole,
@@ -66,16 +66,18 @@ export async function runKv(
     closers.add("data directory", () => directory.value.release());
     const { kv, path } = directory.value;
     const directories = { directory: kv, logDirectory: join(path, "raft") };
-    const node = { config, ...directories, identity: identity.value, life, signal };
+    const fatal = new AbortController();
+    const node = { config, ...directories, identity: identity.value, life, signal, fatal };
     const { store, places } = await openNode(env, node, closers);
     hasFailed = () => store.hasFailed();
     const ready = { ...places, dataDirectory: directory.value.path };
     life.state = "ready";
     env.log.info("ready", { version, ...ready });
     role.showReady(ready);
-    await untilAborted(signal);
+    await untilAborted(AbortSignal.any([signal, fatal.signal]));
     life.state = "stopping";
     env.log.info("stopping");
+    fatal.signal.throwIfAborted();
     return ok(null);
   } catch (error) {
     if (signal.aborted) return ok(null);
@@ -95,11 +97,13 @@ interface Node {
   readonly life: Life;
   /** Ends the wait for a placement driver elsewhere. */
   readonly signal: AbortSignal;
+  /** Aborted with the error for which the node must end. */
+  readonly fatal: AbortController;
 }
 
 async function openNode(
   env: NodeEnv,
-  { config, directory, identity, life, logDirectory, signal }: Node,
+  { config, directory, fatal, identity, life, logDirectory, signal }: Node,
   closers: Closers,
 ): Promise<{ readonly store: Store; readonly places: Omit<KvReady, "dataDirectory"> }> {
   const engine = await openRocksEngine(env, { directory, cacheBytes: config.cacheSize });
@@ -121,7 +125,12 @@ async function openNode(
   const behind = createBackground(env, life);
   closers.add("work behind the requests", () => behind.stop());
   const pd = await driver.join({ store, address, statusAddress }, behind);
-  behind.start("the store's own work", (until) => store.run(until));
+  behind.start("the store's own work", (until) =>
+    store.run(until).catch((error: unknown) => {
+      if (errorCode(error) !== "stale-disk") throw error;
+      fatal.abort(error);
+    }),
+  );
   if (links !== null) behind.start("links to other stores", (until) => links.run(until));
   behind.start("look at the disk's room", (until) => room.run(until));
   if (identity !== null) {
@@ -250,14 +259,13 @@ export async function runPd(
     // Others take over before this one is gone.
     closers.add("lead of the placement driver", () => member.handOver());
     await member.untilLed(signal);
+    if (member.failure !== null) return err(member.failure);
     env.log.info("ready", { version, pd, dataDirectory: path });
     showReady(pd);
     await member.untilFailed(signal);
     env.log.info("stopping");
     // Whoever starts it again has the disk looked at; the other members go on.
-    return member.hasFailed
-      ? err("a disk of the placement driver fails; its log says why")
-      : ok(null);
+    return member.failure === null ? ok(null) : err(member.failure);
   } catch (error) {
     if (signal.aborted) return ok(null);
     return err(errorMessage(error));

@@ -37,7 +37,7 @@ export function partsWithout(
     case "votes":
       return { ...parts, logs: withoutVotes(logs) };
     case "sync":
-      return { ...parts, logs: withoutSync(logs) };
+      return { ...parts, logs: withoutLogSync(logs) };
     case "quorum":
       return {
         ...parts,
@@ -66,6 +66,19 @@ function isHardState(key: Uint8Array): boolean {
 function withoutVotes(logs: Engine): Engine {
   return changed(logs, {
     get: (family, key, snapshot) => (isHardState(key) ? null : logs.get(family, key, snapshot)),
+  });
+}
+
+/** As it stands in a batch (kv/store/replicas/disk-generation.ts). */
+const generationRecord = Buffer.of(0x05, 3, 2, 0x01, 0x67);
+
+/** The disk's generation is still synced: else the store would refuse to start, and no checker be tried. */
+function withoutLogSync(logs: Engine): Engine {
+  const unsynced = withoutSync(logs);
+  return changed(logs, {
+    write: (batch, options) => {
+      return (batch.encoded().includes(generationRecord) ? logs : unsynced).write(batch, options);
+    },
   });
 }
 

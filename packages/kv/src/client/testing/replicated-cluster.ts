@@ -33,7 +33,11 @@ export interface ReplicatedStore {
   readonly id: StoreId;
   readonly node: FailingNode;
   /** Null: it is down. */
-  running: { readonly store: Store; readonly routes: readonly Route[] } | null;
+  running: {
+    readonly store: Store;
+    readonly routes: readonly Route[];
+    readonly ended: Promise<void>;
+  } | null;
 }
 
 export class ReplicatedCluster {
@@ -124,8 +128,8 @@ export class ReplicatedCluster {
     const opened = await createStore(life.env, parts, { apiVersion: "v1" });
     placement.attach(store.id, opened);
     const all = [...routes(Tikv, opened.tikv), ...routes(Health, opened.health)];
-    store.running = { store: opened, routes: all };
-    void opened.run(new AbortController().signal);
+    const ended = opened.run(new AbortController().signal);
+    store.running = { store: opened, routes: all, ended };
   }
 }
 

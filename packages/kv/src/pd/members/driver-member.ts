@@ -10,6 +10,7 @@ import type { Group } from "../../replication/group.ts";
 import { Groups } from "../../replication/groups.ts";
 import { type LogLimits, logLimitsUsual } from "../../replication/long-logs.ts";
 import type { Envelope } from "../../replication/message-form.ts";
+import { isMarkedStale } from "../../replication/stale-log.ts";
 import { StoreLinks } from "../../replication/store-links.ts";
 import type { RpcConnection } from "../../rpc/client.ts";
 import { readClusterId } from "../cluster-id.ts";
@@ -85,6 +86,7 @@ export class DriverMember {
     options: DriverMemberOptions,
     signal: AbortSignal,
   ): Promise<DriverMember> {
+    if (await isMarkedStale(parts.logs)) throw staleDisk(options.name);
     const seat = await openSeat(env, parts, options, signal);
     const machine = await DriverMachine.open(parts.data);
     const member = new DriverMember(env, parts, { ...options, machine });
@@ -141,6 +143,12 @@ export class DriverMember {
   /** Its disk takes no more: only a new start helps. */
   get hasFailed(): boolean {
     return this.#groups.hasFailed;
+  }
+
+  /** Why it has failed, for the operator; null: it has not. */
+  get failure(): string | null {
+    if (this.#groups.isStale) return staleDisk(this.#options.name).message;
+    return this.hasFailed ? "a disk of the placement driver fails; its log says why" : null;
   }
 
   get #seated(): Seated {
@@ -203,14 +211,14 @@ export class DriverMember {
     while (leadsIn(group, term) && clock.monotonic() < end) await clock.sleep(lookMs);
   }
 
-  /** Resolves when any member answers clients, or the signal is aborted. */
+  /** Resolves when any member answers clients, this one fails, or the signal is aborted. */
   async untilLed(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#env;
     const saysSo = clock.timer(leaderlessMsMax, () => {
       const members = this.members.map(({ name, url }) => `${name} ${url}`).join(", ");
       log.warn("waiting for more than half of the placement driver's members", { members });
     });
-    while (this.leader === null && !signal.aborted) {
+    while (this.leader === null && !this.hasFailed && !signal.aborted) {
       await clock.sleep(lookMs, signal).catch(() => undefined);
     }
     saysSo.cancel();
@@ -270,4 +278,10 @@ export class DriverMember {
     const about = message.type === "append" ? Buffer.alloc(0) : Buffer.from(this.#options.url);
     this.#links.send(message.to, { group, message, about });
   }
+}
+
+function staleDisk(name: string): IoError {
+  const cause = `the data directory of member ${name} is an old copy, or has lost synced writes`;
+  const way = `remove it (sampan kv cluster remove ${name}), and start it empty with --join under another name`;
+  return new IoError("stale-disk", `${cause}, so it could vote twice: ${way}`);
 }

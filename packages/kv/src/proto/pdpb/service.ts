@@ -56,6 +56,8 @@ import {
   AllocIDResponse,
   BootstrapRequest,
   BootstrapResponse,
+  GenerationRequest,
+  GenerationResponse,
   IsBootstrappedRequest,
   IsBootstrappedResponse,
   PutStoreRequest,
@@ -101,4 +103,6 @@ export const PD = service("pdpb.PD", {
   PutStore: unary(PutStoreRequest, PutStoreResponse),
   StoreHeartbeat: unary(StoreHeartbeatRequest, StoreHeartbeatResponse),
   RegionHeartbeat: stream(RegionHeartbeatRequest, RegionHeartbeatResponse),
+  // Our own, between our stores and our driver: PD has no such call.
+  RaiseGeneration: unary(GenerationRequest, GenerationResponse),
 });

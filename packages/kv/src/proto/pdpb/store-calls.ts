@@ -75,6 +75,24 @@ export const StoreHeartbeatResponse = message<StoreHeartbeatResponse>(
   storeHeartbeatResponse,
 );
 
+const generationRequest = {
+  header: one(1, RequestHeader),
+  storeId: uint64(2),
+  generation: uint64(3),
+};
+export interface GenerationRequest extends Values<typeof generationRequest> {}
+export const GenerationRequest = message<GenerationRequest>(
+  "sampan.GenerationRequest",
+  generationRequest,
+);
+
+const generationResponse = { header: one(1, ResponseHeader), generation: uint64(2) };
+export interface GenerationResponse extends Values<typeof generationResponse> {}
+export const GenerationResponse = message<GenerationResponse>(
+  "sampan.GenerationResponse",
+  generationResponse,
+);
+
 const putStoreRequest = { header: one(1, RequestHeader), store: one(2, metapb.Store) };
 export interface PutStoreRequest extends Values<typeof putStoreRequest> {}
 export const PutStoreRequest = message<PutStoreRequest>("pdpb.PutStoreRequest", putStoreRequest);

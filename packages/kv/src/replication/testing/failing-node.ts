@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { type Env, IoError } from "@sampan/env";
 import type { SimulatedProcess, SimulatedWorld } from "@sampan/env/simulated";
 import { createMemoryEngine, type MemoryEngine } from "../../engine/memory.ts";
+import { createWriteBatch } from "../../engine/write-batch.ts";
 
 const diskDelayMsMax = 3;
 
@@ -35,10 +36,33 @@ export class FailingNode {
     await clock.sleep(awayMs);
   }
 
+  /** Copies both engines. Who calls the result has the copy in their place after the next loss of power. */
+  async backUp(): Promise<() => void> {
+    const { env } = this.#world;
+    const [logs, data] = await Promise.all([copyOf(env, this.logs), copyOf(env, this.data)]);
+    return () => {
+      this.logs = logs;
+      this.data = data;
+    };
+  }
+
   #begin(): SimulatedProcess {
     this.#lives += 1;
     return this.#world.process(`${this.#name}-${this.#lives}`);
   }
+}
+
+async function copyOf(env: Env, engine: MemoryEngine): Promise<MemoryEngine> {
+  const batch = createWriteBatch();
+  const all = { lower: Buffer.of(0), upper: Buffer.of(0xff), reverse: false, snapshot: null };
+  for (const family of ["default", "lock", "write", "raft"] as const) {
+    const rows = engine.iterate(family, all);
+    while (await rows.next()) batch.put(family, rows.key, rows.value);
+    rows.close();
+  }
+  const copy = createMemoryEngine(env, { delayMsMax: diskDelayMsMax });
+  await copy.write(batch, { sync: true });
+  return copy;
 }
 
 export class FailingNetwork {

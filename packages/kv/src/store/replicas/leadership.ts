@@ -5,6 +5,7 @@
 // A store that has begun to lead first learns the time: reads that others have answered were not later.
 
 import { IoError } from "@sampan/env";
+import { nobody } from "@sampan/raft";
 import type { Region, RegionId } from "../../core/index.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
@@ -102,7 +103,7 @@ export class Leadership {
 function leaderOf({ id, peers }: Region, leader: number | null): Refusal {
   const peer = peers.find((each) => each.id === leader);
   const message =
-    leader === null
+    leader === null || leader === nobody
       ? `region ${id} needs more than half of its ${peers.length} stores: some do not answer`
       : `the store does not lead region ${id}`;
   const place = { id: BigInt(peer?.id ?? 0), storeId: BigInt(peer?.storeId ?? 0) };

@@ -121,6 +121,11 @@ export class Replicas {
     return this.#groups.hasFailed;
   }
 
+  /** As `Groups` has it. */
+  get isStale(): boolean {
+    return this.#groups.isStale;
+  }
+
   /** Until the signal. */
   async run(signal: AbortSignal): Promise<void> {
     const lost = (stores: ReadonlySet<StoreId>) => this.#stirLedBy(stores);
