@@ -36,8 +36,8 @@ export function remedyOf(error: RegionError): Remedy {
     const forMs = backoffMs === 0n ? null : Number(backoffMs);
     return { type: "wait", hindrance: "the store is busy", forMs };
   }
-  if (error.undeterminedResult !== null) return { type: "undetermined" };
   if (error.staleCommand !== null) return { type: "wait-open" };
+  if (error.undeterminedResult !== null) return { type: "undetermined" };
   if (error.raftEntryTooLarge !== null) return { type: "refused", code: "too-large" };
   if (error.diskFull !== null) return { type: "refused", code: "disk-full" };
   if (error.flashbackInProgress !== null || error.flashbackNotPrepared !== null) {

@@ -83,3 +83,20 @@ test("replicated stores: without a majority a write fails and says why, until it
     assert.equal(String(await client.raw.get("k")), "before");
     await client.close();
   }));
+
+test("replicated stores: a write at a leader that is cut off from its peers goes on to the next", () =>
+  withReplicatedCluster(1, async (cluster) => {
+    cluster.network.isCalm = true;
+    const { clock } = cluster.world.env;
+    const client = await cluster.connect();
+    await clock.sleep(4_000);
+    // With a fresh lease the leader takes the next write without asking anybody.
+    await client.raw.put("k", "old");
+    const old = (await cluster.leader()) ?? assert.fail();
+    cluster.deaf = old.id;
+    cluster.mute = old.id;
+    const written = client.raw.put("k", "new").then(() => "written");
+    assert.equal(await Promise.race([written, clock.sleep(5_000)]), "written");
+    assert.equal(String(await client.raw.get("k")), "new");
+    await client.close();
+  }));

@@ -25,6 +25,7 @@ import { type LeaderTimes, ReadIndex } from "./replicas/read-index.ts";
 import { putFirstRegion, Replicas } from "./replicas/replicas.ts";
 import { createReplicatedEngine } from "./replicas/replicated-engine.ts";
 import { reportLeaders } from "./replicas/report-leaders.ts";
+import { StrandedRequests } from "./replicas/stranded-requests.ts";
 import {
   putCommitBound,
   putStoreRecord,
@@ -144,6 +145,7 @@ export async function keepTogether(
     const peer = region?.peers.find(({ id }) => id === leader);
     return peer === undefined ? placement.firstLeader() : Promise.resolve(peer.storeId);
   };
+  const stranded = new StrandedRequests(replicas);
   return {
     waits: new ClusterWaits({ clock: env.clock, storeId, knower, ask }),
     isReplicated: true,
@@ -159,13 +161,14 @@ export async function keepTogether(
       const readIndex = new ReadIndex(env, { leadership, learnTime, replicas, send, times });
       reads = readIndex;
       const follow = (read: FollowerRead) => readAsFollower({ readIndex, replicas }, read);
-      return (handlers) => leadFirst(handlers, { follow, leadership, learnTime });
+      return (handlers) => leadFirst(stranded.watch(handlers), { follow, leadership, learnTime });
     },
     hasFailed: () => replicas.hasFailed,
     run: async (signal) => {
       await Promise.all([
         replicas.run(signal),
         generation.run(replicas, signal),
+        stranded.run(env.clock, signal),
         reportLeaders(env, { replicas, placement }, signal),
         leaveRemoved(env, { replicas, placement }, signal),
         beat(env, { placement, replicas }, signal),
