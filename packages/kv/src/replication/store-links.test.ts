@@ -1,7 +1,9 @@
 // Three stores over real sockets and RocksDB: they elect a leader, and each has what one was told.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -90,6 +92,37 @@ test("replicated groups: three stores agree over real sockets and disks", async 
       await Promise.all([data.close(), logs.close()]);
     }
     await rm(directory, { recursive: true });
+  }
+});
+
+test("a link gives up a connection that gets no answer, and opens another socket", async () => {
+  const sockets: Socket[] = [];
+  const silent = createServer((socket) => sockets.push(socket)).listen(0, host);
+  await once(silent, "listening");
+  const { port } = silent.address() as AddressInfo;
+  const env = createNodeEnv({
+    service: "test",
+    log: { level: "error", format: "json", stream: process.stderr },
+  });
+  const link = new StoreLink(env, {
+    connect: async () => connectRpc({ host, port }),
+    lost: () => undefined,
+  });
+  const numbers = { from: 1, to: 2, term: 1, logTerm: 0, index: 0, commit: 0, vote: 0, context: 0 };
+  const rest = { entries: [], snapshot: null, reject: false, rejectHint: 0, responses: [] };
+  const message = { type: "heartbeat", ...numbers, ...rest } as const;
+  const beats = setInterval(() => link.send({ group: id, about, message }), 100);
+  const ending = new AbortController();
+  const running = link.run(ending.signal);
+  try {
+    const signal = AbortSignal.timeout(9_000);
+    while (sockets.length < 2) await once(silent, "connection", { signal });
+  } finally {
+    clearInterval(beats);
+    ending.abort();
+    await running;
+    for (const socket of sockets) socket.destroy();
+    silent.close();
   }
 });
 

@@ -2,7 +2,7 @@
 // raft expects of any network; the groups hear of it, so that they probe and do not wait.
 
 import { setMaxListeners } from "node:events";
-import { type Env, errorMessage } from "@sampan/env";
+import { type Env, errorMessage, type Timer } from "@sampan/env";
 import type { Draft } from "../proto/message.ts";
 import {
   type MessageFrame,
@@ -19,6 +19,8 @@ import { isLarge, SnapshotSender, SnapshotTaker } from "./snapshot-pieces.ts";
 const waitingMax = 4_096;
 const frameMessagesMax = 256;
 const retryMs = 200;
+/** TCP doubles its pauses between attempts: after a long partition the next could be a minute away. */
+const connectMsMax = 4_000;
 
 export interface StoreLinkParts {
   /** Asked for each stream: a store may start again elsewhere. It is closed with the stream. */
@@ -57,8 +59,13 @@ export class StoreLink {
       }
       let isBroken = false;
       let connection: RpcConnection | null = null;
+      let limit: Timer | null = null;
       try {
         connection = await this.#parts.connect();
+        limit = this.#env.clock.timer(connectMsMax, () => {
+          // A call that has not started fails with it.
+          if (connection?.isConnecting?.() === true) connection.close();
+        });
         const { Deliver } = connection.client(Replication);
         const frames = this.#frames(() => isBroken || signal.aborted);
         for await (const _ of Deliver(frames, { signal }));
@@ -66,6 +73,7 @@ export class StoreLink {
         if (signal.aborted) return;
         this.#env.log.debug("a store is not reached", { error: errorMessage(error) });
       } finally {
+        limit?.cancel();
         isBroken = true;
         this.#wake();
         connection?.close();

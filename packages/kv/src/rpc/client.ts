@@ -4,6 +4,7 @@ import {
   type ChannelCredentials,
   type ClientDuplexStream,
   Client as Connection,
+  connectivityState,
   credentials,
   Metadata,
   type ServiceError,
@@ -32,6 +33,8 @@ export type Client<Methods> = { readonly [Name in keyof Methods]: Caller<Methods
 
 export interface RpcConnection {
   client<Methods extends object>(service: Service<Methods>): Client<Methods>;
+  /** The server has neither accepted nor refused yet. Absent where there is no network. */
+  isConnecting?(): boolean;
   /** Calls under way go on. */
   close(): void;
 }
@@ -64,12 +67,16 @@ export function connectRpc(
   });
   return {
     client: (service) => clientOf(connection, service),
+    isConnecting: () =>
+      connection.getChannel().getConnectivityState(false) === connectivityState.CONNECTING,
     close: () => connection.close(),
   };
 }
 
 /** A server that starts again should not be waited for much longer than it takes. */
 const reconnects = {
+  // Else a new connection is given the socket of the one that was just given up.
+  "grpc.use_local_subchannel_pool": 1,
   // A machine that is gone says nothing: its calls fail after both.
   "grpc.keepalive_time_ms": 10_000,
   "grpc.keepalive_timeout_ms": 5_000,

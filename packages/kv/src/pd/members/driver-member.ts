@@ -282,6 +282,6 @@ export class DriverMember {
 
 function staleDisk(name: string): IoError {
   const cause = `the data directory of member ${name} is an old copy, or has lost synced writes`;
-  const way = `remove it (sampan kv cluster remove ${name}), and start it empty with --join under another name`;
+  const way = `remove it (sampan kv cluster remove ${name}), and --join with a new name and directory`;
   return new IoError("stale-disk", `${cause}, so it could vote twice: ${way}`);
 }

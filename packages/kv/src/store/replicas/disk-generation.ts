@@ -1,7 +1,7 @@
 // Keeps a store that starts from an old copy of its disk out of Raft: it has forgotten votes and entries.
 //
 // A counter beside the logs (raft family, key 01 67, u64) rises at each start and while they are written.
-// Each value is synced before the placement driver is told of it, so no crash leaves the disk behind the driver.
+// Each value is synced before the placement driver is told of it, so no crash leaves the disk behind.
 
 import { type Env, IoError } from "@sampan/env";
 import type { StoreId } from "../../core/index.ts";

@@ -1,5 +1,5 @@
 // hot path
-// A leader that is cut off from its peers cannot learn what became of its proposals, and its clients would wait
+// A leader cut off from its peers cannot learn what became of its proposals, and its clients would wait
 // as long as the cut lasts. They are told that the outcome is unknown. The commands themselves go on waiting
 // and hold their keys, as if the client had hung up.
 
