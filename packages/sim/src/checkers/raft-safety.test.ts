@@ -31,11 +31,18 @@ const differ = "two logs have entry 6 of term 3, and differ up to it";
 
 check("an entry may be sent twice", [first, first], null);
 check("a new leader may replace what was not committed", [first, { ...next, commit: 6 }], null);
-check("two leaders of a term are found", [first, { ...first, from: 2 }], "1 and 2 both lead term 3");
+check(
+  "two leaders of a term are found",
+  [first, { ...first, from: 2 }],
+  "1 and 2 both lead term 3",
+);
 check("two entries in one place are found", [first, { ...first, data: "b" }], differ);
 check("one entry behind two others is found", [first, { ...first, logTerm: 2 }], differ);
 check(
   "a committed entry that is replaced is found",
-  [{ ...first, commit: 6 }, { ...next, commit: 6 }],
+  [
+    { ...first, commit: 6 },
+    { ...next, commit: 6 },
+  ],
   "entry 6 is committed of term 3, and of 4",
 );

@@ -6,7 +6,10 @@
 
 import type { Envelope } from "@sampan/kv/store";
 
-type Message = Pick<Envelope["message"], "commit" | "entries" | "from" | "index" | "logTerm" | "term" | "type">;
+type Message = Pick<
+  Envelope["message"],
+  "commit" | "entries" | "from" | "index" | "logTerm" | "term" | "type"
+>;
 
 interface SeenEntry {
   readonly data: Uint8Array;

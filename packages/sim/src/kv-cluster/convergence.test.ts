@@ -4,8 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { encodeWrite, newWrite, versionKey } from "@sampan/kv/core";
-import { createWriteBatch, type Engine } from "@sampan/kv/engine";
+import type { Engine } from "@sampan/kv/engine";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
+import { createWriteBatch } from "@sampan/kv/engine/write-batch";
 import { beginTogether } from "@sampan/kv/store";
 import { findDivergence } from "./convergence.ts";
 

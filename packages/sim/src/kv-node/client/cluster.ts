@@ -30,6 +30,7 @@ export type Region = Pick<metapb.Region, "startKey" | "endKey"> & {
 /** A node that is down comes again within these tries, as a rule. */
 const triesMax = 25;
 const pauseMsMax = 300;
+const silencesPerReload = 2;
 /** One timestamp in so many comes by a stream, which takes a simulation longer. */
 const callsPerStream = 8;
 /** One read in so many goes to a follower or a learner, where there is one. */
@@ -177,7 +178,7 @@ export class Cluster {
       if (tries > 0) await this.#pause(tries);
       const region = await this.region(key).catch(this.ifUnanswered(null));
       if (region === null) return null;
-      const answer = await ask(region.context).catch(this.ifUnanswered(null));
+      const answer = await this.#attempt(() => ask(region.context), 0);
       if (answer === null || answer.regionError === null) return answer;
       if (answer.regionError.undeterminedResult !== null || tries >= triesMax) return null;
       this.#learn(answer.regionError, tries);
@@ -205,6 +206,9 @@ export class Cluster {
       return await ask();
     } catch (error) {
       if (!(error instanceof Unanswered) || tries >= triesMax) throw error;
+      // The store may be gone for good, and another one lead.
+      const isReplicated = this.#regions.some(({ followers }) => followers.length > 0);
+      if (isReplicated && this.env.random.int(silencesPerReload) === 0) this.#regions = [];
       return null;
     }
   }
