@@ -75,6 +75,7 @@ export class Groups {
   /** Monotonic. Who has just started may have promised a leader not to vote, and forgotten it. */
   readonly #mayVoteMs: number;
   #shortening: Promise<void> | null = null;
+  readonly #ingests = { begun: 0, ended: 0 };
   readonly #room = new SnapshotRoom();
   /** Nobody would hear an answer. */
   #isOver = false;
@@ -113,6 +114,12 @@ export class Groups {
   /** It has failed because a log lacks what this node had acknowledged: no new start helps. */
   get isStale(): boolean {
     return this.#isStale;
+  }
+
+  /** How many snapshots were written to the data; null: one is being written. */
+  get ingested(): number | null {
+    const { begun, ended } = this.#ingests;
+    return begun === ended ? ended : null;
   }
 
   has(id: GroupId): boolean {
@@ -354,7 +361,10 @@ export class Groups {
     group.machine.restore(batch, data);
     batch.put("raft", appliedKey(group.id), encodeApplied(state));
     group.restore(state);
-    return this.#replaceData(batch);
+    this.#ingests.begun += 1;
+    return this.#replaceData(batch).finally(() => {
+      this.#ingests.ended += 1;
+    });
   }
 
   /** The log of a group whose data came as a snapshot. */

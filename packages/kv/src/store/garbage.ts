@@ -3,14 +3,12 @@
 // the placement driver moves it. Deletes are not synced: what a crash takes back is garbage again.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { type ApiVersion, dataRange, type Modify, type Timestamp } from "../core/index.ts";
-import type { Engine } from "../engine/engine.ts";
-import { createWriteBatch } from "../engine/write-batch.ts";
+import { type ApiVersion, dataRange, type Timestamp } from "../core/index.ts";
 import type { PlacementDriver } from "./placement.ts";
 import { removeExpired } from "./raw/expired-rows.ts";
 import type { RawRows } from "./raw/raw-rows.ts";
 import type { KeyMode } from "./region-guard.ts";
-import { collectVersions } from "./transactional/collect-versions.ts";
+import { collectVersions, type LocalRows } from "./transactional/collect-versions.ts";
 
 /** How often the placement driver is asked for its safe point. */
 const safePointIntervalMs = 10_000;
@@ -18,8 +16,7 @@ const safePointIntervalMs = 10_000;
 const expiryIntervalMs = 3_600_000;
 const pauseMs = 10;
 
-export interface GarbageParts {
-  readonly engine: Engine;
+export interface GarbageParts extends LocalRows {
   readonly placement: PlacementDriver;
   readonly rows: RawRows;
   readonly apiVersion: ApiVersion;
@@ -40,7 +37,8 @@ export async function collectGarbage(
     if (apiVersion !== "v2" && mode() === "raw") return;
     const safePoint = await parts.placement.safePoint();
     if (safePoint <= collected) return;
-    const removed = await collectBelow(env, parts, { safePoint, signal });
+    const all = dataRange(Buffer.alloc(0), null);
+    const removed = await collectVersions({ ...parts, env, pauseMs }, all, { safePoint, signal });
     if (!signal.aborted) collected = safePoint;
     env.log.debug("old versions collected", { safePoint: `${safePoint}`, removed });
   });
@@ -53,20 +51,6 @@ export async function collectGarbage(
     versions,
     mayExpire ? every(env, expiryIntervalMs, signal, removeOld) : undefined,
   ]);
-}
-
-function collectBelow(
-  env: Env,
-  { engine }: GarbageParts,
-  until: { readonly safePoint: Timestamp; readonly signal: AbortSignal },
-): Promise<number> {
-  const apply = async (modifies: readonly Modify[]): Promise<void> => {
-    const batch = createWriteBatch();
-    for (const { family, key } of modifies) batch.delete(family, key);
-    await engine.write(batch, { sync: false });
-  };
-  const all = dataRange(Buffer.alloc(0), null);
-  return collectVersions({ env, engine, apply, pauseMs }, all, until);
 }
 
 async function every(

@@ -34,8 +34,9 @@ import {
   regionsBatch,
   type StoreRecord,
 } from "./store-records.ts";
+import type { LocalRows } from "./transactional/collect-versions.ts";
 
-export interface Keeping {
+export interface Keeping extends Pick<LocalRows, "ingested"> {
   /** Waits for locks, of all stores; null: this one has all locks. */
   readonly waits: ClusterWaits | null;
   readonly isReplicated: boolean;
@@ -149,6 +150,7 @@ export async function keepTogether(
   return {
     waits: new ClusterWaits({ clock: env.clock, storeId, knower, ask }),
     isReplicated: true,
+    ingested: () => replicas.ingested,
     held: replicas.held,
     engine: createReplicatedEngine(engine, replicas),
     divide: (region, divided) => replicas.split(region, divided),

@@ -148,7 +148,7 @@ export async function createStore(
     id: record.id,
     run: async (signal) => {
       const mode = () => admission.mode;
-      const garbage = { engine, placement, rows, apiVersion, mode, isReplicated };
+      const garbage = { ...writer.local, placement, rows, apiVersion, mode, isReplicated };
       const splits =
         limits === undefined
           ? null

@@ -126,6 +126,11 @@ export class Replicas {
     return this.#groups.isStale;
   }
 
+  /** As `Groups` has it. */
+  get ingested(): number | null {
+    return this.#groups.ingested;
+  }
+
   /** Until the signal. */
   async run(signal: AbortSignal): Promise<void> {
     const lost = (stores: ReadonlySet<StoreId>) => this.#stirLedBy(stores);

@@ -1,17 +1,28 @@
 // Takes away versions that nobody reads any more, some at a time.
+//
+// Each store does so on its own disk, never through Raft: a peer may still have a put that is gone here, and
+// would show it again without the delete that hides it. For the same reason a slice is read again when a
+// snapshot has come meanwhile. Deletes are not synced: what a crash takes back is garbage again.
 
 import type { Env } from "@sampan/env";
 import { type DataRange, GcScan, type Modify, type Timestamp } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
+import { createWriteBatch } from "../../engine/write-batch.ts";
 import { walkRows } from "./row-walk.ts";
 
 /** A slice takes one or two milliseconds, and makes so many changes at most, about. */
 const sliceRows = 1000;
+const ingestPauseMs = 100;
 
-export interface Collecting {
-  readonly env: Env;
+/** The rows of this store alone. */
+export interface LocalRows {
   readonly engine: Engine;
-  readonly apply: (modifies: readonly Modify[]) => Promise<void>;
+  /** How many snapshots were written to it; null: one is being written. Absent: none ever is. */
+  readonly ingested?: (() => number | null) | undefined;
+}
+
+export interface Collecting extends LocalRows {
+  readonly env: Env;
   /** Between two slices. */
   readonly pauseMs: number;
 }
@@ -21,16 +32,18 @@ export interface Collecting {
  * record the older ones stay, and the log names the first. Answers the changes.
  */
 export async function collectVersions(
-  { env, engine, apply, pauseMs }: Collecting,
+  { env, engine, ingested = () => 0, pauseMs }: Collecting,
   { lower, upper }: DataRange,
   { safePoint, signal }: { readonly safePoint: Timestamp; readonly signal: AbortSignal | null },
 ): Promise<number> {
-  const scan = new GcScan(safePoint);
+  let scan = new GcScan(safePoint);
+  let ingestedBefore = ingested();
   let removed = 0;
   let malformed = 0;
   const { clock } = env;
   for (let from: Buffer | null = lower; from !== null && signal?.aborted !== true; ) {
-    const bounds = { lower: from, upper, reverse: false, snapshot: null };
+    const start: Buffer = from;
+    const bounds = { lower: start, upper, reverse: false, snapshot: null };
     from = null;
     let rows = 0;
     await walkRows({ engine, clock }, { ...bounds, family: "write" }, ({ key, value }) => {
@@ -43,13 +56,24 @@ export async function collectVersions(
       from = Buffer.concat([key, zero]);
       return false;
     });
+    if (ingestedBefore === null || ingested() !== ingestedBefore) {
+      await clock.sleep(ingestPauseMs);
+      [from, scan, ingestedBefore] = [start, new GcScan(safePoint), ingested()];
+      continue;
+    }
     if (from === null) scan.end();
     removed += scan.pending;
-    if (scan.pending > 0) await apply(scan.take());
+    if (scan.pending > 0) await remove(engine, scan.take());
     if (from !== null) await clock.sleep(pauseMs);
   }
   if (malformed > 1) env.log.warn("more records are malformed", { count: malformed });
   return removed;
+}
+
+function remove(engine: Engine, modifies: readonly Modify[]): Promise<void> {
+  const batch = createWriteBatch();
+  for (const { family, key } of modifies) batch.delete(family, key);
+  return engine.write(batch, { sync: false });
 }
 
 const keptMessage =

@@ -17,6 +17,7 @@ import type { Draft } from "../../proto/message.ts";
 import { Latches } from "../latches.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { RegionGuard } from "../region-guard.ts";
+import type { LocalRows } from "./collect-versions.ts";
 import type { HeldLocks } from "./held-locks.ts";
 import type { KnownRecords } from "./known-records.ts";
 import { LockWaits, type WaitWatcher } from "./lock-waits.ts";
@@ -32,7 +33,7 @@ const batchBytesKept = 64 * 1024;
 /** Of reads before the time that is known: a minute, so that it is asked for once in a minute. */
 const aheadMax = composeTimestamp(60_000, 0);
 
-export interface TransactionalParts {
+export interface TransactionalParts extends Pick<LocalRows, "ingested"> {
   /** All that is written to it, by whichever way, is among the known records at the end. */
   readonly engine: Engine;
   readonly known: KnownRecords;
@@ -59,6 +60,7 @@ export class KeyWriter {
   readonly env: Env;
   readonly engine: Engine;
   readonly regions: RegionGuard;
+  readonly local: LocalRows;
   readonly times = new ReadTimes();
   readonly newest: NewestWrites;
   readonly locks: HeldLocks;
@@ -77,6 +79,7 @@ export class KeyWriter {
   constructor(env: Env, parts: TransactionalParts) {
     this.env = env;
     this.engine = parts.engine;
+    this.local = { engine: parts.known.engine, ingested: parts.ingested };
     this.regions = parts.regions;
     this.#placement = parts.placement;
     this.waits = new LockWaits(env.clock, parts.waits ?? null);

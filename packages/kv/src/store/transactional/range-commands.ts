@@ -1,6 +1,6 @@
 // Takes away versions that nobody reads any more, or whole ranges with all their versions.
 
-import { dataRange, type Modify } from "../../core/index.ts";
+import { dataRange } from "../../core/index.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { Draft } from "../../proto/message.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
@@ -17,8 +17,7 @@ export function createRangeCommands(store: KeyWriter) {
   async function gc(request: RequestOf<"gc">): Promise<Draft<ResponseOf<"gc">>> {
     const region = regions.range(request.context, "transactional", noKey);
     if (!("start" in region)) return { regionError: region };
-    const apply = (modifies: readonly Modify[]) => store.apply(modifies);
-    const parts = { env, engine, apply, pauseMs: 0 };
+    const parts = { ...store.local, env, pauseMs: 0 };
     const range = dataRange(region.start, region.end);
     await collectVersions(parts, range, { safePoint: request.safePoint, signal: null });
     return {};
