@@ -4,7 +4,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { parseCommandLine, usage } from "./command-line.ts";
 
-const names = "registry, kv, kv-cluster, kv-growth, registry-cluster, jobs, quota";
+const names = "registry, kv, kv-cluster, kv-growth, kv-partition, registry-cluster, jobs, quota";
 
 function check(line: string, expected: string | Record<string, unknown>): void {
   test(`crash ${line}`, () => {

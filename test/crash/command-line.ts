@@ -25,8 +25,8 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
                                  [--without-fsync X] [--collect] [--json FILE]
        npm run crash -- kv [--rounds N] [--seed N] [--power-loss]
                            [--without-fsync log] [--json FILE]
-       npm run crash -- kv-cluster|kv-growth|registry-cluster [--rounds N] [--seed N]
-                                                              [--json FILE]
+       npm run crash -- kv-cluster|kv-growth|kv-partition|registry-cluster
+                        [--rounds N] [--seed N] [--json FILE]
        npm run crash -- jobs|quota [--rounds N] [--seed N]
        npm run crash -- swarm [--rounds N] [--seed N] [--without-check X]
 
@@ -35,6 +35,8 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
   kv-cluster         the same on four stores that keep their regions together: who leads is killed
                      or hangs, and it is told how long nobody could write
   kv-growth          no kill: a cluster grows from one store to five and shrinks to three under load
+  kv-partition       no kill: links between three nodes in network namespaces drop all packets;
+                     needs root, and is skipped without
   registry-cluster   a registry on three such stores: any one process is killed, or a store hangs,
                      while clients push and try again, and it is told how long they waited
   jobs               kill -9 while it works through jobs, each of which must come to its end
@@ -70,14 +72,20 @@ const plainNames = [
   "jobs",
   "kv-cluster",
   "kv-growth",
+  "kv-partition",
   "quota",
   "registry-cluster",
   "swarm",
 ] as const;
 type PlainName = (typeof plainNames)[number];
 /** Those of them that measure something. */
-const measuring: readonly PlainName[] = ["kv-cluster", "kv-growth", "registry-cluster"];
-const allNames = "registry, kv, kv-cluster, kv-growth, registry-cluster, jobs, quota";
+const measuring: readonly PlainName[] = [
+  "kv-cluster",
+  "kv-growth",
+  "kv-partition",
+  "registry-cluster",
+];
+const allNames = "registry, kv, kv-cluster, kv-growth, kv-partition, registry-cluster, jobs, quota";
 
 export interface PlainOptions {
   /** Of the first round; the others count up. */

@@ -5,10 +5,13 @@ import { spawnSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { unreachable } from "@sampan/env";
+import { isOwnMachine, runOnOwnMachine } from "../clients/own-machine.ts";
 import { type PlainCommand, type PlainOptions, parseCommandLine, usage } from "./command-line.ts";
 import { type JobSeriesOptions, runJobSeries } from "./jobs.ts";
 import { type ClusterRoundReport, runClusterSeries } from "./kv/cluster-series.ts";
 import { type GrowthReport, runGrowthSeries } from "./kv/growth-series.ts";
+import { whyNoNamespaces } from "./kv/network.ts";
+import { type PartitionReport, runPartitionSeries } from "./kv/partition-series.ts";
 import { type RegistryRoundReport, runRegistryClusterSeries } from "./kv/registry-series.ts";
 import { type KvRoundReport, type KvSeriesResult, runKvSeries } from "./kv/series.ts";
 import { isPowerLossSupported } from "./powerloss/library.ts";
@@ -63,6 +66,8 @@ function runPlain(command: PlainCommand): Promise<number> {
       return crashCluster(command);
     case "kv-growth":
       return growCluster(command);
+    case "kv-partition":
+      return cutLinks(command);
     case "registry-cluster":
       return crashRegistryCluster(command);
     case "quota":
@@ -121,6 +126,32 @@ async function growCluster({ series, line, json }: PlainCommand): Promise<number
   });
   const { rounds } = series;
   if (json !== null) writeJson(json, { name: "kv-growth", line, rounds, reports, passed });
+  return conclude({ passed, left }, { rounds, line });
+}
+
+async function cutLinks({ series, line, json }: PlainCommand): Promise<number> {
+  const { rounds } = series;
+  if (!isOwnMachine()) {
+    const why = whyNoNamespaces();
+    if (why === null) return await runOnOwnMachine();
+    process.stdout.write(`skipped: ${why}\n`);
+    return conclude({ passed: 0, left: null }, { rounds, line });
+  }
+  const reports: PartitionReport[] = [];
+  const { passed, left } = await runPartitionSeries(series, (report) => {
+    const { failures, fault, operations, pauseMs, recoveryMs, round, seed } = report;
+    reports.push(report);
+    const words = [
+      `${failures.length === 0 ? "ok  " : "FAIL"} round ${round}`,
+      `seed ${seed}`,
+      fault,
+    ];
+    words.push(`${Object.values(operations).reduce((sum, each) => sum + each, 0)} operations`);
+    if (pauseMs > 0) words.push(`writes again after ${pauseMs.toFixed(0)} ms`);
+    if (recoveryMs > 0) words.push(`recovered in ${recoveryMs.toFixed(0)} ms`);
+    process.stdout.write(`${[words.join(" · "), ...failures].join("\n     ")}\n`);
+  });
+  if (json !== null) writeJson(json, { name: "kv-partition", line, rounds, reports, passed });
   return conclude({ passed, left }, { rounds, line });
 }
 

@@ -53,6 +53,8 @@ export interface ProgramOptions {
   readonly words: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
   readonly logFile: string;
+  /** A command that becomes the program, such as `ip netns exec NAME`. */
+  readonly through?: readonly string[];
   /** Where `/readyz` is. */
   readonly origin: string;
 }
@@ -60,7 +62,8 @@ export interface ProgramOptions {
 export function startProgram(options: ProgramOptions): Server {
   const { words, environment, logFile, origin } = options;
   const log = createWriteStream(logFile, { flags: "a" });
-  const child = spawn(process.execPath, [launcher(), ...words], {
+  const [file = "", ...args] = [...(options.through ?? []), process.execPath, launcher(), ...words];
+  const child = spawn(file, args, {
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, ...environment },
   });

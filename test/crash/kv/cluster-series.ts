@@ -45,12 +45,27 @@ const ttlMs = 300;
 const probeMsMax = 60_000;
 
 /** Stops at the first round that fails. */
-export async function runClusterSeries(
-  { rounds, seed }: Pick<PlainOptions, "rounds" | "seed">,
+export function runClusterSeries(
+  options: Pick<PlainOptions, "rounds" | "seed">,
   report: (round: ClusterRoundReport) => void,
 ): Promise<KvSeriesResult> {
+  const start = (directory: string) => LocalCluster.start(directory, storesCount);
+  return runRounds(options, { start, play, report });
+}
+
+interface Rounds<Report> {
+  start(directory: string): Promise<LocalCluster>;
+  play(cluster: LocalCluster, round: number, seed: number): Promise<Report>;
+  report(round: Report): void;
+}
+
+/** All on one cluster, whose directory stays if a round fails. */
+export async function runRounds<Report extends { readonly failures: readonly string[] }>(
+  { rounds, seed }: Pick<PlainOptions, "rounds" | "seed">,
+  { play, report, start }: Rounds<Report>,
+): Promise<KvSeriesResult> {
   const directory = mkdtempSync(join(tmpdir(), "sampan-crash-cluster-"));
-  const cluster = await LocalCluster.start(directory, storesCount);
+  const cluster = await start(directory);
   try {
     await inTime(cluster.placed());
     for (let round = 1; round <= rounds; round += 1) {
@@ -71,20 +86,12 @@ async function play(
   seed: number,
 ): Promise<ClusterRoundReport> {
   const random = createSimulatedRandom(seed, "round");
-  const failures: string[] = [];
   const operations = new Count();
   let [store, pauseMs] = [0, 0];
   const isKilled = random.int(4) > 0;
-  try {
-    const problem = (text: string) => void failures.push(text);
-    const { close, ...played } = await openPlayed(cluster, seed, problem);
-    const { client, workloads } = played;
-    await inTime(Promise.all(workloads.map((workload) => workload.setUp(client))));
-    const world = { trace: () => undefined };
-    const running = startClients(client, { world, workloads, operations, problem }, clients);
-    const probe = await Probe.open(client.env, cluster);
+  const failures = await underLoad(cluster, { seed, operations }, async (probe, leader) => {
     await sleep(faultMsMin + random.int(faultMsMax - faultMsMin));
-    store = await probe.leader(client.target.cluster);
+    store = await leader();
     const victim = cluster.byId(store);
     if (victim === null || victim.server === null) throw new Error(`store ${store} is not up`);
     const { server } = victim;
@@ -99,6 +106,28 @@ async function play(
       await cluster.start(victim);
     }
     await sleep(random.int(1_000));
+  });
+  const counts = Object.fromEntries(operations.tally);
+  const fault = isKilled ? "killed" : `hung for ${hangMs} ms`;
+  return { round, seed, store, fault, operations: counts, pauseMs, failures };
+}
+
+/** Clients work while `strike` runs, which may ask who leads the probe's region. Answers what was wrong. */
+export async function underLoad(
+  cluster: LocalCluster,
+  { operations, seed }: { readonly operations: Count; readonly seed: number },
+  strike: (probe: Probe, leader: () => Promise<number>) => Promise<void>,
+): Promise<readonly string[]> {
+  const failures: string[] = [];
+  try {
+    const problem = (text: string) => void failures.push(text);
+    const { close, ...played } = await openPlayed(cluster, seed, problem);
+    const { client, workloads } = played;
+    await inTime(Promise.all(workloads.map((workload) => workload.setUp(client))));
+    const world = { trace: () => undefined };
+    const running = startClients(client, { world, workloads, operations, problem }, clients);
+    const probe = await Probe.open(client.env, cluster);
+    await strike(probe, () => probe.leader(client.target.cluster));
     await inTime(running.stop());
     failures.push(...(await inTime(wrongIn({ ...played, close }))));
     await probe.close();
@@ -106,9 +135,7 @@ async function play(
   } catch (error) {
     failures.push(errorMessage(error));
   }
-  const counts = Object.fromEntries(operations.tally);
-  const fault = isKilled ? "killed" : `hung for ${hangMs} ms`;
-  return { round, seed, store, fault, operations: counts, pauseMs, failures };
+  return failures;
 }
 
 /** The clients of the simulation, on real sockets. */
@@ -127,15 +154,14 @@ export async function openPlayed(
     hasSwaps: random.int(2) === 0,
     name: `${seed}/`,
   };
-  const driver = await cluster.leadingDriver();
-  const connection = connectCluster(driver.port, (id) => cluster.portOf(id));
+  const connection = connectCluster(cluster);
   const target = openTarget(env, connection, options, problem);
   const workloads = createNodeWorkloads(env, options, problem);
   return { workloads, client: { env, target, slot: 0 }, close: () => connection.close() };
 }
 
 /** Writes one key with the client that programs use, which tries again until there is an answer. */
-class Probe {
+export class Probe {
   static readonly #key = Buffer.from("probe");
   readonly #client: Awaited<ReturnType<typeof openClient>>;
 
@@ -154,6 +180,13 @@ class Probe {
 
   async write(): Promise<void> {
     await this.#client.raw.put(Probe.#key, Buffer.from("here"));
+  }
+
+  /** Needs the placement driver, too. Each has a key of its own, and so no conflict. */
+  async commit(): Promise<void> {
+    const transaction = await this.#client.begin();
+    transaction.put(`probe/${performance.now()}`, "here");
+    await transaction.commit();
   }
 
   /** The store that leads the region of the key. */

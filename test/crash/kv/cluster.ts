@@ -6,7 +6,23 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort, type Server, startProgram, tailOf } from "../server.ts";
 
+export interface Host {
+  readonly address: string;
+  /** As `startProgram` takes it. */
+  readonly through: readonly string[];
+}
+
+const loopback: Host = { address: "127.0.0.1", through: [] };
+
+interface StartOptions {
+  /** So many stores are started; absent: all. */
+  readonly atFirst?: number;
+  /** The first one has the first store and the first member, and so on; absent: loopback. */
+  readonly hosts?: readonly Host[];
+}
+
 export interface ClusterStore {
+  readonly host: Host;
   readonly data: string;
   readonly port: number;
   readonly statusPort: number;
@@ -18,6 +34,7 @@ export interface ClusterStore {
 
 /** A member of the placement driver. */
 export interface ClusterDriver {
+  readonly host: Host;
   readonly name: string;
   readonly port: number;
   /** Null: it is down. */
@@ -63,21 +80,27 @@ export class LocalCluster {
 
   /** Of the placement driver. */
   get endpoints(): readonly string[] {
-    return this.drivers.map(({ port }) => `127.0.0.1:${port}`);
+    return this.drivers.map(addressOf);
   }
 
   /**
    * Resolves when the stores answer, all of them or the first so many; regions get their peers behind that.
    */
-  static async start(directory: string, count: number, atFirst = count): Promise<LocalCluster> {
+  static async start(
+    directory: string,
+    count: number,
+    { atFirst = count, hosts = [] }: StartOptions = {},
+  ): Promise<LocalCluster> {
     const stores: ClusterStore[] = [];
     for (let at = 1; at <= count; at += 1) {
       const ports = { port: await freePort(), statusPort: await freePort() };
-      stores.push({ data: join(directory, `store-${at}`), ...ports, id: 0, server: null });
+      const host = hosts[at - 1] ?? loopback;
+      stores.push({ host, data: join(directory, `store-${at}`), ...ports, id: 0, server: null });
     }
     const drivers: ClusterDriver[] = [];
     for (let at = 1; at <= driversCount; at += 1) {
-      drivers.push({ name: `pd-${at}`, port: await freePort(), server: null });
+      const host = hosts[at - 1] ?? loopback;
+      drivers.push({ host, name: `pd-${at}`, port: await freePort(), server: null });
     }
     const cluster = new LocalCluster(directory, drivers, stores);
     mkdirSync(directory, { recursive: true });
@@ -92,14 +115,16 @@ export class LocalCluster {
   }
 
   async start(store: ClusterStore): Promise<void> {
-    const status = `127.0.0.1:${store.statusPort}`;
+    const status = `${store.host.address}:${store.statusPort}`;
     const server = startProgram({
       words: ["serve", "kv"],
+      through: store.host.through,
       environment: {
         SAMPAN_DATA: store.data,
         SAMPAN_API_VERSION: apiVersion,
         SAMPAN_PD: this.endpoints.join(","),
-        SAMPAN_STORE_LISTEN: `127.0.0.1:${store.port}`,
+        SAMPAN_STORE_LISTEN: addressOf(store),
+        SAMPAN_INSECURE_LISTEN: "true",
         SAMPAN_STATUS_LISTEN: status,
         // So few that regions are split all the time.
         SAMPAN_REGION_MAX_KEYS: "1000",
@@ -116,8 +141,8 @@ export class LocalCluster {
 
   /** Has its regions go to others, and ends it when it has none. */
   async remove(store: ClusterStore): Promise<void> {
-    const { port } = await this.leadingDriver();
-    const url = `http://127.0.0.1:${port}/pd/api/v1/store/${store.id}`;
+    const driver = addressOf(await this.leadingDriver());
+    const url = `http://${driver}/pd/api/v1/store/${store.id}`;
     const answer = await fetch(url, { method: "DELETE" });
     if (!answer.ok) throw new Error(`store ${store.id} may not leave: ${await answer.text()}`);
     while ((await this.regionsOfStores()).has(store.id)) await sleep(pollMs);
@@ -136,14 +161,10 @@ export class LocalCluster {
     return this.stores.find((store) => store.id === id && store.server !== null) ?? null;
   }
 
-  portOf(id: number): number | null {
-    return this.stores.find((store) => store.id === id)?.port ?? null;
-  }
-
   /** What pd-ctl reads, behind `/pd/api/v1/`. */
   async page(path: string): Promise<unknown> {
     const up = this.drivers.find(({ server }) => server !== null) ?? this.drivers[0];
-    return await pageOf(up?.port ?? 0, path);
+    return await pageOf(up === undefined ? "" : addressOf(up), path);
   }
 
   /** The member of the placement driver that leads. */
@@ -174,15 +195,17 @@ export class LocalCluster {
 
   /** Resolves when it answers, or another member does. */
   async startDriver(driver: ClusterDriver): Promise<void> {
-    const { name, port } = driver;
-    const listen = `127.0.0.1:${port}`;
+    const { host, name } = driver;
+    const listen = addressOf(driver);
     const data = join(this.#directory, name);
-    const members = this.drivers.map((each) => `${each.name}=127.0.0.1:${each.port}`);
+    const members = this.drivers.map((each) => `${each.name}=${addressOf(each)}`);
     driver.server = startProgram({
       words: ["serve", "pd"],
+      through: host.through,
       environment: {
         SAMPAN_DATA: data,
         SAMPAN_PD_LISTEN: listen,
+        SAMPAN_INSECURE_LISTEN: "true",
         SAMPAN_NAME: name,
         SAMPAN_INITIAL_CLUSTER: members.join(","),
       },
@@ -190,7 +213,7 @@ export class LocalCluster {
       origin: `http://${listen}`,
     });
     for (let waitedMs = 0; waitedMs < driverMsMax; waitedMs += pollMs) {
-      if ((await pageOf(port, "health").catch(() => null)) !== null) return;
+      if ((await pageOf(listen, "health").catch(() => null)) !== null) return;
       await sleep(pollMs);
     }
     throw new Error(`the placement driver does not answer:\n${tailOf(`${data}.log`)}`);
@@ -206,9 +229,13 @@ export class LocalCluster {
   }
 }
 
+function addressOf({ host, port }: ClusterDriver | ClusterStore): string {
+  return `${host.address}:${port}`;
+}
+
 /** Fails where nobody has an answer now. */
-async function pageOf(port: number, path: string): Promise<unknown> {
-  const answer = await fetch(`http://127.0.0.1:${port}/pd/api/v1/${path}`);
+async function pageOf(address: string, path: string): Promise<unknown> {
+  const answer = await fetch(`http://${address}/pd/api/v1/${path}`);
   if (!answer.ok) throw new Error(`${path}: ${answer.status} ${await answer.text()}`);
   return await answer.json();
 }

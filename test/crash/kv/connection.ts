@@ -4,6 +4,7 @@
 import { pdpb, type Service } from "@sampan/kv/proto";
 import { type Client, connectRpc, type RpcConnection } from "@sampan/kv/rpc/client";
 import { Unanswered } from "@sampan/sim/kv-node";
+import type { ClusterDriver, ClusterStore, LocalCluster } from "./cluster.ts";
 
 export interface NodeAddress {
   readonly pdPort: number;
@@ -16,20 +17,24 @@ const unanswered: ReadonlySet<unknown> = new Set([1, 2, 4, 13, 14]);
 type Caller = (request: unknown) => unknown;
 
 export function connectNode({ pdPort, storePort }: NodeAddress): RpcConnection {
-  const lines = new Map([pdPort, storePort].map((port) => [port, new Line(port)]));
+  const lineTo = (port: number) => new Line([{ host: "127.0.0.1", port }]);
+  return connectLines(lineTo(pdPort), lineTo(storePort));
+}
+
+function connectLines(driver: Line, store: Line): RpcConnection {
   return {
     client: <Methods extends object>(service: Service<Methods>) => {
-      const line = lines.get(service.name === pdpb.PD.name ? pdPort : storePort);
+      const line = service.name === pdpb.PD.name ? driver : store;
       const callers = Object.entries(service.methods).map(([name, { streams }]) => {
         const call = streams
-          ? (requests: unknown) => line?.stream(service, name, requests)
-          : (request: unknown) => line?.call(service, name, request);
+          ? (requests: unknown) => line.stream(service, name, requests)
+          : (request: unknown) => line.call(service, name, request);
         return [name, call];
       });
       return Object.fromEntries(callers) as Client<Methods>;
     },
     close: () => {
-      for (const line of lines.values()) line.close();
+      for (const line of [driver, store]) line.close();
     },
   };
 }
@@ -39,25 +44,20 @@ interface StoreRequest {
 }
 
 /** To the placement driver, and with each request to the store of the peer that it names. */
-export function connectCluster(
-  pdPort: number,
-  portOf: (store: number) => number | null,
-): RpcConnection {
-  const lines = new Map<number, Line>();
-  const lineTo = (port: number): Line => {
-    const line = lines.get(port) ?? new Line(port);
-    lines.set(port, line);
-    return line;
-  };
-  const driver = connectNode({ pdPort, storePort: pdPort });
+export function connectCluster({ drivers, stores }: LocalCluster): RpcConnection {
+  const placeOf = ({ host, port }: ClusterDriver | ClusterStore) => ({ host: host.address, port });
+  const lines = new Map(stores.map((store) => [store, new Line([placeOf(store)])]));
+  const members = new Line(drivers.map(placeOf));
+  const driver = connectLines(members, members);
   return {
     client: <Methods extends object>(service: Service<Methods>) => {
       if (service.name === pdpb.PD.name) return driver.client(service);
       const callers = Object.keys(service.methods).map((name) => {
         const call = async (request: StoreRequest) => {
-          const port = portOf(Number(request.context?.peer?.storeId ?? 0n));
-          if (port === null) throw new Unanswered(`${name}: nobody is there`);
-          return await lineTo(port).call(service, name, request);
+          const store = stores.find(({ id }) => BigInt(id) === request.context?.peer?.storeId);
+          const line = store && lines.get(store);
+          if (line === undefined) throw new Unanswered(`${name}: nobody is there`);
+          return await line.call(service, name, request);
         };
         return [name, call];
       });
@@ -70,13 +70,17 @@ export function connectCluster(
   };
 }
 
+type Place = Parameters<typeof connectRpc>[0];
+
+/** To one of the places, and to the next when that does not answer. */
 class Line {
-  readonly #port: number;
+  readonly #places: readonly Place[];
+  #at = 0;
   #open: { readonly connection: RpcConnection; readonly clients: Map<string, object> } | null =
     null;
 
-  constructor(port: number) {
-    this.#port = port;
+  constructor(places: readonly Place[]) {
+    this.#places = places;
   }
 
   async call(service: Service<object>, name: string, request: unknown): Promise<unknown> {
@@ -100,10 +104,12 @@ class Line {
   close(): void {
     this.#open?.connection.close();
     this.#open = null;
+    this.#at = (this.#at + 1) % this.#places.length;
   }
 
   #caller(service: Service<object>, name: string) {
-    const address = { host: "127.0.0.1", port: this.#port };
+    const address = this.#places[this.#at];
+    if (address === undefined) throw new Unanswered(`${name}: nobody is there`);
     this.#open ??= { connection: connectRpc(address), clients: new Map() };
     const open = this.#open;
     const client = open.clients.get(service.name) ?? open.connection.client(service);

@@ -40,7 +40,7 @@ export async function runGrowthSeries(
 ): Promise<KvSeriesResult> {
   for (let round = 1; round <= rounds; round += 1) {
     const directory = mkdtempSync(join(tmpdir(), "sampan-crash-growth-"));
-    const cluster = await LocalCluster.start(directory, storesMax, 1);
+    const cluster = await LocalCluster.start(directory, storesMax, { atFirst: 1 });
     try {
       const done = await play(cluster, round, seed + round - 1);
       report(done);

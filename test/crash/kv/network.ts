@@ -1,0 +1,58 @@
+// Nodes in network namespaces, with this process's own namespace as the router between them. A link is cut
+// there, by a rule that drops its packets: neither side gets an error. For a process on a machine of its own
+// (clients/own-machine.ts), so that nothing outlives it.
+
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { canHaveOwnMachine } from "../../clients/own-machine.ts";
+import type { Host } from "./cluster.ts";
+
+/** One direction. */
+export type Link = readonly [from: Host, to: Host];
+
+/** Null: namespaces can be made here. */
+export function whyNoNamespaces(): string | null {
+  if (!canHaveOwnMachine()) return "network namespaces need Linux, root, unshare and ip";
+  const words = "--mount --net ip link add name near type veth peer name far".split(" ");
+  const { status, stderr } = spawnSync("unshare", words, { encoding: "utf8" });
+  return status === 0 ? null : `network namespaces are not allowed here (${stderr.trim()})`;
+}
+
+export function createHosts(count: number): readonly Host[] {
+  mkdirSync("/run/netns", { recursive: true });
+  execFileSync("mount", ["-t", "tmpfs", "tmpfs", "/run/netns"]);
+  writeFileSync("/proc/sys/net/ipv4/ip_forward", "1");
+  // A check of the reverse path would make each cut one of both directions.
+  for (const devices of ["all", "default"]) {
+    writeFileSync(`/proc/sys/net/ipv4/conf/${devices}/rp_filter`, "0");
+  }
+  return Array.from({ length: count }, (_, at) => addHost(at + 1));
+}
+
+/** The links are cut until the work has ended. Clients in this process still reach every node. */
+export async function whileCut<T>(links: readonly Link[], work: () => Promise<T>): Promise<T> {
+  const rules = links.map(([from, to]) => `from ${from.address} to ${to.address} blackhole`);
+  ip(rules.map((rule) => `rule add ${rule}`));
+  try {
+    return await work();
+  } finally {
+    ip(rules.map((rule) => `rule delete ${rule}`));
+  }
+}
+
+function addHost(number: number): Host {
+  const [name, router, address] = [`node${number}`, `10.78.${number}.1`, `10.78.${number}.2`];
+  ip([
+    `netns add ${name}`,
+    `link add name ${name} type veth peer name up0 netns ${name}`,
+    `address add ${router}/24 dev ${name}`,
+    `link set ${name} up`,
+  ]);
+  const devices = ["link set lo up", "link set up0 up", `address add ${address}/24 dev up0`];
+  ip([...devices, `route add default via ${router}`], ["-n", name]);
+  return { address, through: ["ip", "netns", "exec", name] };
+}
+
+function ip(commands: readonly string[], options: readonly string[] = []): void {
+  execFileSync("ip", [...options, "-batch", "-"], { input: `${commands.join("\n")}\n` });
+}
