@@ -68,7 +68,8 @@ export function planHangs(random: Random, durationMs: number): readonly PlannedF
 /** What a fault has begun is in its most delicate state right behind it. */
 function aftermath(random: Random, atMs: number): PlannedFault[] {
   if (random.int(3) > 0) return [];
-  const behindMs = 2 ** (random.fraction() * 10);
+  // Versions of V8 differ in the last bit of a power, and a seed is to replay on all of them.
+  const behindMs = Math.fround(2 ** (random.fraction() * 10));
   return [{ atMs: atMs + behindMs, fault: drawFault(random, "crash") }];
 }
 
