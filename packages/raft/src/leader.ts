@@ -153,9 +153,10 @@ function heartbeatAnswered(raft: Raft, { from, context }: Message, progress: Pro
 /** Linearizable: whoever answers has applied all that was committed when the read came. */
 export function read(raft: Raft, request: Message): void {
   const { log, members, reads, term } = raft;
-  if (members.isSingleton) answerRead(raft, request, log.committed);
-  else if (log.term(log.committed) !== term) raft.earlyReads.push(request);
-  else if (raft.settings.readsByLease) answerRead(raft, request, log.committed);
+  // Also the only voter: after a restart its commit index may be behind what it has acknowledged.
+  if (log.term(log.committed) !== term) raft.earlyReads.push(request);
+  else if (members.isSingleton || raft.settings.readsByLease)
+    answerRead(raft, request, log.committed);
   else {
     reads.add({ request, index: log.committed });
     reads.ack(raft.id, reads.round);

@@ -198,6 +198,22 @@ test("8: a new leader begins with an empty entry, and answers reads when that is
   assert.deepEqual(peer.node.ready().readStates, [{ index: 2, context: 7 }]);
 });
 
+test("8: so does the only voter, whose disk may not say how much was committed", () => {
+  const { disk, node } = lonePeer([1, 1], { commit: 1 }, { voters: [1] });
+  const answers: number[] = [];
+  node.campaign();
+  for (let isAsked = false; node.hasReady; node.advance()) {
+    if (!isAsked && node.status.role === "leader") {
+      node.readIndex(7);
+      isAsked = true;
+    }
+    const { entries, readStates } = node.ready();
+    disk.append(entries);
+    answers.push(...readStates.map(({ index }) => index));
+  }
+  assert.deepEqual(answers, [3]);
+});
+
 test("5.2: who is left without its leader elects another one, and the old one follows that", () => {
   const cluster = newCluster();
   cluster.node(1).campaign();

@@ -16,13 +16,15 @@ export interface LonePeer {
   run(): readonly Message[];
 }
 
-const voters = [1, 2, 3];
+interface LoneSettings extends Partial<RaftSettings> {
+  readonly voters?: readonly PeerId[];
+}
 
 /** Peer 1. `terms`: of its entries, from index 1 on. */
 export function lonePeer(
   terms: readonly Term[],
   state: Partial<HardState> = {},
-  settings: Partial<RaftSettings> = {},
+  { voters = [1, 2, 3], ...settings }: LoneSettings = {},
 ): LonePeer {
   const disk = new MemoryStorage();
   disk.applySnapshot({
