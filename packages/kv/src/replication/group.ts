@@ -105,7 +105,7 @@ export class Group {
   isResting = false;
   /** When anything was last wanted of it, monotonic. */
   #stirredMs: number;
-  /** When a message came last, monotonic. */
+  /** When a leader spoke to it last, monotonic. */
   heardMs = 0;
   /** Who has answered a heartbeat since the last turn. */
   readonly answered = new Set<number>();

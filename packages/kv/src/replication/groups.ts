@@ -171,7 +171,9 @@ export class Groups {
     }
     const isAskedToVote = message.type === "vote" || message.type === "pre-vote";
     if (isAskedToVote && this.#env.clock.monotonic() < this.#mayVoteMs) return;
-    group.heardMs = this.#env.clock.monotonic();
+    // Peers that were removed together campaign at each other for ever.
+    if (message.type === "append" || message.type === "heartbeat")
+      group.heardMs = this.#env.clock.monotonic();
     // The answer to a last word wakes nobody.
     if (message.type === "heartbeat-response") group.answered.add(message.from);
     else group.stir();

@@ -206,7 +206,7 @@ export class Replicas {
     return peer === status?.id || status?.progress.get(peer)?.state === "replicate";
   }
 
-  /** Regions of which nobody has spoken for long: who was removed while he was away learns it so. */
+  /** Regions of which no leader has spoken for long: who was removed while he was away learns it so. */
   get unheardOf(): readonly RegionId[] {
     const since = this.#env.clock.monotonic() - unheardMs;
     const lost = [...this.#replicas].filter(([, { group }]) => {
