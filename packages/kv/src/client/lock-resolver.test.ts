@@ -40,10 +40,10 @@ class Transaction {
   }
 
   /** Whether it was taken. */
-  async prewrite(key: string, primary: string): Promise<boolean> {
+  async prewrite(key: string, primary: string, ttl = lockTtl): Promise<boolean> {
     const { context, store } = await this.#at(key);
     const { errors } = await store.KvPrewrite({
-      ...{ context, startVersion: this.startVersion, lockTtl },
+      ...{ context, startVersion: this.startVersion, lockTtl: ttl },
       forUpdateTs: await newestOf(this.#cluster.client),
       mutations: [{ op: Op.put, key: Buffer.from(key), value }],
       primaryLock: Buffer.from(primary),
@@ -110,4 +110,14 @@ test("client: who takes an expired lock away keeps the transaction from being co
     await cluster.pass(Number(lockTtl) + 1_000);
     await writeOver(cluster.client, ["a1", "a2"]);
     assert.equal(await transaction.prewrite("z9", "z9"), false);
+  }));
+
+test("to a snapshot of the contract a key that stays locked is a store that does not answer", () =>
+  withSimulatedCluster({}, async (cluster) => {
+    const other = await Transaction.begin(cluster);
+    await other.lock("k", "k");
+    assert.ok(await other.prewrite("k", "k", 3_600_000n));
+    const snapshot = await cluster.client.store().snapshot();
+    await assert.rejects(snapshot.get(Buffer.from("k")), { name: "IoError", code: "unavailable" });
+    snapshot.release();
   }));

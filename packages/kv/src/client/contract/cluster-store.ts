@@ -1,10 +1,10 @@
 // The contract of transactions (txn/txn.ts) on a cluster: what runs on the store of one machine runs
 // here, beside any number of other processes.
 
-import { type Env, unreachable } from "@sampan/env";
+import { type Env, IoError, unreachable } from "@sampan/env";
 import { physicalMs } from "../../core/index.ts";
 import { OpenSnapshot } from "../../txn/open-snapshot.ts";
-import { transactionTooOld } from "../../txn/open-transaction.ts";
+import { type StoredView, transactionTooOld } from "../../txn/open-transaction.ts";
 import {
   attemptsMax,
   type Outcome,
@@ -101,7 +101,7 @@ export class ClusterStore implements Store {
     this.#snapshotsOpen += 1;
     return new OpenSnapshot({
       clock,
-      view: withLists(keptView(view, checkKept)),
+      view: withLists(keptView(withoutLockErrors(view), checkKept)),
       // Versions are kept for so long, whoever still reads them.
       expiresMs: clock.monotonic() + snapshotAgeMsMax - ageMs,
       isClosed: () => this.#closing !== null,
@@ -211,6 +211,21 @@ export class ClusterStore implements Store {
   #checkOpen(): void {
     if (this.#closing !== null) throw closed();
   }
+}
+
+/** Users of the contract know no locks: to them a key that stays locked is a store that does not answer. */
+function withoutLockErrors(view: StoredView): StoredView {
+  const fail = (error: unknown): never => {
+    throw error instanceof TransactionError
+      ? new IoError("unavailable", error.message, error)
+      : error;
+  };
+  return {
+    readTs: view.readTs,
+    get: (key) => view.get(key).catch(fail),
+    getMany: (keys) => view.getMany(keys).catch(fail),
+    scan: (range, options) => view.scan(range, options).catch(fail),
+  };
 }
 
 function snapshotTooOld(at: Timestamp): StoreError {
