@@ -7,7 +7,8 @@ import { AssertionError, type Clock } from "@sampan/env";
 import { nobody } from "@sampan/raft";
 import type { RegionId } from "../../core/index.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
-import type { Call } from "../../rpc/handlers.ts";
+import { type Call, CallRefused } from "../../rpc/handlers.ts";
+import type { Refused } from "../admission.ts";
 import type { Replicas } from "./replicas.ts";
 
 type Handler = (request: { readonly context: Context | null }, call: Call) => unknown;
@@ -17,6 +18,12 @@ interface OpenRequest {
   readonly resolve: (answer: unknown) => void;
   leaderlessLooks: number;
 }
+
+/**
+ * They may commit a transaction. Clients that do not know `undeterminedResult` take any region error for
+ * "nothing has happened", and only a broken call for an unknown outcome.
+ */
+const committing: ReadonlySet<string> = new Set(["prewrite", "commit"]);
 
 const lookMs = 500;
 /** An election among peers that hear each other is over sooner, and then the outcome is known. */
@@ -32,10 +39,11 @@ export class StrandedRequests {
 
   watch<Handlers extends object>(handlers: Handlers): Handlers {
     const watched = Object.entries(handlers).map(([name, handle]) => {
+      const mayCommit = committing.has(name);
       const run: Handler = (request, call) => {
         const answer = (handle as Handler)(request, call);
         if (request.context == null || !(answer instanceof Promise)) return answer;
-        return this.#await(Number(request.context.regionId), answer);
+        return this.#await(Number(request.context.regionId), answer, mayCommit);
       };
       return [name, run];
     });
@@ -60,8 +68,14 @@ export class StrandedRequests {
     }
   }
 
-  #await(region: RegionId, answer: Promise<unknown>): Promise<unknown> {
-    return new Promise((resolve, reject) => {
+  #await(region: RegionId, answer: Promise<unknown>, mayCommit: boolean): Promise<unknown> {
+    return new Promise((respond, reject) => {
+      const resolve = (response: unknown) => {
+        const unknown = (response as Partial<Refused>).regionError?.undeterminedResult;
+        if (mayCommit && unknown != null)
+          reject(new CallRefused("unavailable", unknown.message ?? ""));
+        else respond(response);
+      };
       const open = { region, resolve, leaderlessLooks: 0 };
       this.#open.add(open);
       answer.then(

@@ -47,6 +47,8 @@ export class Cluster {
   readonly tikv: Tikv;
   readonly #placement: Placement;
   readonly #options: ClusterOptions;
+  /** It has seen a region with several peers. */
+  isReplicated = false;
   #clusterId = 0n;
   #regions: readonly Region[] = [];
 
@@ -207,8 +209,7 @@ export class Cluster {
     } catch (error) {
       if (!(error instanceof Unanswered) || tries >= triesMax) throw error;
       // The store may be gone for good, and another one lead.
-      const isReplicated = this.#regions.some(({ followers }) => followers.length > 0);
-      if (isReplicated && this.env.random.int(silencesPerReload) === 0) this.#regions = [];
+      if (this.isReplicated && this.env.random.int(silencesPerReload) === 0) this.#regions = [];
       return null;
     }
   }
@@ -241,6 +242,7 @@ export class Cluster {
         { startKey, endKey, followers, context: { regionId, regionEpoch, peer, apiVersion } },
       ];
     });
+    this.isReplicated ||= this.#regions.some(({ followers }) => followers.length > 0);
     if (this.#regions.length === 0) await this.#pause(1);
   }
 

@@ -157,7 +157,9 @@ export class Committer {
         tryOnePc: way === "one phase" && part.length === write.mutations.length,
         secondaries: canCommit && isPrimary ? secondaries : [],
       });
-      if (answer.regionError?.undeterminedResult != null) prewrite.isOpen ||= canCommit;
+      // Not every client knows the field, and a cluster must not count on it.
+      const isUnknown = answer.regionError?.undeterminedResult != null;
+      if (isUnknown && !this.#cluster.isReplicated) prewrite.isOpen ||= canCommit;
       return answer;
     } catch (error) {
       prewrite.isOpen ||= canCommit;
