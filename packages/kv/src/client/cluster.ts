@@ -125,11 +125,22 @@ export class Cluster {
     send: (signal: AbortSignal) => Promise<Answered>,
     { signal: outer }: Patience,
   ): Promise<Answered | null> {
+    // The search for its address does not end with the signal: others may wait for it, too.
+    const sendInTime = (signal: AbortSignal) =>
+      new Promise<Answered | null>((resolve, reject) => {
+        signal.addEventListener("abort", () => resolve(null));
+        send(signal).then(resolve, reject);
+      });
     try {
-      const response = await withTimeLimit(this.#env.clock, { ms: followerMsMax, outer }, send);
-      if (response.regionError === null) return response;
-      if (response.regionError.epochNotMatch !== null) return null;
-      if (response.regionError.storeNotMatch !== null) this.#stores.lose(follower.storeId);
+      const response = await withTimeLimit(
+        this.#env.clock,
+        { ms: followerMsMax, outer },
+        sendInTime,
+      );
+      outer?.throwIfAborted();
+      if (response?.regionError === null) return response;
+      if (response?.regionError.epochNotMatch != null) return null;
+      if (response?.regionError.storeNotMatch != null) this.#stores.lose(follower.storeId);
     } catch {
       outer?.throwIfAborted();
       this.#stores.lose(follower.storeId);
