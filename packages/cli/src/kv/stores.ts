@@ -72,7 +72,11 @@ interface StoresPage {
       readonly address: string;
       readonly state_name: string;
     };
-    readonly status: { readonly leader_count?: number; readonly region_count?: number };
+    readonly status: {
+      readonly leader_count?: number;
+      readonly region_count?: number;
+      readonly unreported_region_count?: number;
+    };
   }[];
 }
 
@@ -182,9 +186,11 @@ async function evict(terminal: Terminal, store: string, options: ClusterOptions)
   let fewest = { leads: Number.POSITIVE_INFINITY, atMs: 0 };
   for (; ; await sleep(evictionLookMs)) {
     const page = await read<StoresPage["stores"][number]>(terminal, options, `store/${id}`);
-    const leads = page.status.leader_count ?? 0;
+    const { leader_count = 0, unreported_region_count = 0 } = page.status;
+    const leads = Math.max(leader_count, unreported_region_count);
     if (leads === 0) break;
-    const left = `store ${id} still leads ${leads} ${leads === 1 ? "region" : "regions"}`;
+    const does = unreported_region_count > 0 ? "may still lead" : "still leads";
+    const left = `store ${id} ${does} ${leads} ${leads === 1 ? "region" : "regions"}`;
     if (leads < fewest.leads) {
       fewest = { leads, atMs: performance.now() };
       terminal.out(`${left}\n`);

@@ -213,6 +213,8 @@ function storePage(parts: PageParts, store: StoreMessage): PageValue {
     .scan(Buffer.alloc(0), null, null)
     .filter(({ peers }) => peers.some(({ storeId }) => BigInt(storeId) === store.id));
   const led = own.filter((region) => BigInt(regions.leaderOf(region)?.storeId ?? 0) === store.id);
+  // Ours alone: after a restart of the driver the store may lead these, too.
+  const unreported = own.filter((region) => regions.ledBy(region) === null).length;
   return {
     store: {
       id: store.id,
@@ -224,7 +226,11 @@ function storePage(parts: PageParts, store: StoreMessage): PageValue {
       node_state: store.nodeState ?? metapb.NodeState.serving,
       state_name: stateName(parts, store),
     },
-    status: { leader_count: led.length, region_count: own.length },
+    status: {
+      leader_count: led.length,
+      region_count: own.length,
+      ...(unreported > 0 && { unreported_region_count: unreported }),
+    },
   };
 }
 
