@@ -21,7 +21,7 @@ function check(name: string, appends: readonly Append[], expected: string | null
       const message = { type: "append", from, term, index: 5, logTerm, commit, entries } as const;
       return safety.check({ group: 7, message });
     });
-    assert.deepEqual(answers, [null, expected === null ? null : `region 7: ${expected}`]);
+    assert.deepEqual(answers, [null, expected === null ? null : `group 7: ${expected}`]);
   });
 }
 

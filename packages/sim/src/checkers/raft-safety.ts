@@ -26,7 +26,7 @@ export class RaftSafety {
     const history = this.#groups.get(group) ?? new GroupHistory();
     this.#groups.set(group, history);
     const wrong = history.checkLeader(message) ?? history.checkEntries(message);
-    return wrong === null ? null : `region ${group}: ${wrong}`;
+    return wrong === null ? null : `group ${group}: ${wrong}`;
   }
 }
 

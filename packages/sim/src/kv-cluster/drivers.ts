@@ -8,6 +8,7 @@ import type { PageQuestion } from "@sampan/kv/pd";
 import { DriverMember, hasSeat, memberRoutes } from "@sampan/kv/pd/members";
 import { driverpb } from "@sampan/kv/proto";
 import type { LogLimits } from "@sampan/kv/store";
+import { RaftSafety } from "../checkers/raft-safety.ts";
 import { planDrift } from "../faults/drift.ts";
 import type { Faults } from "../faults/faults.ts";
 import type { Host } from "../faults/outages.ts";
@@ -41,6 +42,7 @@ export class Drivers {
   readonly #options: DriversOptions;
   readonly hosts: readonly string[];
   readonly machines: readonly Machine<TwinDisk>[];
+  readonly #safety = new RaftSafety();
   /** Those that are up. */
   readonly #members = new Map<string, DriverMember>();
 
@@ -79,13 +81,13 @@ export class Drivers {
     }
   }
 
-  /** As an operator does it: again and again, until a member that leads has done it. */
-  async order(question: PageQuestion): Promise<void> {
+  /** As an operator does it: again and again, until a member that leads answers. */
+  async order(question: PageQuestion): Promise<string> {
     const { env } = this.#world;
     for (;;) {
       const { Page } = this.#parts.wire.to(this.leader).connect(env).client(driverpb.Driver);
       const answer = await Page(question).catch(() => null);
-      if (answer?.status === 200) return;
+      if (answer?.status === 200) return Buffer.from(answer.body).toString();
       await env.clock.sleep(orderAgainMs);
     }
   }
@@ -139,6 +141,17 @@ export class Drivers {
       { ...place, logLimits, placement: { replicas, storeDownMs } },
       new AbortController().signal,
     );
+    return this.#watched(member);
+  }
+
+  /** Its group is held to the same promises as those of regions. */
+  #watched(member: DriverMember): DriverMember {
+    const receive = member.receive.bind(member);
+    member.receive = (envelope) => {
+      const wrong = this.#safety.check(envelope);
+      if (wrong !== null) this.#parts.problem(`the placement driver, ${wrong}`);
+      receive(envelope);
+    };
     return member;
   }
 }

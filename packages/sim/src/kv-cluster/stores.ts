@@ -65,6 +65,7 @@ export class Stores {
   readonly #settings: ClusterSettings;
   readonly #machines = new Map<StoreId, Machine<TwinDisk>>();
   #leaving: StoreId | null = null;
+  #evicted: StoreId | null = null;
 
   constructor(world: SimulatedWorld, parts: StoresParts, settings: ClusterSettings) {
     this.#world = world;
@@ -119,6 +120,15 @@ export class Stores {
     return copies;
   }
 
+  /** Null: no store whose leaders were evicted has any. */
+  async findEvictedLeaders(): Promise<string | null> {
+    const id = this.#evicted;
+    if (id === null || id === this.#leaving) return null;
+    const page = await this.#parts.drivers.order({ method: "GET", path: `/pd/api/v1/store/${id}` });
+    const leads: unknown = JSON.parse(page).status.leader_count;
+    return leads === 0 ? null : `store ${id} is evicted, and leads ${leads} regions`;
+  }
+
   #switchOn(id: StoreId, machine: Machine<TwinDisk>): void {
     if (id > replicas) this.#parts.faults.add("add-node");
     this.#machines.set(id, machine);
@@ -134,6 +144,7 @@ export class Stores {
 
   #planEviction(durationMs: number): void {
     this.#planOrder("evict-leader", durationMs, (id) => {
+      this.#evicted = id;
       const body = `{"name": "evict-leader-scheduler", "store_id": ${id}}`;
       return { method: "POST", path: "/pd/api/v1/schedulers", body };
     });

@@ -167,8 +167,9 @@ class ClusterRun {
     const endMs = clock.monotonic() + convergenceMsMax;
     const safePoint = await cluster.safePoint();
     for (;;) {
+      const evicted = await this.#stores.findEvictedLeaders();
       const engines = await this.#stores.copyData();
-      const wrong = await findDivergence({ engines, replicas, safePoint });
+      const wrong = evicted ?? (await findDivergence({ engines, replicas, safePoint }));
       if (wrong === null) return [];
       if (clock.monotonic() > endMs) return [`no convergence: ${wrong}`];
       await clock.sleep(lookMs);
