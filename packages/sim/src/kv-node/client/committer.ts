@@ -66,8 +66,9 @@ export class Committer {
     const answers = await this.#prewriteAll(prewrite).catch(this.#cluster.ifUnanswered(null));
     if (answers === null) {
       if (prewrite.isOpen) return { type: "undetermined" };
-      await this.rollBack(write);
-      return { type: "conflict" };
+      // Each key may have been prewritten in one of the tries, which commits all but two phases.
+      const isUndone = (await this.rollBack(write)) || prewrite.way === "two phases";
+      return { type: isUndone ? "conflict" : "undetermined" };
     }
     const onePhase = answers[0]?.onePcCommitTs ?? 0n;
     if (onePhase !== 0n) return { type: "committed", commitTs: onePhase };
@@ -79,8 +80,8 @@ export class Committer {
     return { type: "committed", commitTs };
   }
 
-  /** Others do it when this fails. */
-  async rollBack({ startTs: startVersion, forUpdateTs, held, mutations }: Write): Promise<void> {
+  /** Whether all keys were rolled back. Others do it when this fails. */
+  async rollBack({ startTs: startVersion, forUpdateTs, held, mutations }: Write): Promise<boolean> {
     const { tikv } = this.#cluster;
     const written = mutations.map(({ key }) => key);
     const send = async () => {
@@ -90,13 +91,14 @@ export class Committer {
         (context, keys) =>
           tikv.KVPessimisticRollback({ context, startVersion, forUpdateTs, keys: [...keys] }),
       );
-      await this.#cluster.spread(
+      const answers = await this.#cluster.spread(
         written,
         (key) => key,
         (context, keys) => tikv.KvBatchRollback({ context, startVersion, keys: [...keys] }),
       );
+      return answers.every(({ error }) => error === null);
     };
-    await send().catch(this.#cluster.ifUnanswered(undefined));
+    return send().catch(this.#cluster.ifUnanswered(false));
   }
 
   async #plan(write: Write): Promise<Prewrite> {
