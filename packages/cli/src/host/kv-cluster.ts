@@ -11,7 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "@sampan/env";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
-import { addStores, storeIds } from "../kv/stores.ts";
+import { addStores, readVoters, storeIds } from "../kv/stores.ts";
 import { printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { clusterDataPath } from "./data-path.ts";
@@ -28,6 +28,9 @@ interface UpOptions {
 const againMs = 10_000;
 const readyMsMax = 30_000;
 const nodesMax = 9;
+/** The placement driver's default. */
+const replicas = 3;
+const lookMs = 200;
 
 export function addCluster(kv: Command, terminal: Terminal): void {
   const cluster = kv
@@ -74,6 +77,8 @@ async function runCluster(terminal: Terminal, options: UpOptions): Promise<void>
     if (failures.length === stores.length) throw failures[0];
     for (const error of failures) terminal.err(`${errorMessage(error)}\n`);
     await nameStores(terminal, pd, stores);
+    const copies = Math.min(replicas, stores.length - failures.length);
+    await untilReplicated(terminal, { pd, copies }, signal);
     if (!signal.aborted) terminal.out(welcome(parts, { pdListen: options.pdListen, directory }));
     const running = parts.map((part) => part.keep(signal));
     await Promise.all(running);
@@ -115,7 +120,7 @@ function storeParts(
   const first = { host: "127.0.0.1", port: Number(storePort) };
   return countUp({ option: "--nodes", count: nodes }, first).map((address, at) => {
     const words = ["serve", "kv", "--pd", pd, "--store-listen", address, "--status-listen", "off"];
-    const name = `store ${at + 1}`;
+    const name = `store at ${address}`;
     return new Part(terminal, directory, { name, folder: `store-${at + 1}`, address, words });
   });
 }
@@ -138,7 +143,24 @@ function countUp(
 /** As the cluster does: by its own numbers. */
 async function nameStores(terminal: Terminal, pd: string, stores: readonly Part[]): Promise<void> {
   const ids = await storeIds(terminal, { pd });
-  for (const part of stores) part.name = `store ${ids.get(part.address) ?? "?"}`;
+  for (const part of stores) {
+    if (ids.has(part.address)) part.name = `store ${ids.get(part.address)}`;
+  }
+}
+
+/** A new cluster begins on one store: until its region has more voters, that one must not be killed. */
+async function untilReplicated(
+  terminal: Terminal,
+  { copies, pd }: { readonly copies: number; readonly pd: string },
+  signal: AbortSignal,
+): Promise<void> {
+  for (let waitedMs = 0; waitedMs < readyMsMax; waitedMs += lookMs) {
+    if (signal.aborted) return;
+    const voters = await readVoters(terminal, { pd });
+    if (voters.length > 0 && voters.every(({ stores }) => stores.length >= copies)) return;
+    await sleep(lookMs);
+  }
+  terminal.err(`some regions are not on ${copies} stores yet: see sampan kv cluster status\n`);
 }
 
 function welcome(
@@ -147,10 +169,10 @@ function welcome(
 ): string {
   const lines: string[] = [];
   const running = parts.filter((part) => part.isRunning);
-  const rows = running.map((part) => [part.name, part.address, `${part.pid}`]);
+  const rows = running.map((part) => [part.name, part.address, `${part.pid}`, part.folder]);
   printTable(
     { out: (text) => void lines.push(text) } as Terminal,
-    ["PART", "ADDRESS", "PID"],
+    ["PART", "ADDRESS", "PID", "DIRECTORY"],
     rows,
   );
   const option = pdListen === "127.0.0.1:2379" ? "" : ` --pd ${pdListen}`;
@@ -210,6 +232,10 @@ class Part {
 
   get address(): string {
     return this.#options.address;
+  }
+
+  get folder(): string {
+    return this.#options.folder;
   }
 
   get isDriver(): boolean {

@@ -95,7 +95,9 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     const address = client_urls.map(addressOf).join(",");
     return { name, address, state: isUp ? "Up" : "Down", leads: name === leader?.name };
   });
-  if (options.json === true) return printJson(terminal, { stores: found, drivers });
+  const withoutMajority = await regionsWithoutMajority(terminal, options, { stores });
+  if (options.json === true)
+    return printJson(terminal, { stores: found, drivers, withoutMajority });
   const rows = found.map(({ evicted, leads, ...store }) => {
     return [...Object.values(store).map(String), evicted ? `${leads} (evicted)` : `${leads}`];
   });
@@ -105,6 +107,44 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     return [name, address, state, leads ? "yes" : ""];
   });
   printTable(terminal, ["DRIVER", "ADDRESS", "STATE", "LEADS"], driverRows);
+  if (withoutMajority.length === 0) return;
+  const regions =
+    withoutMajority.length === 1 ? "1 region has" : `${withoutMajority.length} regions have`;
+  terminal.out(
+    `\n${regions} no majority, so no reads or writes: start the stores that are not Up\n`,
+  );
+}
+
+interface RegionsPage {
+  readonly regions: readonly {
+    readonly id: number;
+    readonly peers: readonly { readonly store_id: number; readonly role_name: string }[];
+  }[];
+}
+
+/** Of each region the stores that have a voter. */
+export async function readVoters(
+  terminal: Terminal,
+  options: ClusterOptions,
+): Promise<readonly { readonly region: number; readonly stores: readonly number[] }[]> {
+  const { regions } = await read<RegionsPage>(terminal, options, "regions");
+  return regions.map(({ id, peers }) => {
+    const voters = peers.filter(({ role_name }) => role_name !== "Learner");
+    return { region: id, stores: voters.map(({ store_id }) => store_id) };
+  });
+}
+
+async function regionsWithoutMajority(
+  terminal: Terminal,
+  options: ClusterOptions,
+  { stores }: StoresPage,
+): Promise<readonly number[]> {
+  const silent = stores.filter(({ store }) => ["Disconnected", "Down"].includes(store.state_name));
+  if (silent.length === 0) return [];
+  const isSilent = (id: number) => silent.some(({ store }) => store.id === id);
+  return (await readVoters(terminal, options))
+    .filter((voters) => 2 * voters.stores.filter(isSilent).length >= voters.stores.length)
+    .map(({ region }) => region);
 }
 
 type HealthPage = readonly { readonly name: string; readonly health: boolean }[];
@@ -154,7 +194,8 @@ async function remove(terminal: Terminal, store: string, options: ClusterOptions
   const missing = replicas - others;
   terminal.out(
     missing > 0
-      ? `store ${store} leaves when the cluster has ${missing} more: each region is on ${replicas}\n`
+      ? `store ${store} cannot leave yet: each region needs ${replicas} stores, so start ${missing} more. ` +
+          `To undo: sampan kv cluster keep ${store}\n`
       : `store ${store} leaves: its regions go to others (sampan kv cluster status)\n`,
   );
 }
@@ -183,6 +224,7 @@ async function evict(terminal: Terminal, store: string, options: ClusterOptions)
   const body = JSON.stringify({ name: evictLeader, store_id: id });
   await askAboutStore(terminal, options, { method: "POST", path: "schedulers", body, store });
   const undo = `sampan kv cluster unevict ${id}`;
+  terminal.out(`store ${id} is evicted until: ${undo}\n`);
   let fewest = { leads: Number.POSITIVE_INFINITY, atMs: 0 };
   for (; ; await sleep(evictionLookMs)) {
     const page = await read<StoresPage["stores"][number]>(terminal, options, `store/${id}`);
@@ -199,7 +241,7 @@ async function evict(terminal: Terminal, store: string, options: ClusterOptions)
       throw new CommandFailure(`${left}: ${why}. The eviction goes on until: ${undo}`);
     }
   }
-  terminal.out(`store ${id} leads no region; to undo: ${undo}\n`);
+  terminal.out(`store ${id} leads no region\n`);
 }
 
 async function unevict(terminal: Terminal, store: string, options: ClusterOptions): Promise<void> {
