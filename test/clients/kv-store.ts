@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Bench } from "./client.ts";
-import { startDaemon } from "./command.ts";
+import { run, startDaemon } from "./command.ts";
 import { freePort, sampanProgram } from "./registry-under-test.ts";
 
 export interface StoreKind {
@@ -36,14 +36,25 @@ export async function startStore({ apiVersion, keys }: StoreKind, bench: Bench):
   return pd;
 }
 
-/**
- * The same of four stores that keep their regions together, of API V2. One of them is killed every few
- * seconds, whichever it is, and comes again.
- */
-export async function startBreakingCluster(bench: Bench): Promise<string> {
+export interface StartedCluster {
+  /** The address of the first member of its placement driver. */
+  readonly pd: string;
+  /** Of `kv cluster up`. */
+  readonly pid: number;
+}
+
+interface StoreStatus {
+  readonly id: number;
+  readonly address: string;
+  readonly regions: number;
+  readonly evicted: boolean;
+}
+
+/** Stores that keep their regions together, of API V2. */
+export async function startCluster(nodes: number, bench: Bench): Promise<StartedCluster> {
   const pd = `127.0.0.1:${await freePort()}`;
   const folder = join(bench.folder, "cluster");
-  const words = ["kv", "cluster", "up", "--nodes", "4", "--data", folder, "--pd-listen", pd];
+  const words = ["kv", "cluster", "up", "--nodes", `${nodes}`, "--data", folder, "--pd-listen", pd];
   const environment = { SAMPAN_API_VERSION: "v2", ...smallRegions };
   const sign = "The cluster is ready.";
   const { pid } = await start(
@@ -51,29 +62,69 @@ export async function startBreakingCluster(bench: Bench): Promise<string> {
     { environment, logFile: `${folder}.log`, sign },
     bench,
   );
-  const killing = setInterval(() => killOneStore(pid), killEveryMs);
+  return { pd, pid };
+}
+
+/** One store is killed every few seconds, whichever it is, and comes again. */
+export function keepKilling(cluster: StartedCluster, bench: Bench): void {
+  const killing = setInterval(() => {
+    const stores = storeProcesses(cluster);
+    const victim = stores[Math.floor(Math.random() * stores.length)];
+    if (victim !== undefined) process.kill(victim, "SIGKILL");
+  }, killEveryMs);
   bench.atEnd(async () => clearInterval(killing));
-  return pd;
+}
+
+/** Until the work ends, one store after the other hands all its leaders over; at least one does. */
+export async function whileLeadersChange(
+  cluster: StartedCluster,
+  work: () => Promise<void>,
+): Promise<void> {
+  const stores = await storesOf(cluster);
+  let isOver = false;
+  const evictInTurn = async (): Promise<void> => {
+    for (let turn = Math.floor(Math.random() * stores.length); !isOver; turn += 1) {
+      const id = `${stores[turn % stores.length]?.id}`;
+      await clusterCommand(cluster, "evict", id);
+      await clusterCommand(cluster, "unevict", id);
+    }
+  };
+  const working = work().finally(() => {
+    isOver = true;
+  });
+  await Promise.all([evictInTurn(), working]);
+}
+
+/** What `sampan kv cluster …` prints. */
+export function clusterCommand(
+  { pd }: StartedCluster,
+  ...words: readonly string[]
+): Promise<string> {
+  return run(process.execPath, [sampanProgram(), "kv", "cluster", ...words, "--pd", pd]);
+}
+
+export async function storesOf(cluster: StartedCluster): Promise<readonly StoreStatus[]> {
+  return JSON.parse(await clusterCommand(cluster, "status", "--json")).stores;
 }
 
 const smallRegions = { SAMPAN_REGION_MAX_KEYS: "100", SAMPAN_REGION_SPLIT_KEYS: "50" };
 /** It comes again after ten seconds. */
 const killEveryMs = 15_000;
 
-function killOneStore(parent: number): void {
+/** Process ids of the stores, or of the one that has the word among its arguments. */
+export function storeProcesses({ pid: parent }: StartedCluster, word = "--pd"): readonly number[] {
   const stores = readdirSync("/proc").filter((name) => {
     if (!/^\d+$/.test(name)) return false;
     try {
       const isChild = readFileSync(`/proc/${name}/stat`, "utf8").split(") ")[1]?.split(" ")[1];
       const words = readFileSync(`/proc/${name}/cmdline`, "utf8").split("\0");
-      return isChild === `${parent}` && words.includes("--pd");
+      return isChild === `${parent}` && words.includes(word);
     } catch {
       // It has ended meanwhile.
       return false;
     }
   });
-  const victim = stores[Math.floor(Math.random() * stores.length)];
-  if (victim !== undefined) process.kill(Number(victim), "SIGKILL");
+  return stores.map(Number);
 }
 
 async function start(

@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { ownProgram } from "./built-programs.ts";
 import type { Bench, BuiltNeed, Check, Client, Need } from "./client.ts";
 import { run } from "./command.ts";
-import { startBreakingCluster, startStore } from "./kv-store.ts";
+import { prepareRollingRestart } from "./kv-rolling-restart.ts";
+import { keepKilling, startCluster, startStore, whileLeadersChange } from "./kv-store.ts";
 import { rootFolder } from "./registry-under-test.ts";
 import { runYcsb, ycsbKinds, ycsbNeed, ycsbWorkloads } from "./ycsb.ts";
 
@@ -16,19 +17,21 @@ const java: readonly Need[] = [
 ];
 
 const goProgram = "kv-client-go";
-const goSource = join(rootFolder(), "test", "clients", "kv", "go");
+const rustProgram = "kv-client-rust";
 
 export const kvClients: readonly Client[] = [
   kvClient("Go"),
   kvClient("Rust"),
   kvClient("Java", java),
+  { ...kvClient("Go"), name: "kv-cluster", prepare: prepareCluster },
+  { ...kvClient("Rust"), name: "kv-cluster-rust", prepare: prepareRustCluster },
   {
-    name: "kv-cluster",
+    name: "kv-operator",
     group: "kv",
-    needs: [ownProgram(goProgram, goSource, "Go")],
+    needs: [],
     needsRoot: false,
     onlyWay: "http",
-    prepare: prepareCluster,
+    prepare: prepareRollingRestart,
   },
   {
     name: "kv-ycsb",
@@ -68,12 +71,24 @@ async function prepare(program: string, bench: Bench): Promise<readonly Check[]>
 
 /** What works with one store goes on when regions move, and whoever leads them dies. */
 async function prepareCluster(bench: Bench): Promise<readonly Check[]> {
-  const pd = await startBreakingCluster(bench);
-  const place = { KV_API: "v2", KV_PD: pd, KV_BREAKS: "yes" } as const;
+  const cluster = await startCluster(4, bench);
+  keepKilling(cluster, bench);
+  const place = { KV_API: "v2", KV_PD: cluster.pd, KV_BREAKS: "yes" } as const;
   return [
     ...(await checksOf(goProgram, "raw", place)),
     ...(await checksOf(goProgram, "transactions", place)),
   ];
+}
+
+/** Regions split, move to the fourth store and change their leaders; no store dies. */
+async function prepareRustCluster(bench: Bench): Promise<readonly Check[]> {
+  const cluster = await startCluster(4, bench);
+  const place = { KV_API: "v2", KV_PD: cluster.pd } as const;
+  const checks = [
+    ...(await checksOf(rustProgram, "raw", place)),
+    ...(await checksOf(rustProgram, "transactions", place)),
+  ];
+  return checks.map((check) => ({ ...check, run: () => whileLeadersChange(cluster, check.run) }));
 }
 
 /** The programs have limits of their own. */
