@@ -201,6 +201,9 @@ export class Committer {
       this.#cluster.ifUnanswered(null),
     );
     if (error === null) return;
+    // Others may have committed it so long ago that its records are collected.
+    const safePoint = await this.#cluster.safePoint().catch(this.#cluster.ifUnanswered(0n));
+    if (commitTs <= safePoint) return;
     this.#options.problem(
       `the commit of ${startTs} at ${commitTs} was refused: ${error.retryable}`,
     );
