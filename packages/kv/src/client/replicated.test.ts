@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Tikv } from "../proto/tikvpb.ts";
+import { createHandlerTransport } from "./testing/handler-transport.ts";
 import { first, withReplicatedCluster } from "./testing/replicated-cluster.ts";
 
 test("replicated stores: a transaction is there for whoever asks, whichever store leads", () =>
@@ -99,4 +101,20 @@ test("replicated stores: a write at a leader that is cut off from its peers goes
     assert.equal(await Promise.race([written, clock.sleep(5_000)]), "written");
     assert.equal(String(await client.raw.get("k")), "new");
     await client.close();
+  }));
+
+test("replicated stores: a leader that hands over is not busy, which client-rust would not retry", () =>
+  withReplicatedCluster(1, async (cluster) => {
+    cluster.network.isCalm = true;
+    await cluster.world.env.clock.sleep(4_000);
+    const { id, running } = (await cluster.leader()) ?? assert.fail();
+    // The heir does not hear of it, so the hand-over lasts.
+    cluster.deaf = (id % 3) + 1;
+    await running?.store.place?.(first, { type: "hand-over", peer: 10 + cluster.deaf });
+    const store = createHandlerTransport(() => running?.routes ?? null).connect("leader");
+    const peer = { id: BigInt(10 + id), storeId: BigInt(id) };
+    const context = { regionId: BigInt(first.id), regionEpoch: { confVer: 1n, version: 1n }, peer };
+    const key = Buffer.from("k");
+    const { regionError } = await store.client(Tikv).RawPut({ context, key, value: key });
+    assert.ok(regionError?.notLeader, regionError?.message);
   }));

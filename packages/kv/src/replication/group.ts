@@ -441,7 +441,10 @@ export class Group {
   }
 
   #give(give: () => Refusal | null): IoError | null {
-    return give() === null ? null : new IoError("busy", "the group takes no writes now");
+    if (give() === null) return null;
+    // Not `busy`: client-rust gives up on that, and other clients pause for longer than a hand-over takes.
+    if (this.node.status.transferee !== nobody) return notLeading();
+    return new IoError("busy", "the group takes no writes now");
   }
 
   /** What the engines do for it, so far; and of that, entries for the log. */

@@ -55,7 +55,9 @@ export class LedDriver {
         try {
           return await groups.propose(group, changes);
         } catch (error) {
-          if (errorCode(error) !== "busy" || groups.hasFailed) throw error;
+          // A hand-over may come to nothing.
+          const mayPass = errorCode(error) === "busy" || errorCode(error) === "not-leader";
+          if (!mayPass || groups.hasFailed) throw error;
           await env.clock.sleep(busyMs);
         }
       }
