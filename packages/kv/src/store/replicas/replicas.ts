@@ -286,10 +286,10 @@ export class Replicas {
     return isStale ? Promise.reject(staleRegion(region)) : this.#groups.propose(group, entry());
   }
 
-  /** Who was away may not know a peer that leads by now, and is to answer it all the same. */
+  /** Who was away, or is still empty, may not know the peer that leads by now, and must answer it. */
   #hear({ about, group: id, message }: Envelope): void {
-    const region = this.held.byId(id);
-    if (about.length === 0 || region === null) return;
+    const region = this.held.byId(id) ?? this.#heardOf.get(id);
+    if (about.length === 0 || region === undefined) return;
     if (region.peers.some((peer) => peer.id === message.from)) return;
     this.#heardOf.set(id, decodeRegion(Buffer.from(about)));
   }
