@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use tikv_client::transaction::ResolveLocksOptions;
 use tikv_client::{TransactionClient, TransactionOptions};
 
+const ROWS_PER_CLEANUP: usize = 10;
 const BEFORE_COMMIT: &str = "before-commit";
 pub const IN_COMMIT: &str = "in-commit";
 pub const IN_ASYNCHRONOUS_COMMIT: &str = "in-asynchronous-commit";
@@ -71,9 +72,12 @@ pub async fn completed(client: &TransactionClient, how: &str) -> Outcome {
             async_commit_only: true,
             ..Default::default()
         };
-        client
-            .cleanup_locks(row(0)..row(ROW_COUNT), &now, options)
-            .await?;
+        // A few rows at a time: after a region error it asks all later regions of the range again, and
+        // that multiplies while leaders change.
+        for from in (0..ROW_COUNT).step_by(ROWS_PER_CLEANUP) {
+            let rows = row(from)..row(from + ROWS_PER_CLEANUP);
+            client.cleanup_locks(rows, &now, options).await?;
+        }
     }
     expect_rows(client, ROW_COUNT, how).await
 }
