@@ -6,7 +6,7 @@ import { runSeed } from "../run-seed.ts";
 import { kvCluster } from "../simulations/kv-cluster.ts";
 import { checks } from "./without.ts";
 
-/** One seed in six finds the loss of locks, which is the rarest; each takes two seconds. */
+/** Most seeds do not meet a given fault. */
 const seedsMax = 40;
 
 for (const [check, what] of Object.entries(checks)) {
