@@ -149,7 +149,7 @@ async function alternate(
         "/s": count / times.seconds,
         "ms, p50": p50Ms,
         "ms, p99": p99Ms,
-        "CPU µs": ((server.cpuSeconds() - before) * 1e6) / count,
+        "CPU µs": ((server.cpuSeconds() - before) * 1e6) / times.total,
       });
     }
   }

@@ -22,6 +22,8 @@ export interface KvTimes {
   readonly seconds: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
+  /** With those of the first half second, which `count` leaves out: all that CPU time was spent on. */
+  readonly total: number;
   /** Of the program itself. */
   readonly cpuSeconds: number;
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -46,6 +47,8 @@ type result struct {
 	Seconds float64 `json:"seconds"`
 	P50Ms   float64 `json:"p50Ms"`
 	P99Ms   float64 `json:"p99Ms"`
+	// With those of the settling: all that CPU time was spent on.
+	Total int `json:"total"`
 	// Of the load itself, which shares the machine with the store.
 	CPUSeconds float64 `json:"cpuSeconds"`
 }
@@ -101,6 +104,7 @@ func fill(put operation, inFlight int) error {
 
 func measure(work operation, inFlight int, duration time.Duration) (result, error) {
 	times := make([][]time.Duration, inFlight)
+	var early atomic.Int64
 	start := time.Now().Add(settling)
 	err := each(inFlight, func(caller int) error {
 		for {
@@ -116,6 +120,8 @@ func measure(work operation, inFlight int, duration time.Duration) (result, erro
 			}
 			if before.After(start) {
 				times[caller] = append(times[caller], time.Since(before))
+			} else {
+				early.Add(1)
 			}
 		}
 	})
@@ -126,7 +132,7 @@ func measure(work operation, inFlight int, duration time.Duration) (result, erro
 	all := slices.Concat(times...)
 	slices.Sort(all)
 	at := func(percent int) float64 { return all[len(all)*percent/100].Seconds() * 1000 }
-	return result{len(all), seconds, at(50), at(99), cpuSeconds()}, nil
+	return result{len(all), seconds, at(50), at(99), len(all) + int(early.Load()), cpuSeconds()}, nil
 }
 
 func cpuSeconds() float64 {
