@@ -7,6 +7,7 @@ import { parseArgs } from "node:util";
 import { benchCollection } from "./collection.ts";
 import { benchKv } from "./kv.ts";
 import { benchKvCluster } from "./kv-cluster.ts";
+import { benchKvProfile } from "./kv-profile.ts";
 import { benchKvSize } from "./kv-size.ts";
 import { benchKvWire } from "./kv-wire.ts";
 import { benchKvYcsb } from "./kv-ycsb.ts";
@@ -35,6 +36,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   collection: benchCollection,
   kv: benchKv,
   "kv-cluster": benchKvCluster,
+  "kv-profile": benchKvProfile,
   "kv-size": benchKvSize,
   "kv-wire": benchKvWire,
   "kv-ycsb": benchKvYcsb,
@@ -59,6 +61,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   management     lists of a registry of 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR keeps it)
   kv             the store of one node, 1 to 1,000 callers at once; peers: etcd
   kv-cluster     three stores that keep all data together, 16 to 1,000 callers at once; peers: etcd
+  kv-profile     where the CPU time of that cluster goes, by process and by place (needs perf)
   kv-size        how soon a store answers, and its memory: idle, and with 1,000 regions
   kv-wire        the codec of the store's requests, in frames of 128
   kv-ycsb        the store of one node under YCSB's workloads A to F, by go-ycsb
@@ -68,7 +71,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   p2p-one        one blob of 1 GB to one node over 1 Gbit/s, beside curl (needs root)
   p2p-simulated  swarms of 1,000 to 10,000, with faults, beside what no swarm can beat
   p2p-small      1 KB through an agent; a supernode with 5,000 nodes, and 1,000 that ask at once
-  profile        where the server's CPU time goes in those works (needs perf)
+  profile        where the registry's CPU time goes (needs perf)
   rocksdb        the addon against its own bars
 
   --peers a,b  measured beside ours, in the same rounds

@@ -6,8 +6,12 @@ import { type Command, type Running, startServer } from "./process.ts";
 /** What is the same of one process and of several. */
 export type Served = Pick<Running, "name" | "url" | "cpuSeconds" | "stop">;
 
+export interface Group extends Served {
+  readonly members: readonly Running[];
+}
+
 /** Clients begin at the first of them. */
-export async function startGroup(name: string, commands: readonly Command[]): Promise<Served> {
+export async function startGroup(name: string, commands: readonly Command[]): Promise<Group> {
   const starts = await Promise.allSettled(commands.map(startServer));
   const members = starts.flatMap((start) => (start.status === "fulfilled" ? [start.value] : []));
   const stop = async (): Promise<void> => {
@@ -20,6 +24,7 @@ export async function startGroup(name: string, commands: readonly Command[]): Pr
   }
   return {
     name,
+    members,
     url: commands[0]?.url ?? "",
     cpuSeconds: () => members.reduce((sum, member) => sum + member.cpuSeconds(), 0),
     stop,

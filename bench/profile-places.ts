@@ -26,6 +26,8 @@ const places: readonly (readonly [string, RegExp])[] = [
   ["kernel: waking and waiting of threads", kernelParts(threads)],
   ["kernel: other", new RegExp(kernel)],
   ["garbage collection", new RegExp(`v8::internal::\\w*(${collection})`)],
+  ["our code: raft and replication", /packages\/(raft|kv\/dist\/replication)\//],
+  ["our code: protobuf and gRPC", /packages\/kv\/dist\/(proto|rpc)\//],
   ["our code: kv", /packages\/kv\//],
   ["our code: registry", /packages\/registry\//],
   ["our code: other", /packages\/\w+\//],
@@ -33,7 +35,8 @@ const places: readonly (readonly [string, RegExp])[] = [
     "Node's JavaScript: http, net, streams",
     /node:(_http|http|net|_?stream|internal\/streams|events)/,
   ],
-  ["Node's JavaScript: other", /node:|(LazyCompile|JS|Function|Script):[~*^+]?/],
+  // `node::` is the namespace of Node's C++.
+  ["other JavaScript", /node:(?!:)|(LazyCompile|JS|Function|Script):[~*^+]?/],
   ["V8: builtins and stubs", /Builtin|Handler:|Stub:|BytecodeHandler|RegExp:/],
   ["V8: runtime", /v8::/],
   ["Node and libuv, native", /\(.*\/node\)/],

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KvContender } from "../kv-comparison.ts";
 import { type Command, freePort } from "../process.ts";
-import { startGroup } from "../process-group.ts";
+import { type Group, startGroup } from "../process-group.ts";
 import { sampanProgram } from "./sampan.ts";
 
 const storeCount = 3;
@@ -16,14 +16,24 @@ interface Addresses {
   readonly stores: readonly { readonly clients: string; readonly status: string }[];
 }
 
-export function createSampanKvCluster(kind: "raw" | "transactional"): KvContender {
+interface ClusterContender extends KvContender {
+  start(directory: string): Promise<Group>;
+}
+
+export function createSampanKvCluster(
+  kind: "raw" | "transactional",
+  shared: Record<string, string> = {},
+): ClusterContender {
   let chosen: Promise<Addresses> | null = null;
   return {
     name: kind,
     missing: () => null,
     start: async (directory) => {
       chosen ??= chooseAddresses();
-      const cluster = await startGroup(kind, commandsOf(await chosen, join(directory, kind)));
+      const cluster = await startGroup(
+        kind,
+        commandsOf(await chosen, join(directory, kind), shared),
+      );
       try {
         await untilSettled(cluster.url);
       } catch (error) {
@@ -44,7 +54,11 @@ async function chooseAddresses(): Promise<Addresses> {
   return { driver: await address(), stores };
 }
 
-function commandsOf({ driver, stores }: Addresses, directory: string): Command[] {
+function commandsOf(
+  { driver, stores }: Addresses,
+  directory: string,
+  shared: Record<string, string>,
+): Command[] {
   const command = (role: "pd" | "kv", folder: string, env: Record<string, string>) => {
     const data = join(directory, folder);
     mkdirSync(data, { recursive: true });
@@ -54,7 +68,7 @@ function commandsOf({ driver, stores }: Addresses, directory: string): Command[]
       // What a profiler writes is found by its process there.
       directory: data,
       args: [sampanProgram, "serve", role],
-      env: { ...env, SAMPAN_DATA: join(data, "data"), SAMPAN_LOG_LEVEL: "warn" },
+      env: { ...shared, ...env, SAMPAN_DATA: join(data, "data"), SAMPAN_LOG_LEVEL: "warn" },
     };
   };
   return [

@@ -1,0 +1,91 @@
+// `perf` samples processes of ours while they work, and every sample is counted for a place.
+
+import { spawn, spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { hasProgram } from "./process.ts";
+import { placeOf } from "./profile-places.ts";
+import { BenchRefusal, median, type Row, row } from "./result.ts";
+
+const samplesPerSecond = "999";
+
+/** The environment in which Node writes the names of JavaScript's functions down for `perf`. */
+export const withSymbols = { NODE_OPTIONS: "--perf-basic-prof" };
+
+/** V8 writes them to /tmp whatever TMPDIR says, and leaves them there. */
+export function removeSymbols(pids: readonly number[]): void {
+  for (const pid of pids) rmSync(`/tmp/perf-${pid}.map`, { force: true });
+}
+
+export function perfMissing(): string | null {
+  return hasProgram("perf") ? null : "perf is missing: apt-get install linux-perf";
+}
+
+interface ProfiledWork {
+  readonly name: string;
+  /** Round 0 is the warm-up, and is not sampled. */
+  round(round: number): Promise<unknown>;
+}
+
+/** Shares in percent of the CPU samples, the largest first; medians over the rounds. */
+export async function profile(
+  pids: readonly number[],
+  work: ProfiledWork,
+  roundCount: number,
+): Promise<Row[]> {
+  await work.round(0);
+  const rounds: Map<string, number>[] = [];
+  for (let round = 1; round <= roundCount; round += 1) {
+    rounds.push(await sampled(pids, () => work.round(round)));
+    console.error(`${work.name}: round ${round} of ${roundCount}`);
+  }
+  const places = new Set(rounds.flatMap((shares) => [...shares.keys()]));
+  return [...places]
+    .map((place) => {
+      const figures = rounds.map((shares) => shares.get(place) ?? 0);
+      const what = { work: `${work.name}: ${place}`, unit: "% of CPU", better: "less" } as const;
+      return row({ ...what, rounds: roundCount }, [median(figures)], null);
+    })
+    .filter((each) => each.ours >= 0.5)
+    .sort((a, b) => b.ours - a.ours);
+}
+
+async function sampled(
+  pids: readonly number[],
+  work: () => Promise<unknown>,
+): Promise<Map<string, number>> {
+  const directory = mkdtempSync(join(tmpdir(), "sampan-perf-"));
+  const data = join(directory, "perf.data");
+  try {
+    const args = ["record", "-F", samplesPerSecond, "-o", data, "-p", pids.join(",")];
+    const recorder = spawn("perf", args, { stdio: "ignore" });
+    const ended = new Promise((resolve) => recorder.once("exit", resolve));
+    // perf says nothing when it has attached; what it misses at the start is missed of every place.
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    await work();
+    recorder.kill("SIGINT");
+    await ended;
+    return shares(data);
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+function shares(data: string): Map<string, number> {
+  const fields = ["--fields", "comm,ip,sym,dso", "--ns"];
+  const script = spawnSync("perf", ["script", "-i", data, ...fields], {
+    encoding: "utf8",
+    maxBuffer: 1 << 30,
+  });
+  if (script.status !== 0) throw new BenchRefusal(`perf script failed:\n${script.stderr}`);
+  const lines = script.stdout.split("\n").filter((line) => line.trim() !== "");
+  if (lines.length === 0)
+    throw new BenchRefusal("perf took no samples: is the kernel's PMU there?");
+  const counts = new Map<string, number>();
+  for (const line of lines) {
+    const place = placeOf(line);
+    counts.set(place, (counts.get(place) ?? 0) + 1);
+  }
+  return new Map([...counts].map(([place, count]) => [place, (100 * count) / lines.length]));
+}
