@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { ownProgram } from "./built-programs.ts";
 import type { Bench, BuiltNeed, Check, Client, Need } from "./client.ts";
 import { run } from "./command.ts";
-import { prepareRollingRestart } from "./kv-rolling-restart.ts";
+import { prepareOperator } from "./kv-operator.ts";
 import { keepKilling, startCluster, startStore, whileLeadersChange } from "./kv-store.ts";
 import { rootFolder } from "./registry-under-test.ts";
 import { runYcsb, ycsbKinds, ycsbNeed, ycsbWorkloads } from "./ycsb.ts";
@@ -31,7 +31,7 @@ export const kvClients: readonly Client[] = [
     needs: [],
     needsRoot: false,
     onlyWay: "http",
-    prepare: prepareRollingRestart,
+    prepare: prepareOperator,
   },
   {
     name: "kv-ycsb",

@@ -1,10 +1,12 @@
-// A rolling restart as the guide has it, by the commands of an operator, under a client that writes.
+// What the guide has an operator do, by its commands: a rolling restart under a client that writes, and a
+// look at a cluster that has lost its majority.
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNodeEnv } from "@sampan/env/node";
 import { createGrpcTransport, openClient } from "@sampan/kv/client";
 import type { Bench, Check } from "./client.ts";
+import { expectRefusal, run } from "./command.ts";
 import {
   clusterCommand,
   type StartedCluster,
@@ -12,11 +14,12 @@ import {
   storeProcesses,
   storesOf,
 } from "./kv-store.ts";
+import { sampanProgram } from "./registry-under-test.ts";
 
 const pauseMs = 50;
-const backMsMax = 60_000;
+const waitMsMax = 60_000;
 
-export async function prepareRollingRestart(bench: Bench): Promise<readonly Check[]> {
+export async function prepareOperator(bench: Bench): Promise<readonly Check[]> {
   const cluster = await startCluster(3, bench);
   const atStart = await storesOf(cluster);
   return [
@@ -35,7 +38,34 @@ export async function prepareRollingRestart(bench: Bench): Promise<readonly Chec
           for (const store of atStart) await restart(cluster, store);
         }),
     },
+    {
+      name: "is told of a lost majority, and writes again when it is back",
+      run: () => loseMajority(cluster),
+    },
   ];
+}
+
+/** Two of three stores hang: killed ones would be started again. */
+async function loseMajority(cluster: StartedCluster): Promise<void> {
+  const put = [sampanProgram(), "kv", "put", "a", "1", "--keyspace", "DEFAULT", "--pd", cluster.pd];
+  const isLost = async () => /no majority/.test(await clusterCommand(cluster, "status"));
+  assert.equal(await isLost(), false);
+  const hanging = storeProcesses(cluster).slice(1);
+  for (const pid of hanging) process.kill(pid, "SIGSTOP");
+  try {
+    await expectRefusal(process.execPath, put, { says: /sampan kv cluster status/ });
+    await until(isLost, "the status tells of no lost majority");
+  } finally {
+    for (const pid of hanging) process.kill(pid, "SIGCONT");
+  }
+  await until(async () => !(await isLost()), "the majority is not back");
+  await run(process.execPath, put);
+}
+
+async function until(holds: () => Promise<boolean>, complaint: string): Promise<void> {
+  for (const endMs = Date.now() + waitMsMax; !(await holds()); await sleep(10 * pauseMs)) {
+    assert.ok(Date.now() < endMs, complaint);
+  }
 }
 
 /** `kv cluster up` starts it again. */
@@ -51,9 +81,7 @@ async function restart(
     if (storeProcesses(cluster, address).includes(before)) return false;
     return (await fetch(`http://${address}/readyz`).catch(() => null))?.ok === true;
   };
-  for (const endMs = Date.now() + backMsMax; !(await isBack()); await sleep(10 * pauseMs)) {
-    assert.ok(Date.now() < endMs, `store ${id} is not back`);
-  }
+  await until(isBack, `store ${id} is not back`);
   await clusterCommand(cluster, "unevict", `${id}`);
 }
 
