@@ -48,6 +48,8 @@ check("quota --without-check hashes", "--without-check is for swarm alone");
 check("quota --power-loss", "quota takes --rounds and --seed alone");
 check("registry-cluster --rounds 4 --json out.json", "registry-cluster");
 check("registry-cluster --collect", "registry-cluster takes --rounds, --seed and --json alone");
+check("kv-cluster --stores 2", "--stores 2: give a whole number, 3 to 5");
+check("kv --stores 3", "--stores is for kv-cluster alone");
 check("jobs --json out.json", "jobs takes --rounds and --seed alone");
 check("", `what to crash is missing: ${names} or swarm`);
 check("kv --power-loss", { powerLoss: true });
@@ -68,10 +70,18 @@ check(
   "--without-fsync toString: give one of blob, directory, log, blob-directory, store-directory",
 );
 
+test("the line that repeats a series of a cluster has its number of stores", () => {
+  const parsed = parseCommandLine(["kv-cluster", "--stores=4"]);
+  ok(parsed.type === "kv-cluster");
+  equal(parsed.series.stores, 4);
+  equal(parsed.line, "npm run crash -- kv-cluster --seed 1 --rounds 20 --stores 4");
+});
+
 test("the usage names every option with its default, and fits a line", () => {
   for (const option of [
     "rounds",
     "seed",
+    "stores",
     "power-loss",
     "without-fsync",
     "without-check",

@@ -20,19 +20,22 @@ const roundsDefault = 20;
 const roundsMax = 1_000_000;
 const seedDefault = 1;
 const seedMax = 2 ** 31 - 1;
+const storesMin = 3;
+const storesMax = 5;
 
 export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [--power-loss]
                                  [--without-fsync X] [--collect] [--json FILE]
        npm run crash -- kv [--rounds N] [--seed N] [--power-loss]
                            [--without-fsync log] [--json FILE]
-       npm run crash -- kv-cluster|kv-growth|kv-partition|registry-cluster
+       npm run crash -- kv-cluster [--rounds N] [--seed N] [--stores N] [--json FILE]
+       npm run crash -- kv-growth|kv-partition|registry-cluster
                         [--rounds N] [--seed N] [--json FILE]
        npm run crash -- jobs|quota [--rounds N] [--seed N]
        npm run crash -- swarm [--rounds N] [--seed N] [--without-check X]
 
   registry           pushes, deletes and kill -9 against a server of its own
   kv                 kill -9 of a key-value node while clients move money and swap registers
-  kv-cluster         the same on four stores that keep their regions together: who leads is killed
+  kv-cluster         the same on stores that keep their regions together: who leads is killed
                      or hangs, and it is told how long nobody could write
   kv-growth          no kill: a cluster grows from one store to five and shrinks to three under load
   kv-partition       no kill: links between three nodes in network namespaces drop all packets;
@@ -46,6 +49,7 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
 
   --rounds N         how often the server is killed, 1 to ${roundsMax} (${roundsDefault})
   --seed N           of the first round, 0 to ${seedMax}; the others count up (${seedDefault})
+  --stores N         ${storesMin} to ${storesMax}; with more than three, regions move meanwhile (${storesMin})
   --power-loss       what was not synced is lost with the kill
   --without-fsync X  power-loss rounds that must fail, for these syncs do nothing; X is one of
                      ${Object.keys(syncs).join(", ")}
@@ -93,6 +97,8 @@ export interface PlainOptions {
   readonly rounds: number;
   /** Of `swarm` alone. */
   readonly withoutCheck: Check | null;
+  /** Of `kv-cluster` alone. */
+  readonly stores: number;
 }
 
 export interface PlainCommand {
@@ -108,8 +114,21 @@ export type Parsed =
   | { readonly type: "help" }
   | { readonly type: "wrong"; readonly why: string };
 
-const valued = ["--rounds", "--seed", "--without-fsync", "--without-check", "--json"] as const;
+const valued = [
+  "--rounds",
+  "--seed",
+  "--stores",
+  "--without-fsync",
+  "--without-check",
+  "--json",
+] as const;
 type Valued = (typeof valued)[number];
+
+/** Options that only one series has. */
+const owned = [
+  { option: "--stores", series: "kv-cluster" },
+  { option: "--without-check", series: "swarm" },
+] as const;
 
 export function parseCommandLine(words: readonly string[]): Parsed {
   if (words.includes("--help") || words.includes("-h")) return { type: "help" };
@@ -136,9 +155,8 @@ export function parseCommandLine(words: readonly string[]): Parsed {
     return wrong(`what to crash is missing: ${allNames} or swarm`);
   }
   if (more !== undefined) return wrong(`one thing at a time, not ${more} too`);
-  if (given.has("--without-check") && name !== "swarm") {
-    return wrong("--without-check is for swarm alone");
-  }
+  const foreign = owned.find(({ option, series }) => given.has(option) && series !== name);
+  if (foreign !== undefined) return wrong(`${foreign.option} is for ${foreign.series} alone`);
   if (name === "registry") return commandOf(name, given, { powerLoss, collect });
   if (name === "kv") {
     if (collect) return wrong("--collect is for registry alone");
@@ -150,7 +168,10 @@ export function parseCommandLine(words: readonly string[]): Parsed {
   }
   const isPlain = !powerLoss && !collect && !given.has("--without-fsync");
   if (isPlain && (measuring.includes(plain) || !given.has("--json"))) return plainOf(plain, given);
-  const taken = measuring.includes(plain) ? "--rounds, --seed and --json" : "--rounds and --seed";
+  const stores = plain === "kv-cluster" ? ", --stores" : "";
+  const taken = measuring.includes(plain)
+    ? `--rounds, --seed${stores} and --json`
+    : "--rounds and --seed";
   return wrong(`${plain} takes ${taken} alone`);
 }
 
@@ -163,10 +184,14 @@ function plainOf(name: PlainName, given: ReadonlyMap<Valued, string>): Parsed {
   if (without !== undefined && withoutCheck === null) {
     return wrong(`--without-check ${without}: give one of ${checks.join(", ")}`);
   }
-  const more = withoutCheck === null ? "" : ` --without-check ${withoutCheck}`;
-  const line = `npm run crash -- ${name} --seed ${seed} --rounds ${rounds}${more}`;
+  const stores = readNumber(given.get("--stores") ?? String(storesMin), storesMin, storesMax);
+  if (stores === null) return outOfRange("--stores", given, `${storesMin} to ${storesMax}`);
+  const more = owned.flatMap(({ option }) =>
+    given.has(option) ? [option, given.get(option)] : [],
+  );
+  const line = [`npm run crash -- ${name} --seed ${seed} --rounds ${rounds}`, ...more].join(" ");
   const json = given.get("--json") ?? null;
-  return { type: name, series: { ...numbers, withoutCheck }, line, json };
+  return { type: name, series: { ...numbers, withoutCheck, stores }, line, json };
 }
 
 function numbersOf(

@@ -34,8 +34,6 @@ export interface ClusterRoundReport {
   readonly failures: readonly string[];
 }
 
-/** One more than have each region, so that regions move. */
-const storesCount = 4;
 const clients = { clients: 8, pauseMsMax: 10, tideMs: 1_000, quietShare: 0 };
 const faultMsMin = 200;
 const faultMsMax = 2_000;
@@ -46,10 +44,10 @@ const probeMsMax = 60_000;
 
 /** Stops at the first round that fails. */
 export function runClusterSeries(
-  options: Pick<PlainOptions, "rounds" | "seed">,
+  options: Pick<PlainOptions, "rounds" | "seed" | "stores">,
   report: (round: ClusterRoundReport) => void,
 ): Promise<KvSeriesResult> {
-  const start = (directory: string) => LocalCluster.start(directory, storesCount);
+  const start = (directory: string) => LocalCluster.start(directory, options.stores);
   return runRounds(options, { start, play, report });
 }
 
