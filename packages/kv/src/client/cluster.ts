@@ -140,7 +140,8 @@ export class Cluster {
       outer?.throwIfAborted();
       if (response?.regionError === null) return response;
       if (response?.regionError.epochNotMatch != null) return null;
-      if (response?.regionError.storeNotMatch != null) this.#stores.lose(follower.storeId);
+      const mayHaveMoved = response === null || response.regionError.storeNotMatch !== null;
+      if (mayHaveMoved) this.#stores.lose(follower.storeId);
     } catch {
       outer?.throwIfAborted();
       this.#stores.lose(follower.storeId);

@@ -10,6 +10,7 @@ import {
   first,
   type ReplicatedCluster,
   type ReplicatedStore,
+  silentAddress,
   withReplicatedCluster,
 } from "./testing/replicated-cluster.ts";
 
@@ -146,5 +147,21 @@ check("a client reads at followers, and at the leader when one is cut off", asyn
     if (clock.monotonic() - startMs > 400) slowCount += 1;
   }
   assert.equal(slowCount, 1, "the follower is tried once, and then avoided");
+  await reader.close();
+});
+
+check("a client asks again where a follower is that did not answer", async (scene) => {
+  const { clock, cluster, follower } = scene;
+  const reader = await cluster.connect({ replicaRead: "follower" });
+  const isHeldUp = async (): Promise<boolean> => {
+    const startMs = clock.monotonic();
+    for (let count = 0; count < 4; count++) await reader.raw.get(key);
+    return clock.monotonic() - startMs >= 1_000;
+  };
+  await cluster.announce(follower.store, silentAddress);
+  assert.equal(await isHeldUp(), true);
+  await cluster.announce(follower.store);
+  await clock.sleep(4_000);
+  assert.equal(await isHeldUp(), false);
   await reader.close();
 });

@@ -20,6 +20,14 @@ const storeIds = [1, 2, 3];
 const pdAddress = "pd.test:2379";
 const addressOf = (id: StoreId): string => `store-${id}.test:20160`;
 
+/** Takes commands and never answers, as a host that drops packets. */
+export const silentAddress = "silent.test:20160";
+const silentRoutes = routes(Tikv, {
+  async *BatchCommands() {
+    yield await new Promise<never>(() => undefined);
+  },
+});
+
 /** Of all keys. */
 export const first: Region = {
   id: 4,
@@ -68,17 +76,21 @@ export class ReplicatedCluster {
     await pd.report([first], 1);
     for (const store of this.stores) {
       await beginTogether(store.node.data, { id: store.id, apiVersion: "v1" }, first);
-      await pd.register({
-        ...{ id: store.id, address: addressOf(store.id), statusAddress: "", labels: {} },
-      });
+      await this.announce(store);
       await this.#open(store);
     }
+  }
+
+  /** Where the placement driver says that the store is. */
+  async announce({ id }: ReplicatedStore, address = addressOf(id)): Promise<void> {
+    await this.#pd?.register({ id, address, statusAddress: "", labels: {} });
   }
 
   connect(options: Partial<ClientOptions> = {}): Promise<KvClient> {
     const pd = this.#pd;
     const transport = createHandlerTransport((address) => {
       if (address === pdAddress && pd !== null) return this.#pdRoutes;
+      if (address === silentAddress) return silentRoutes;
       const store = this.stores.find(({ id }) => addressOf(id) === address);
       return store?.running?.routes ?? null;
     });
