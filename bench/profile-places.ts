@@ -26,6 +26,7 @@ const places: readonly (readonly [string, RegExp])[] = [
   ["kernel: waking and waiting of threads", kernelParts(threads)],
   ["kernel: other", new RegExp(kernel)],
   ["garbage collection", new RegExp(`v8::internal::\\w*(${collection})`)],
+  ["grpc-js and HTTP/2", /@grpc\/grpc-js|node:internal\/http2|nghttp2|node::http2/],
   ["our code: raft and replication", /packages\/(raft|kv\/dist\/replication)\//],
   ["our code: protobuf and gRPC", /packages\/kv\/dist\/(proto|rpc)\//],
   ["our code: kv", /packages\/kv\//],
