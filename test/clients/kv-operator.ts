@@ -55,6 +55,10 @@ async function loseMajority(cluster: StartedCluster): Promise<void> {
   try {
     await expectRefusal(process.execPath, put, { says: /sampan kv cluster status/ });
     await until(isLost, "the status tells of no lost majority");
+    const silent = (await storesOf(cluster)).find(({ state }) => state === "Disconnected");
+    await clusterCommand(cluster, "remove", `${silent?.id}`);
+    assert.ok(await isLost(), "a store that is to leave passes for one that answers");
+    await clusterCommand(cluster, "keep", `${silent?.id}`);
   } finally {
     for (const pid of hanging) process.kill(pid, "SIGCONT");
   }

@@ -46,6 +46,7 @@ export interface StartedCluster {
 interface StoreStatus {
   readonly id: number;
   readonly address: string;
+  readonly state: string;
   readonly regions: number;
   readonly evicted: boolean;
 }

@@ -76,6 +76,7 @@ interface StoresPage {
       readonly leader_count?: number;
       readonly region_count?: number;
       readonly unreported_region_count?: number;
+      readonly liveness?: string;
     };
   }[];
 }
@@ -139,7 +140,9 @@ async function regionsWithoutMajority(
   options: ClusterOptions,
   { stores }: StoresPage,
 ): Promise<readonly number[]> {
-  const silent = stores.filter(({ store }) => ["Disconnected", "Down"].includes(store.state_name));
+  const silent = stores.filter(({ status, store }) =>
+    ["Disconnected", "Down"].includes(status.liveness ?? store.state_name),
+  );
   if (silent.length === 0) return [];
   const isSilent = (id: number) => silent.some(({ store }) => store.id === id);
   return (await readVoters(terminal, options))

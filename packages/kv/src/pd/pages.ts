@@ -215,6 +215,8 @@ function storePage(parts: PageParts, store: StoreMessage): PageValue {
   const led = own.filter((region) => BigInt(regions.leaderOf(region)?.storeId ?? 0) === store.id);
   // Ours alone: after a restart of the driver the store may lead these, too.
   const unreported = own.filter((region) => regions.ledBy(region) === null).length;
+  const liveness = livenessOf(parts, store);
+  const isLeaving = store.state === metapb.StoreState.offline;
   return {
     store: {
       id: store.id,
@@ -224,19 +226,20 @@ function storePage(parts: PageParts, store: StoreMessage): PageValue {
       peer_address: store.peerAddress ?? "",
       status_address: store.statusAddress ?? "",
       node_state: store.nodeState ?? metapb.NodeState.serving,
-      state_name: stateName(parts, store),
+      state_name: isLeaving ? "Offline" : liveness,
     },
     status: {
       leader_count: led.length,
       region_count: own.length,
       ...(unreported > 0 && { unreported_region_count: unreported }),
+      // Ours alone: "Offline" does not say whether the store answers.
+      ...(isLeaving && { liveness }),
     },
   };
 }
 
 /** A store that keeps its regions alone has nobody who would wait for its word. */
-function stateName({ replicas, scheduler, storeDownMs }: PageParts, store: StoreMessage): string {
-  if (store.state === metapb.StoreState.offline) return "Offline";
+function livenessOf({ replicas, scheduler, storeDownMs }: PageParts, store: StoreMessage): string {
   const silence = replicas === 1 ? 0 : scheduler.silenceMs(Number(store.id));
   if (silence >= storeDownMs) return "Down";
   return silence >= silentMs ? "Disconnected" : "Up";
