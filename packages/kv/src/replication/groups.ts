@@ -149,7 +149,7 @@ export class Groups {
     await this.forgetLog(id);
   }
 
-  /** Of a group that is not open. */
+  /** Of a group that is not open. If `hasFailed` afterwards, the log may still be there. */
   async forgetLog(id: GroupId): Promise<void> {
     const { lower, upper } = logOf(id);
     const batch = createWriteBatch();

@@ -343,8 +343,12 @@ export class Replicas {
     this.#later(async () => {
       if (this.#groups.has(id) || this.held.byId(id) !== null) return;
       this.#heardOf.set(id, region);
-      // It may have ended before the log was gone, too.
-      if (left > 0) await this.#groups.forgetLog(id);
+      if (left > 0) {
+        // It may have ended before the log was gone, too.
+        await this.#groups.forgetLog(id);
+        // The new peer would take the log of the former one for its own.
+        if (this.hasFailed) return;
+      }
       await this.#openAs(id, { peer: own.id, region: null });
     });
   }
