@@ -8,8 +8,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
+import { freeAddress } from "@sampan/env/testing/ports";
 import { createSampan } from "./contenders/sampan.ts";
-import { freePort, type Running } from "./process.ts";
+import type { Running } from "./process.ts";
 import { digestOf } from "./push.ts";
 import { type Client, createClient, eachAtOnce } from "./requests.ts";
 import { type BenchOptions, type Row, row } from "./result.ts";
@@ -120,7 +121,7 @@ async function measure(directory: string, round: number): Promise<Round> {
 }
 
 async function startServer(directory: string, gcGrace: string) {
-  const admin = `127.0.0.1:${await freePort()}`;
+  const admin = await freeAddress();
   const env = { SAMPAN_GC_GRACE: gcGrace, SAMPAN_ADMIN_LISTEN: admin };
   const server = await createSampan("none", env).start(directory);
   return { server, metrics: `http://${admin}` };

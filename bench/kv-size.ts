@@ -5,10 +5,11 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
+import { freeAddress } from "@sampan/env/testing/ports";
 import { pdpb, tikvpb } from "@sampan/kv/proto";
 import { connectRpc } from "@sampan/kv/rpc/client";
 import { sampanProgram } from "./contenders/sampan.ts";
-import { freePort, type Running, startServer, untilQuiet } from "./process.ts";
+import { type Running, startServer, untilQuiet } from "./process.ts";
 import { type BenchOptions, type Row, row } from "./result.ts";
 
 const firstAnswerSecondsMax = 1.5;
@@ -45,7 +46,7 @@ interface Figures {
 async function measure(): Promise<Figures> {
   const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
   mkdirSync(join(directory, "data"));
-  const pd = `127.0.0.1:${await freePort()}`;
+  const pd = await freeAddress();
   const started = performance.now();
   const server = await startServer({
     name: "sampan",

@@ -2,7 +2,8 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Contender, freePort, hasProgram, startServer } from "../process.ts";
+import { freeAddress } from "@sampan/env/testing/ports";
+import { type Contender, hasProgram, startServer } from "../process.ts";
 
 export const distribution: Contender = {
   name: "distribution",
@@ -11,7 +12,7 @@ export const distribution: Contender = {
   start: async (directory) => {
     const data = join(directory, "distribution");
     mkdirSync(data, { recursive: true });
-    const listen = `127.0.0.1:${await freePort()}`;
+    const listen = await freeAddress();
     const config = join(data, "config.yml");
     writeFileSync(config, configuration(join(data, "data"), listen));
     return startServer({

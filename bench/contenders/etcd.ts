@@ -2,8 +2,9 @@
 // there are several.
 
 import { join } from "node:path";
+import { freeAddress } from "@sampan/env/testing/ports";
 import type { KvContender } from "../kv-comparison.ts";
-import { type Command, freePort, hasProgram } from "../process.ts";
+import { type Command, hasProgram } from "../process.ts";
 import { startGroup } from "../process-group.ts";
 
 interface Member {
@@ -35,8 +36,8 @@ async function chooseMembers(count: number): Promise<Member[]> {
   while (members.length < count) {
     members.push({
       name: `bench-${members.length + 1}`,
-      clients: `http://127.0.0.1:${await freePort()}`,
-      peers: `http://127.0.0.1:${await freePort()}`,
+      clients: `http://${await freeAddress()}`,
+      peers: `http://${await freeAddress()}`,
     });
   }
   return members;

@@ -4,8 +4,9 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { freeAddress } from "@sampan/env/testing/ports";
 import type { KvContender } from "../kv-comparison.ts";
-import { type Command, freePort } from "../process.ts";
+import type { Command } from "../process.ts";
 import { type Group, startGroup } from "../process-group.ts";
 import { sampanProgram } from "./sampan.ts";
 
@@ -46,12 +47,11 @@ export function createSampanKvCluster(
 }
 
 async function chooseAddresses(): Promise<Addresses> {
-  const address = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
   const stores: { clients: string; status: string }[] = [];
   while (stores.length < storeCount) {
-    stores.push({ clients: await address(), status: await address() });
+    stores.push({ clients: await freeAddress(), status: await freeAddress() });
   }
-  return { driver: await address(), stores };
+  return { driver: await freeAddress(), stores };
 }
 
 function commandsOf(

@@ -3,7 +3,8 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { type Contender, freePort, startServer } from "../process.ts";
+import { freeAddress } from "@sampan/env/testing/ports";
+import { type Contender, startServer } from "../process.ts";
 import { sampanProgram } from "./sampan.ts";
 
 export function createSampanKv(kind: "raw" | "transactional"): Contender {
@@ -13,7 +14,7 @@ export function createSampanKv(kind: "raw" | "transactional"): Contender {
     start: async (directory) => {
       const data = join(directory, kind);
       mkdirSync(data, { recursive: true });
-      const address = `127.0.0.1:${await freePort()}`;
+      const address = await freeAddress();
       return startServer({
         name: kind,
         file: process.execPath,
@@ -22,7 +23,7 @@ export function createSampanKv(kind: "raw" | "transactional"): Contender {
         env: {
           SAMPAN_DATA: join(data, "data"),
           SAMPAN_PD_LISTEN: address,
-          SAMPAN_STORE_LISTEN: `127.0.0.1:${await freePort()}`,
+          SAMPAN_STORE_LISTEN: await freeAddress(),
           SAMPAN_STATUS_LISTEN: "off",
           SAMPAN_LOG_LEVEL: "warn",
         },

@@ -3,7 +3,8 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type Contender, freePort, startServer } from "../process.ts";
+import { freeAddress } from "@sampan/env/testing/ports";
+import { type Contender, startServer } from "../process.ts";
 
 export const adminPassword = "bench-password-1";
 
@@ -28,7 +29,7 @@ export function createSampan(
     start: async (directory) => {
       const data = join(directory, name);
       mkdirSync(data, { recursive: true });
-      const listen = `127.0.0.1:${await freePort()}`;
+      const listen = await freeAddress();
       return startServer({
         name,
         file: process.execPath,
@@ -37,7 +38,7 @@ export function createSampan(
         env: {
           SAMPAN_DATA: join(data, "data"),
           SAMPAN_LISTEN: listen,
-          SAMPAN_ADMIN_LISTEN: `127.0.0.1:${await freePort()}`,
+          SAMPAN_ADMIN_LISTEN: await freeAddress(),
           SAMPAN_AUTH: auth,
           SAMPAN_ADMIN_PASSWORD: adminPassword,
           SAMPAN_LOG_LEVEL: "warn",

@@ -4,7 +4,8 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Contender, freePort, hasProgram, startServer } from "../process.ts";
+import { freePort } from "@sampan/env/testing/ports";
+import { type Contender, hasProgram, startServer } from "../process.ts";
 
 const program = process.env["BENCH_ZOT"] || "zot";
 

@@ -7,9 +7,10 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { freeAddress } from "@sampan/env/testing/ports";
 import { parseDigest } from "@sampan/oci/model";
 import { sampanProgram } from "../contenders/sampan.ts";
-import { freePort, type Running, startServer } from "../process.ts";
+import { type Running, startServer } from "../process.ts";
 import { BenchRefusal, type Row, row } from "../result.ts";
 import { serveCounted } from "./counted-source.ts";
 import type { Ask, CrowdWord } from "./crowd-nodes.ts";
@@ -33,7 +34,7 @@ export async function benchCrowd(rounds: number): Promise<Row[]> {
   const children: ChildProcess[] = [];
   let supernode: Running | null = null;
   try {
-    const address = `127.0.0.1:${await freePort()}`;
+    const address = await freeAddress();
     supernode = await startSupernode(directory, address);
     const before = supernode.memory().now;
     const token = joinToken(join(directory, "data"));
@@ -59,7 +60,7 @@ export async function benchCrowd(rounds: number): Promise<Row[]> {
 }
 
 async function startSupernode(directory: string, address: string): Promise<Running> {
-  const admin = `127.0.0.1:${await freePort()}`;
+  const admin = await freeAddress();
   mkdirSync(join(directory, "data"));
   return await startServer({
     name: "supernode",

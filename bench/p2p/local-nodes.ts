@@ -5,8 +5,9 @@ import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { freeAddress } from "@sampan/env/testing/ports";
 import { adminPassword, createSampan, sampanProgram } from "../contenders/sampan.ts";
-import { freePort, type Running, startServer } from "../process.ts";
+import { type Running, startServer } from "../process.ts";
 import { sha256 } from "./random-blob.ts";
 import { until } from "./way.ts";
 
@@ -24,7 +25,7 @@ const repository = "library/bench";
 export const authorization = `Basic ${Buffer.from(`admin:${adminPassword}`).toString("base64")}`;
 
 export async function startRegistry(directory: string): Promise<LocalRegistry> {
-  const supernode = `127.0.0.1:${await freePort()}`;
+  const supernode = await freeAddress();
   const contender = createSampan("password", { SAMPAN_SUPERNODE_LISTEN: supernode });
   const server = await contender.start(directory);
   const data = join(directory, contender.name, "data");
@@ -49,7 +50,7 @@ export function joinToken(data: string): string {
 /** Joins, or goes on with what an earlier one kept in `directory`. */
 export async function startAgent(directory: string, cluster: Cluster | null): Promise<Running> {
   mkdirSync(directory, { recursive: true });
-  const listen = `127.0.0.1:${await freePort()}`;
+  const listen = await freeAddress();
   const joining = cluster === null ? null : [cluster.supernode, "--token", cluster.token];
   return await startServer({
     name: "agent",
@@ -62,8 +63,8 @@ export async function startAgent(directory: string, cluster: Cluster | null): Pr
     env: {
       SAMPAN_DATA: join(directory, "data"),
       SAMPAN_LISTEN: listen,
-      SAMPAN_PIECES_LISTEN: `127.0.0.1:${await freePort()}`,
-      SAMPAN_ADMIN_LISTEN: `127.0.0.1:${await freePort()}`,
+      SAMPAN_PIECES_LISTEN: await freeAddress(),
+      SAMPAN_ADMIN_LISTEN: await freeAddress(),
       SAMPAN_LOG_LEVEL: "warn",
     },
     url: `http://${listen}`,

@@ -3,13 +3,13 @@
 
 import { access, mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { freeAddress } from "@sampan/env/testing/ports";
 import { faultChecks } from "./agent-faults.ts";
 import type { Bench, Check, Client } from "./client.ts";
 import {
   type AgentNode,
   answersOf,
   askAdmin,
-  free,
   invite,
   receivedBytes,
   type SwarmStatus,
@@ -72,7 +72,11 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
 async function createWorld(bench: Bench): Promise<World> {
   const folder = join(bench.folder, "cluster");
   await mkdir(folder);
-  const [host, adminListen, supernodeListen] = [await free(), await free(), await free()];
+  const [host, adminListen, supernodeListen] = [
+    await freeAddress(),
+    await freeAddress(),
+    await freeAddress(),
+  ];
   const registry = await startSampan(folder, {
     ...{ listen: host, host, authority: null },
     environment: { SAMPAN_ADMIN_LISTEN: adminListen, SAMPAN_SUPERNODE_LISTEN: supernodeListen },
@@ -84,7 +88,7 @@ async function createWorld(bench: Bench): Promise<World> {
   await pushWithSkopeo(own, layout, { image });
   const invitation = await invite(join(folder, "data"), supernodeListen);
   const start = async (name: string): Promise<Node> => {
-    const pieces = await free();
+    const pieces = await freeAddress();
     const wire = await startRelay({ to: () => pieces, records: true });
     bench.atEnd(() => wire.close());
     const node = await startAgent({

@@ -3,8 +3,9 @@
 
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { freeAddress } from "@sampan/env/testing/ports";
 import { type Daemon, run, startDaemon } from "./command.ts";
-import { freePort, ready, sampanProgram } from "./registry-under-test.ts";
+import { ready, sampanProgram } from "./registry-under-test.ts";
 
 /** How a supernode lets others in. */
 export interface Invitation {
@@ -49,10 +50,6 @@ export interface AgentOptions {
 const reachTimeoutMs = 20_000;
 const pollMs = 50;
 
-export async function free(): Promise<string> {
-  return `127.0.0.1:${await freePort()}`;
-}
-
 /** `sampan`, to its end. */
 export function sampan(
   words: readonly string[],
@@ -89,12 +86,12 @@ export interface NodePlace {
 
 export async function startAgent(options: AgentOptions): Promise<AgentNode> {
   const { address, token } = options.invitation;
-  const [mirror, adminListen] = [await free(), await free()];
+  const [mirror, adminListen] = [await freeAddress(), await freeAddress()];
   await mkdir(options.folder);
   const environment = {
     SAMPAN_DATA: join(options.folder, "data"),
     SAMPAN_LISTEN: mirror,
-    SAMPAN_PIECES_LISTEN: await free(),
+    SAMPAN_PIECES_LISTEN: await freeAddress(),
     ...options.environment,
   };
   const place = { adminListen, environment, logFile: join(options.folder, "agent.log") };
@@ -124,7 +121,7 @@ export interface Supernode {
 /** In front of any registry. */
 export async function startSupernode(folder: string): Promise<Supernode> {
   await mkdir(folder);
-  const [listen, adminListen] = [await free(), await free()];
+  const [listen, adminListen] = [await freeAddress(), await freeAddress()];
   const environment = {
     SAMPAN_DATA: join(folder, "data"),
     SAMPAN_SUPERNODE_LISTEN: listen,

@@ -3,9 +3,10 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { freeAddress, freePort } from "@sampan/env/testing/ports";
 import type { Bench } from "./client.ts";
 import { run, startDaemon } from "./command.ts";
-import { freePort, sampanProgram } from "./registry-under-test.ts";
+import { sampanProgram } from "./registry-under-test.ts";
 
 export interface StoreKind {
   readonly apiVersion: "v1" | "v2";
@@ -18,12 +19,12 @@ const pollMs = 50;
 
 /** The address of its placement driver. It is stopped when the client is done. */
 export async function startStore({ apiVersion, keys }: StoreKind, bench: Bench): Promise<string> {
-  const pd = `127.0.0.1:${await freePort()}`;
+  const pd = await freeAddress();
   const folder = join(bench.folder, `${apiVersion}-${keys}`);
   const environment = {
     SAMPAN_DATA: folder,
     SAMPAN_PD_LISTEN: pd,
-    SAMPAN_STORE_LISTEN: `127.0.0.1:${await freePort()}`,
+    SAMPAN_STORE_LISTEN: await freeAddress(),
     SAMPAN_STATUS_LISTEN: "off",
     SAMPAN_API_VERSION: apiVersion,
     ...smallRegions,
@@ -53,13 +54,14 @@ interface StoreStatus {
 
 /** Stores that keep their regions together, of API V2. */
 export async function startCluster(nodes: number, bench: Bench): Promise<StartedCluster> {
-  const pd = `127.0.0.1:${await freePort()}`;
+  const drivers = 3;
+  const pd = await freeAddress(drivers);
   const folder = join(bench.folder, "cluster");
   const words = ["kv", "cluster", "up", "--nodes", `${nodes}`, "--data", folder, "--pd-listen", pd];
   const environment = { SAMPAN_API_VERSION: "v2", ...smallRegions };
   const sign = "The cluster is ready.";
   const { pid } = await start(
-    [...words, "--store-port", `${await freePort()}`],
+    [...words, "--drivers", `${drivers}`, "--store-port", `${await freePort(nodes)}`],
     { environment, logFile: `${folder}.log`, sign },
     bench,
   );

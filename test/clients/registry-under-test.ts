@@ -5,10 +5,9 @@ import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
-import type { AddressInfo } from "node:net";
-import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { freeAddress } from "@sampan/env/testing/ports";
 import { run, startDaemon } from "./command.ts";
 
 export interface RegistryUnderTest {
@@ -102,17 +101,8 @@ export async function makeRobots({
 }
 
 async function freePlace(): Promise<Place> {
-  const host = `127.0.0.1:${await freePort()}`;
+  const host = await freeAddress();
   return { listen: host, host, authority: null, environment: {} };
-}
-
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, "close");
-  return port;
 }
 
 /** Waits until the URL answers 200, while `alive` holds. */

@@ -3,9 +3,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createWriteStream, readFileSync } from "node:fs";
 import { get } from "node:http";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { freePort } from "@sampan/env/testing/ports";
 import { workspaceRoot } from "./workspace.ts";
 
 export interface ServerOptions {
@@ -116,19 +116,6 @@ function statusOf(url: string): Promise<number> {
 
 export function tailOf(logFile: string): string {
   return readFileSync(logFile, "utf8").split("\n").slice(-20).join("\n");
-}
-
-/** Another program may take it in between; then the server says so. */
-export function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const probe = createServer();
-    probe.on("error", reject);
-    probe.listen(0, "127.0.0.1", () => {
-      const address = probe.address();
-      const port = typeof address === "object" && address !== null ? address.port : 0;
-      probe.close(() => resolve(port));
-    });
-  });
 }
 
 function launcher(): string {

@@ -4,7 +4,8 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePort, type Server, startProgram, tailOf } from "../server.ts";
+import { freePort } from "@sampan/env/testing/ports";
+import { type Server, startProgram, tailOf } from "../server.ts";
 
 export interface Host {
   readonly address: string;

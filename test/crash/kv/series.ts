@@ -9,6 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Env, errorMessage } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedRandom } from "@sampan/env/simulated";
+import { freePort } from "@sampan/env/testing/ports";
 import {
   type Client,
   Count,
@@ -21,7 +22,7 @@ import {
 } from "@sampan/sim/kv-node";
 import { type PowerLossPlace, powerLossEnvironment } from "../powerloss/library.ts";
 import { preparePowerLoss, restorePowerLoss, seededChoice } from "../powerloss/restore.ts";
-import { freePort, type Server, startProgram } from "../server.ts";
+import { type Server, startProgram } from "../server.ts";
 import { connectNode } from "./connection.ts";
 
 export interface KvSeriesOptions {

@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { freeAddress } from "@sampan/env/testing/ports";
 import {
   type AgentStatus,
   askAdmin,
@@ -11,7 +12,6 @@ import {
   startNode,
 } from "../../clients/cluster.ts";
 import type { Daemon } from "../../clients/command.ts";
-import { steadyAddress } from "./steady-address.ts";
 
 export interface Node {
   readonly name: string;
@@ -50,7 +50,7 @@ export interface AgentPlace {
 const rateLimit = "2MB";
 
 export async function startSupernode(folder: string): Promise<Supernode> {
-  const [listen, adminListen] = [await steadyAddress(), await steadyAddress()];
+  const [listen, adminListen] = [await freeAddress(), await freeAddress()];
   const own = join(folder, "supernode");
   const data = join(own, "data");
   await mkdir(own);
@@ -63,7 +63,7 @@ export async function startSupernode(folder: string): Promise<Supernode> {
 
 export async function startAgent(given: AgentPlace): Promise<Agent> {
   const { folder, invitation, name } = given;
-  const [mirror, adminListen] = [await steadyAddress(), await steadyAddress()];
+  const [mirror, adminListen] = [await freeAddress(), await freeAddress()];
   const own = join(folder, name);
   await mkdir(own);
   const environment = {
