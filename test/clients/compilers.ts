@@ -27,6 +27,12 @@ export interface Work {
 const buildTimeoutMs = 1_200_000;
 const progressMs = 20_000;
 
+/**
+ * The same for all programs, so that they share compiled packages. Two compilers at once: helm's larger
+ * packages take half a gigabyte each. Nobody reads their debugging information.
+ */
+export const goFlags = "-p=2 -trimpath -buildvcs=false -gcflags=all=-dwarf=false";
+
 export const compilers: Readonly<Record<BuiltNeed["language"], Compiler>> = {
   // Where Go lies when it is in nobody's PATH.
   Go: { programs: ["go", "/usr/local/go/bin/go"], build: buildGo },
@@ -39,8 +45,7 @@ async function buildGo(go: string, { need, building, progress }: Work): Promise<
   const target = need.source === undefined ? `${need.module}@${need.version}` : need.module;
   await compile(go, ["install", "-v", "-ldflags=-s -w", target], {
     directory: need.source,
-    // Two compilers at once: helm's larger packages take half a gigabyte each.
-    environment: { GOBIN: building, GOFLAGS: "-p=2 -trimpath -buildvcs=false" },
+    environment: { GOBIN: building, GOFLAGS: goFlags },
     packageLine: /^[\w./-]+$/,
     progress,
   });

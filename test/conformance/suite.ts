@@ -5,6 +5,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { run, tryRun } from "../clients/command.ts";
+import { goFlags } from "../clients/compilers.ts";
 import type { RegistryUnderTest } from "../clients/registry-under-test.ts";
 
 /** Of the distribution-spec's main branch: the cases of 1.1 and of what 1.2 adds. */
@@ -35,7 +36,7 @@ export async function buildSuite(go: string, cache: string): Promise<string> {
   await mkdir(building, { recursive: true });
   try {
     await run(go, ["install", `${suiteModule}@${suiteVersion}`], {
-      environment: { GOBIN: building, GOFLAGS: "" },
+      environment: { GOBIN: building, GOFLAGS: goFlags },
       timeoutMs: buildTimeoutMs,
     });
     await rename(building, folder);
