@@ -172,6 +172,7 @@ export const featureBytes = {
   replication: 13,
   proxyCache: 14,
   tagVersions: 15,
+  preheat: 16,
 } as const;
 
 /**

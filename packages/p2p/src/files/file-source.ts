@@ -1,0 +1,51 @@
+// Contract of a source of files that are named by URL. The origin (HTTP, FTP), the swarm and the
+// client of a local agent all implement it, so `dfget` and the proxy work the same way with each.
+
+import type { Result } from "@sampan/env";
+import type { Refusal } from "../source/source.ts";
+
+export interface FileRequest {
+  /** An http, https, ftp or ftps URL. It may contain credentials, so it is never logged whole. */
+  readonly url: string;
+  /** Request headers for the origin, with lower-case names. They may contain credentials. */
+  readonly headers: readonly (readonly [name: string, value: string])[];
+  /** Query parameters that do not change the content, such as a signature and its expiry time. */
+  readonly filteredQueryParams: readonly string[];
+}
+
+export interface FileInfo {
+  /** Null if the origin does not report a size. */
+  readonly bytes: number | null;
+  /**
+   * An opaque value that changes whenever the content does. Null if the origin offers no reliable
+   * one. Such a file is read in a single request, and is neither resumed nor shared.
+   */
+  readonly version: string | null;
+  /** True if a read may start at any offset. */
+  readonly ranges: boolean;
+  /** Response headers that describe the content, such as content-type and etag, in lower case. */
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+export interface FileRange {
+  readonly start: number;
+  /** Exclusive. Null reads to the end of the file. */
+  readonly end: number | null;
+}
+
+/** Methods throw IoError `unreachable`, `stalled` or `interrupted` on a network failure. */
+export interface FileSource {
+  /** Checks that this caller may read the file, and describes its current version. */
+  stat(file: FileRequest, signal: AbortSignal): Promise<Result<FileInfo, Refusal>>;
+  /**
+   * Streams a range of the version that `info` describes. If the file has changed since, this call
+   * or the stream throws IoError `changed`, and the caller must discard what it has read. Leaving
+   * the stream early closes the connection.
+   */
+  read(
+    file: FileRequest,
+    info: FileInfo,
+    range: FileRange,
+    signal: AbortSignal,
+  ): Promise<Result<AsyncIterable<Uint8Array>, Refusal>>;
+}
