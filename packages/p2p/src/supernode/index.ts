@@ -1,6 +1,17 @@
 // Public API of the supernode.
 
 export type {
+  Preheater,
+  PreheatFile,
+  PreheatImage,
+  PreheatNodeStatus,
+  PreheatRejection,
+  PreheatRequest,
+  PreheatScope,
+  PreheatState,
+  PreheatStatus,
+} from "./preheat.ts";
+export type {
   LinkedNode,
   NodeActivity,
   ReceivedBytes,
