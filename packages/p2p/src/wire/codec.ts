@@ -2,11 +2,10 @@
 // protocol: never change or reuse one.
 
 import { assert } from "@sampan/env";
+import { featureNameBytesMax, featuresMax } from "./features.ts";
 import {
   bytes,
   digest,
-  type Field,
-  type Fields,
   FrameError,
   FrameReader,
   FrameWriter,
@@ -21,6 +20,17 @@ import {
   u32,
   u48,
 } from "./fields.ts";
+import {
+  channel,
+  credential,
+  type Form,
+  type Forms,
+  form,
+  headerBytesMax,
+  nameBytesMax,
+  request,
+  ticket,
+} from "./forms.ts";
 import {
   frameBytesMax,
   inlineBytesMax,
@@ -48,31 +58,22 @@ export const hashesMax = 1024;
 const supernodesMax = 64;
 /** A bitfield of 262,144 pieces, which is a blob of 1 TiB. */
 const pieceSetBytesMax = 32 * 1024;
-/**
- * Node limits a request's headers to 16 KiB. In UTF-8, a header byte takes up to two bytes, and an
- * invalid byte in a decoded login takes three.
- */
-const headerBytesMax = 3 * 16 * 1024;
 const manifestBytesMax = frameBytesMax - 2 * 1024;
-const nameBytesMax = 512;
 
-const channel = u32;
-const request = u32;
 const piece = u32;
 const pieces = list(u32, piecesMax);
-const ticket = bytes(512);
 const publicKey = bytes(512);
 const signature = bytes(128);
 const pem = text(16 * 1024);
 const address = text(300);
 const zone = text(nameBytesMax);
-const credential = text(headerBytesMax);
 
-const forms: { readonly [Type in ControlMessageType]: Form<MessageOf<Type>> } = {
+const forms: Forms<ControlMessage> = {
   hello: form(1, { version: u16, name: truncatedText(nameBytesMax), address, zone }),
   bye: form(2, { reason: truncatedText(1024) }),
   ping: form(3, { number: u32 }),
   pong: form(4, { number: u32 }),
+  features: form(5, { names: list(text(featureNameBytesMax), featuresMax) }),
 
   join: form(10, { token: text(1024), publicKey, proof: signature }),
   renew: form(11, { publicKey }),
@@ -142,18 +143,10 @@ const forms: { readonly [Type in ControlMessageType]: Form<MessageOf<Type>> } = 
   }),
 };
 
-interface Form<OfMessage> {
-  readonly number: number;
-  readonly fields: Field<Omit<OfMessage, "type">>;
-}
-
-function form<OfMessage>(number: number, fields: Fields<Omit<OfMessage, "type">>): Form<OfMessage> {
-  return { number, fields: record(fields) };
-}
-
 const typesByNumber: ReadonlyMap<number, ControlMessageType> = new Map(
   Object.entries(forms).map(([type, { number }]) => [number, type as ControlMessageType]),
 );
+assert(typesByNumber.size === Object.keys(forms).length, "two messages share a type number");
 
 export function encode(message: ControlMessage): Buffer {
   const { number, fields }: Form<object> = forms[message.type];

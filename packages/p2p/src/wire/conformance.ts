@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { allFeatures } from "./features.ts";
 import { controlBytesMax } from "./framed-link.ts";
 import type { Link } from "./link.ts";
 import { dataBytesMax, type Message, type MessageOf } from "./messages.ts";
@@ -33,6 +34,10 @@ export function linkConformance(name: string, createPair: () => Promise<LinkPair
     assert.deepEqual([left.role, right.role], ["supernode", "agent"]);
     assert.deepEqual([left.dialed, right.dialed], [true, false]);
     assert.deepEqual([left.hello.name, right.hello.name], ["right", "left"]);
+  });
+
+  check("both sides support every feature by default", async ({ left, right }) => {
+    for (const feature of allFeatures) assert.ok(left.supports(feature) && right.supports(feature));
   });
 
   check(

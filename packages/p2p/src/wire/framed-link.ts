@@ -5,6 +5,7 @@ import type { Duplex } from "node:stream";
 import { assert, type Env, errorMessage, IoError, type Timer } from "@sampan/env";
 import { type ControlMessage, encode, encodeDataHead } from "./codec.ts";
 import { Decoder, type DecoderOptions } from "./decoder.ts";
+import { allFeatures, type Feature } from "./features.ts";
 import { FrameError } from "./fields.ts";
 import type { Link, NodeRole } from "./link.ts";
 import {
@@ -15,8 +16,11 @@ import {
   wireVersion,
 } from "./messages.ts";
 
-/** The fields that a node advertises in its hello. */
-export type Introduction = Omit<MessageOf<"hello">, "type" | "version">;
+/** What a node tells its peers about itself. */
+export interface Introduction extends Omit<MessageOf<"hello">, "type" | "version"> {
+  /** Defaults to all features. */
+  readonly features?: readonly Feature[];
+}
 
 /** Limit on the send queue. A control message that would exceed it closes the link. */
 export const controlBytesMax = 4 * 1024 * 1024;
@@ -32,6 +36,8 @@ export interface FramedLinkOptions {
   readonly role: NodeRole;
   readonly dialed: boolean;
   readonly introduction: Introduction;
+  /** True if the peer understands the `features` frame. */
+  readonly negotiates: boolean;
   /** Enables keepalives. In-memory links do not need them. */
   readonly watched: boolean;
   /** Wall-clock expiry of the peer's certificate, which closes the link. Null for none. */
@@ -53,6 +59,8 @@ export class FramedLink implements Link {
   readonly #options: FramedLinkOptions;
   readonly #decoder: Decoder;
   #hello: MessageOf<"hello"> | null = null;
+  /** The features of both nodes, or null if the peer has announced none. */
+  #features: ReadonlySet<Feature> | null = null;
   #greeted: ((error: IoError | null) => void) | null = null;
   #handle: ((message: Message) => void) | null = null;
   #renew: ((message: MessageOf<"renew">) => void) | null = null;
@@ -88,6 +96,10 @@ export class FramedLink implements Link {
     return this.#hello;
   }
 
+  supports(feature: Feature): boolean {
+    return this.#features?.has(feature) === true;
+  }
+
   get queuedBytes(): number {
     return this.#stream.writableLength;
   }
@@ -97,7 +109,9 @@ export class FramedLink implements Link {
    * peer's reason, `version`, or `unreachable` if there is no response.
    */
   async greet(): Promise<void> {
-    this.send({ type: "hello", version: wireVersion, ...this.#options.introduction });
+    const { name, address, zone, features = allFeatures } = this.#options.introduction;
+    if (this.#options.negotiates) this.send({ type: "features", names: features });
+    this.send({ type: "hello", version: wireVersion, name, address, zone });
     const failure = await new Promise<IoError | null>((resolve) => {
       this.#greeted = resolve;
       this.#timer = this.#env.clock.timer(helloMs, () => this.#giveUp());
@@ -219,10 +233,20 @@ export class FramedLink implements Link {
       this.#note(message.reason);
       this.#greeted?.(new IoError("refused", message.reason));
       this.#stream.end();
-    } else if (this.#hello === null) this.#onHello(message);
+    } else if (message.type === "features") this.#onFeatures(message);
+    else if (this.#hello === null) this.#onHello(message);
     else if (message.type === "ping") this.send({ type: "pong", number: message.number });
     else if (message.type === "renew" && this.#renew !== null) this.#renew(message);
     else if (message.type !== "pong") this.#handle?.(message);
+  }
+
+  #onFeatures({ names }: MessageOf<"features">): void {
+    if (!this.#options.negotiates || this.#features !== null || this.#hello !== null) {
+      this.close("malformed: unexpected features message");
+      return;
+    }
+    const own = this.#options.introduction.features ?? allFeatures;
+    this.#features = new Set(own.filter((feature) => names.includes(feature)));
   }
 
   #onHello(message: Message): void {
@@ -280,6 +304,7 @@ export class FramedLink implements Link {
 
 /** The message types that a node without a certificate may send. */
 export const unauthenticatedMessages: ReadonlySet<MessageType> = new Set([
+  "features",
   "hello",
   "join",
   "bye",

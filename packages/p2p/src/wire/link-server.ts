@@ -6,6 +6,7 @@ import { createServer, type Server, type TLSSocket } from "node:tls";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { NodeIdentity, Registrar } from "../identity/identity.ts";
 import { formatAddress, parseAddress } from "./address.ts";
+import { negotiatingProtocol } from "./features.ts";
 import {
   type FramedLink,
   helloMs,
@@ -92,6 +93,7 @@ class Acceptor {
     this.#identity = deps.identity();
     this.server = createServer({
       ...contextOptions(this.#identity),
+      ALPNProtocols: [negotiatingProtocol],
       // Verify after the handshake: rejected nodes get a reason, and joining ones have no cert.
       requestCert: true,
       rejectUnauthorized: false,

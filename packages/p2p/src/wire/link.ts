@@ -1,6 +1,7 @@
 // Contract of a link, a connection between two nodes. tls-link.ts implements it over mutual TLS,
 // and memory-link.ts in one process for tests.
 
+import type { Feature } from "./features.ts";
 import type { Message, MessageOf, NodeId } from "./messages.ts";
 
 export type NodeRole = "supernode" | "agent";
@@ -13,6 +14,11 @@ export interface Link {
   readonly dialed: boolean;
   /** The peer's hello. */
   readonly hello: MessageOf<"hello">;
+  /**
+   * Returns true if both nodes have the feature. Check it before sending one of the feature's
+   * messages: a peer that does not know a message closes the link.
+   */
+  supports(feature: Feature): boolean;
   /**
    * Queues a message without waiting. If the queue would exceed `controlBytesMax`, the link closes
    * (`slow`), which bounds the memory for a peer that does not read. Does nothing once closed.

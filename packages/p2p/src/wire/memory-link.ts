@@ -94,14 +94,13 @@ interface Sides {
 }
 
 function linkOver(env: Env, stream: Duplex, { own, other, dialed }: Sides): FramedLink {
-  const { name, address, zone } = own;
-  const introduction = { name, address, zone };
   const { node, role } = other;
   return new FramedLink(env, stream, {
     node,
     role,
     dialed,
-    introduction,
+    introduction: own,
+    negotiates: true,
     watched: false,
     expiresMs: null,
   });

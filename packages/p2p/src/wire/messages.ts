@@ -9,7 +9,7 @@
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 
-/** Sent in the hello. A node closes the link if the peer's version differs. */
+/** Sent in the hello. A node closes the link if the peer's version differs. See features.ts. */
 export const wireVersion = 1;
 
 export const frameBytesMax = 1024 * 1024;
@@ -65,6 +65,8 @@ export type Message =
   | { readonly type: "bye"; readonly reason: string }
   | { readonly type: "ping"; readonly number: number }
   | { readonly type: "pong"; readonly number: number }
+  /** The sender's features. Precedes the hello if both nodes can negotiate (features.ts). */
+  | { readonly type: "features"; readonly names: readonly string[] }
 
   // The only request that a node without a certificate may send, to a supernode.
   | {

@@ -12,6 +12,7 @@ import {
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { NodeIdentity } from "../identity/identity.ts";
 import { parseAddress } from "./address.ts";
+import { negotiatingProtocol } from "./features.ts";
 import type { FramedLink, Introduction } from "./framed-link.ts";
 import type { Dialer, ExpectedNode } from "./link.ts";
 import { contextOptions, handshakeMs, linkOver, type Peer, peerOf } from "./tls-peer.ts";
@@ -85,6 +86,7 @@ async function openSocket(
   const { socket, inlet } = await connectTls(env, address, signal, {
     secureContext,
     buffer,
+    ALPNProtocols: [negotiatingProtocol],
     ...(known === undefined ? {} : { session: known.session }),
   });
   const resumed = known !== undefined && socket.isSessionReused();
@@ -107,6 +109,7 @@ export interface TlsOptions {
   readonly buffer: Buffer;
   readonly secureContext: SecureContext;
   readonly session?: Buffer;
+  readonly ALPNProtocols?: string[];
   /** If false, the caller must verify the certificate itself. */
   readonly rejectUnauthorized?: boolean;
 }

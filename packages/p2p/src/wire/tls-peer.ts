@@ -5,6 +5,7 @@ import type { Env } from "@sampan/env";
 import { type CertifiedNode, readCertificate } from "../identity/certificate.ts";
 import type { NodeIdentity } from "../identity/identity.ts";
 import { reachableAddress } from "./address.ts";
+import { negotiatingProtocol } from "./features.ts";
 import { FramedLink, type FramedLinkOptions, type Introduction } from "./framed-link.ts";
 
 /** Timeout for the TLS handshake. */
@@ -75,6 +76,7 @@ export function linkOver(
     node,
     role,
     expiresMs,
+    negotiates: socket.alpnProtocol === negotiatingProtocol,
     watched: true,
     complete: (hello) => ({ ...hello, address: reachableAddress(hello.address, seen) }),
   });

@@ -19,6 +19,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   bye: { type: "bye", reason: "the node is shutting down" },
   ping: { type: "ping", number: 1 },
   pong: { type: "pong", number: 2 },
+  features: { type: "features", names: ["files", "from-a-later-release"] },
   join: { type: "join", token: "join_x", publicKey: bytes, proof: bytes },
   renew: { type: "renew", publicKey: bytes },
   joined: { type: "joined", certificate: "a", authority: "b", signingKey: "c" },

@@ -1,0 +1,26 @@
+// Optional parts of the protocol, and how two nodes agree on them.
+//
+// A node closes the link on a frame that it does not know, so nothing optional may be sent before
+// the peer has announced it. Nodes that can negotiate select `negotiatingProtocol` in the TLS
+// handshake (ALPN), which other nodes ignore. Each side then sends a `features` frame before its
+// hello. Unknown names in that frame are ignored, so a release adds a feature by adding a name.
+
+/** The names are part of the protocol: never change or reuse one. */
+export const allFeatures = [
+  /** Swarms of files that are not registry blobs. */
+  "files",
+  /** Compressed piece data. */
+  "compression",
+  /** Preheat requests from a supernode to an agent. */
+  "preheat",
+  /** An agent asks a supernode for the pieces that a reader is waiting for. */
+  "want",
+] as const;
+
+export type Feature = (typeof allFeatures)[number];
+
+export const negotiatingProtocol = "sampan-p2p/1";
+
+/** Limits of a `features` frame. */
+export const featuresMax = 256;
+export const featureNameBytesMax = 64;
