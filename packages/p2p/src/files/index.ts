@@ -1,3 +1,14 @@
 // Public API of file sources.
 
+export { parseFileRequest, redactUrl } from "./file-request.ts";
 export type { FileInfo, FileRange, FileRequest, FileSource } from "./file-source.ts";
+export {
+  createMemoryFileSource,
+  type MemoryFileOptions,
+  type MemoryFileSource,
+} from "./memory-file-source.ts";
+export {
+  createOriginSource,
+  type OriginSource,
+  type OriginSourceOptions,
+} from "./origin-source.ts";

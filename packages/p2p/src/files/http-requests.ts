@@ -1,0 +1,107 @@
+// Sends GET requests for files: follows redirects within the allowlist, keeps credentials to their
+// own origin, and honours Retry-After.
+
+import { type Env, err, IoError, ok, type Result } from "@sampan/env";
+import type { HttpClient, HttpResponse } from "@sampan/oci/remote";
+import { RetryAfter } from "../source/retry-after.ts";
+import type { Refusal } from "../source/source.ts";
+import { checkHost, decodeUrlPart, redactUrl } from "./file-request.ts";
+import type { FileRequest } from "./file-source.ts";
+
+const redirectsMax = 10;
+const redirectStatuses: readonly number[] = [301, 302, 303, 307, 308];
+/** An unwanted body up to this size is read, so that its connection can be reused. */
+const drainedBytesMax = 16 * 1024;
+/** The only caller's headers that go to another origin. Any other may be a credential. */
+const publicHeaders: readonly string[] = ["accept", "accept-language", "user-agent"];
+/** The source chooses the range, the conditions, the encoding and the framing itself. */
+const ignoredHeaders =
+  /^(accept-encoding|connection|content-length|expect|host|if-.*|keep-alive|proxy-.*|range|te|trailer|transfer-encoding|upgrade)$/;
+
+export interface FileResponse {
+  readonly response: HttpResponse;
+  /** The URL that answered, after any redirects. */
+  readonly url: URL;
+  readonly redirected: boolean;
+}
+
+export interface FileGet {
+  readonly url: URL;
+  readonly headers: FileRequest["headers"];
+  /** Headers that go to every origin, such as Range. */
+  readonly extra: Readonly<Record<string, string>>;
+  readonly signal: AbortSignal;
+}
+
+/** Returns a response with status 200, 206 or 416. Any other status is a refusal. */
+export type GetFile = (request: FileGet) => Promise<Result<FileResponse, Refusal>>;
+
+export function createGetFile(
+  env: Env,
+  http: HttpClient,
+  hosts: readonly string[] | null,
+): GetFile {
+  const retryAfter = new RetryAfter(env.clock);
+  return async ({ url: first, headers: given, extra, signal }) => {
+    const own = ownHeaders(first, given);
+    const elsewhere = own.filter(([name]) => publicHeaders.includes(name));
+    let url = new URL(first);
+    let isOwn = true;
+    for (let count = 0; count <= redirectsMax; count++) {
+      const denied = checkHost(url, hosts);
+      if (denied !== null) return err(denied);
+      url.username = "";
+      url.password = "";
+      // Once another origin has chosen the URL, credentials stay off even if it leads back.
+      isOwn &&= url.origin === first.origin;
+      const sent = isOwn ? own : elsewhere;
+      const headers = { ...Object.fromEntries(sent), "accept-encoding": "identity", ...extra };
+      const request = { method: "GET", url, headers, repeatable: true, signal } as const;
+      const credential = JSON.stringify([sent, url.search]);
+      const response = await retryAfter.send({ ...request, credential }, () => http.send(request));
+      const { status } = response;
+      if ([200, 206, 416].includes(status)) return ok({ response, url, redirected: count > 0 });
+      drop(response);
+      const location = response.header("location");
+      if (!redirectStatuses.includes(status) || location === null) {
+        return err({
+          status: status >= 400 && status <= 599 ? status : 502,
+          challenge: isOwn ? response.header("www-authenticate") : null,
+          message: `${redactUrl(first)} returned HTTP ${status}`,
+        });
+      }
+      url = redirectTarget(url, location);
+    }
+    throw new IoError("protocol", `more than ${redirectsMax} redirects from ${redactUrl(first)}`);
+  };
+}
+
+/** Frees the connection of a response without reading a long body. */
+export function drop(response: HttpResponse): void {
+  response.bytes(drainedBytesMax).catch(() => {});
+}
+
+function ownHeaders(url: URL, given: FileRequest["headers"]): [string, string][] {
+  const headers = new Map<string, string>();
+  for (const [typed, value] of given) {
+    const name = typed.toLowerCase();
+    if (ignoredHeaders.test(name)) continue;
+    const earlier = headers.get(name);
+    const separator = name === "cookie" ? "; " : ", ";
+    headers.set(name, earlier === undefined ? value : `${earlier}${separator}${value}`);
+  }
+  if ((url.username !== "" || url.password !== "") && !headers.has("authorization")) {
+    const login = `${decodeUrlPart(url.username)}:${decodeUrlPart(url.password)}`;
+    headers.set("authorization", `Basic ${Buffer.from(login).toString("base64")}`);
+  }
+  return [...headers];
+}
+
+function redirectTarget(from: URL, location: string): URL {
+  // Node decodes headers as Latin-1, but servers send unescaped names as UTF-8.
+  const text = location.replace(/[\x80-\xff]/g, (char) => `%${char.charCodeAt(0).toString(16)}`);
+  const target = URL.canParse(text, from.href) ? new URL(text, from) : null;
+  if (target?.protocol === "https:" || target?.protocol === from.protocol) return target;
+  const scheme = from.protocol === "https:" ? "HTTPS" : "HTTP or HTTPS";
+  throw new IoError("protocol", `${redactUrl(from)} redirects to a URL that is not ${scheme}`);
+}
