@@ -3,31 +3,11 @@
 
 import type { Digest } from "@sampan/oci/model";
 import { type PeerNumber, PieceSet } from "../core/index.ts";
-import type { Trust } from "../identity/identity.ts";
-import type { Channel, MessageOf } from "../wire/messages.ts";
-import type { Peer, PeerSession } from "./peer-session.ts";
+import type { MessageOf } from "../wire/messages.ts";
+import type { Claim, Peer, Right } from "./peer-session.ts";
 
 /** How many full bitfields, one per piece count, are shared. Further claims get their own. */
 const fullSetsMax = 1_000;
-
-export interface Claim {
-  readonly peer: Peer;
-  /** The channel that the peer chose for its messages. */
-  readonly channel: Channel;
-  readonly digest: Digest;
-  readonly bytes: number;
-  /** The peer's bitfield. Complete peers share one instance, so never delete from it. */
-  readonly have: PieceSet;
-  right: Right;
-  /** Null while this node is not in the swarm. */
-  session: PeerSession | null;
-}
-
-/** The access that a peer's ticket grants. */
-export interface Right extends Trust {
-  /** Wall-clock expiry, or 0 if the peer has no valid ticket. */
-  readonly endsMs: number;
-}
 
 interface ClaimedBlob {
   readonly digest: Digest;

@@ -10,30 +10,13 @@ import { pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 import type { MessageOf } from "../wire/messages.ts";
 import type { BufferPool } from "./buffer-pool.ts";
-import type { Peer, PeerSession } from "./peer-session.ts";
+import type { ArrivedPiece, InboundTransfer, Peer, PeerSession } from "./peer-session.ts";
 import type { TokenBucket } from "./token-bucket.ts";
 
 export const arrivingBytesMax = 64 * 1024 * 1024;
 
 /** Maximum queued offers. Further ones get no response, which the sender tolerates. */
 const waitingMax = 1_000;
-
-/** One piece requested from a peer. */
-export interface InboundTransfer {
-  readonly session: PeerSession;
-  readonly piece: PieceIndex;
-  readonly bytes: number;
-  received: number;
-  /** Null until the first data arrives. */
-  content: Uint8Array | null;
-}
-
-/** A fully received piece. `end` returns its buffer to the pool. */
-export interface ArrivedPiece {
-  readonly session: PeerSession;
-  readonly piece: PieceIndex;
-  readonly content: Uint8Array;
-}
 
 export interface InboundTransfersDeps {
   readonly buffers: BufferPool;
@@ -111,7 +94,7 @@ export class InboundTransfers {
     const { session, piece } = transfer;
     session.inbound.delete(piece);
     session.peer.link.send({ type: "got", channel: session.swarm.number, piece });
-    session.swarm.intake.take({ session, piece, content });
+    session.swarm.receive({ session, piece, content });
   }
 
   #free(bytes: number, content: Uint8Array | null): void {

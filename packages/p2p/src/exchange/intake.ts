@@ -10,7 +10,7 @@ import { type Env, errorMessage } from "@sampan/env";
 import type { MeshEvent, PeerNumber, PieceIndex, SwarmNumber } from "../core/index.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { HashExchange } from "./hash-exchange.ts";
-import type { ArrivedPiece } from "./inbound-transfers.ts";
+import type { ArrivedPiece } from "./peer-session.ts";
 import type { Proofs } from "./proofs.ts";
 
 /** A piece whose signed hash takes longer than this is discarded and requested again. */

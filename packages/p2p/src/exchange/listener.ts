@@ -2,11 +2,11 @@
 
 import type { MeshEvent } from "../core/index.ts";
 import type { Message, MessageOf } from "../wire/messages.ts";
-import type { Claim } from "./claims.ts";
 import type { ExchangeDeps } from "./exchange.ts";
 import type { InboundTransfers } from "./inbound-transfers.ts";
-import type { Peer, PeerSession } from "./peer-session.ts";
+import type { Claim, Peer, PeerSession } from "./peer-session.ts";
 import type { Peers } from "./peers.ts";
+import type { Swarm } from "./swarm.ts";
 
 export interface ListenerDeps extends Pick<ExchangeDeps, "word" | "others"> {
   readonly tell: (event: MeshEvent) => void;
@@ -70,7 +70,8 @@ export class Listener {
     session: PeerSession,
     message: Exclude<SwarmMessage, { type: "ticket" | "leave" | "have" }>,
   ): void {
-    const about = { swarm: session.swarm.number, peer: session.peer.number };
+    const swarm = this.#deps.peers.swarmOf(session);
+    const about = { swarm: swarm.number, peer: session.peer.number };
     switch (message.type) {
       case "offer": {
         const piece = message.piece < 0 ? null : message.piece;
@@ -80,7 +81,7 @@ export class Listener {
         break;
       }
       case "take":
-        this.#take(session, message);
+        this.#take(swarm, session, message);
         break;
       case "pass":
         this.#deps.tell({ type: "pass", ...about });
@@ -93,25 +94,25 @@ export class Listener {
         this.#abort(session, message);
         break;
       case "hashes":
-        if (session.swarm.hashesCame(session, message)) return;
+        if (swarm.hashesCame(session, message)) return;
         this.#deps.peers.ban(session.peer, "sent piece hashes with an invalid signature");
         break;
       case "ask-hashes":
-        if (session.mayLearn) session.swarm.hashes.asked(session, message);
+        if (session.mayLearn) swarm.hashes.asked(session, message);
         break;
       case "void":
-        if (session.peer.link.role === "supernode") session.swarm.takenBack();
+        if (session.peer.link.role === "supernode") swarm.takenBack();
         break;
       case "data":
         return;
       default:
-        this.#deps.word(session.swarm, session.peer.link, message);
+        this.#deps.word(swarm, session.peer.link, message);
         break;
     }
   }
 
   /** Aborts a request without a ticket or for a withheld piece. The mesh sees it as a pass. */
-  #take({ swarm, peer, mayReceive }: PeerSession, { piece }: MessageOf<"take">): void {
+  #take(swarm: Swarm, { peer, mayReceive }: PeerSession, { piece }: MessageOf<"take">): void {
     const about = { swarm: swarm.number, peer: peer.number };
     if (mayReceive && swarm.proofs.mayGive(piece)) {
       this.#deps.tell({ type: "take", ...about, piece });

@@ -132,8 +132,8 @@ class MeshExchange implements Exchange {
 
   #left(swarm: Swarm): void {
     this.#swarms.delete(swarm.number);
-    this.#byDigest.delete(swarm.held.digest);
     for (const session of [...swarm.sessions.values()]) this.#peers.leave(session);
+    this.#byDigest.delete(swarm.held.digest);
     this.#tell({ type: "close", swarm: swarm.number });
   }
 

@@ -12,7 +12,7 @@ import { pieceRange } from "@sampan/oci/model";
 import type { MeshEvent, PieceIndex } from "../core/index.ts";
 import { dataBytesMax } from "../wire/messages.ts";
 import type { BufferPool } from "./buffer-pool.ts";
-import type { Peer, PeerSession } from "./peer-session.ts";
+import type { OutboundTransfer, Peer, PeerSession } from "./peer-session.ts";
 import type { TokenBucket } from "./token-bucket.ts";
 
 /** Read size with up to `fewMax` pieces in flight, and with more. */
@@ -23,12 +23,6 @@ const flowsPerLink = 2;
 
 /** How often a rate-limited transfer checks whether it was stopped. */
 const stopPollMs = 200;
-
-/** One piece that a peer has requested. */
-export interface OutboundTransfer {
-  readonly piece: PieceIndex;
-  stopped: boolean;
-}
 
 export interface OutboundTransfersDeps {
   readonly buffers: BufferPool;
@@ -82,7 +76,7 @@ export class OutboundTransfers {
     const bytes = this.#inFlight > fewMax ? blockBytes.many : blockBytes.few;
     const buffer = this.#deps.buffers.take(Math.min(bytes, end - start));
     try {
-      session.swarm.hashes.tell(session, transfer.piece);
+      session.swarm.sendHash(session, transfer.piece);
       for (let at = start; at < end && !transfer.stopped; at += buffer.byteLength) {
         const block = await held.read(at, Math.min(at + buffer.byteLength, end), buffer);
         await this.#sendBlock(session, transfer, block, at - start);

@@ -1,16 +1,16 @@
 // Manages the connected peers: their swarms, tickets and bans, and duplicate links.
 
-import type { Env } from "@sampan/env";
+import { assert, type Env } from "@sampan/env";
 import { type Digest, pieceCount } from "@sampan/oci/model";
 import { type MeshEvent, type PeerNumber, PieceSet } from "../core/index.ts";
 import { clockSkewMs } from "../identity/identity.ts";
 import type { Link } from "../wire/link.ts";
 import type { Message, MessageOf, NodeId, PeerAddress } from "../wire/messages.ts";
-import { type Claim, Claims, type Right } from "./claims.ts";
+import { Claims } from "./claims.ts";
 import type { ExchangeDeps } from "./exchange.ts";
 import { arrivingBytesMax } from "./inbound-transfers.ts";
 import { NeighbourDialing } from "./neighbour-dialing.ts";
-import { Peer, PeerSession } from "./peer-session.ts";
+import { type Claim, Peer, PeerSession, type Right } from "./peer-session.ts";
 import type { Swarm } from "./swarm.ts";
 
 /** Maximum swarms per peer. A peer that enters more is banned. */
@@ -88,6 +88,13 @@ export class Peers {
   numberOf(link: Link): PeerNumber | null {
     const peer = this.#byNode.get(link.node);
     return peer?.link === link ? peer.number : null;
+  }
+
+  /** Returns the swarm of a session that has not ended. */
+  swarmOf(session: PeerSession): Swarm {
+    const swarm = this.#deps.swarms.get(session.swarm.held.digest);
+    assert(swarm !== undefined, "a session outlived its swarm");
+    return swarm;
   }
 
   /** Announces a new swarm to the supernodes and to the peers that entered it earlier. */
@@ -239,10 +246,10 @@ export class Peers {
     if (swarm.sessions.has(peer.number)) return;
     const session = new PeerSession(swarm, peer);
     swarm.sessions.set(peer.number, session);
-    this.#sendEnter(session, new PieceSet(swarm.held.have.length));
+    this.#sendEnter(swarm, peer, new PieceSet(swarm.held.have.length));
   }
 
-  #sendEnter({ swarm, peer }: PeerSession, have: PieceSet): void {
+  #sendEnter(swarm: Swarm, peer: Peer, have: PieceSet): void {
     const { digest, bytes } = swarm.held;
     const ticket = swarm.ticket ?? new Uint8Array(0);
     const channel = swarm.number;
@@ -258,7 +265,7 @@ export class Peers {
     claim.session = session;
     peer.shared += 1;
     if (this.#tookBack.has(claim.right.opening)) {
-      this.#sayVoid(session);
+      this.#sayVoid(swarm, session);
       return;
     }
     session.mayReceive = this.#mayReceive(swarm, claim.right);
@@ -266,7 +273,7 @@ export class Peers {
       swarm.sessions.set(peer.number, session);
       session.informed = session.mayLearn;
       const have = session.mayLearn ? swarm.proofs.givable() : new PieceSet(swarm.held.have.length);
-      this.#sendEnter(session, have);
+      this.#sendEnter(swarm, peer, have);
     } else if (session.mayLearn) {
       swarm.inform(session);
     }
@@ -283,21 +290,22 @@ export class Peers {
   }
 
   /** The peer missed the revocation while disconnected. This makes it discard its pieces. */
-  #sayVoid(session: PeerSession): void {
-    const { claim, peer, swarm } = session;
+  #sayVoid(swarm: Swarm, session: PeerSession): void {
+    const { claim, peer } = session;
     if (!swarm.sessions.has(peer.number)) {
       swarm.sessions.set(peer.number, session);
-      this.#sendEnter(session, new PieceSet(swarm.held.have.length));
+      this.#sendEnter(swarm, peer, new PieceSet(swarm.held.have.length));
     }
     peer.link.send({ type: "void", channel: swarm.number });
     if (claim !== null) this.leave(session);
   }
 
   #updateRight(session: PeerSession, claim: Claim): void {
-    const mayReceive = this.#mayReceive(session.swarm, claim.right);
+    const swarm = this.swarmOf(session);
+    const mayReceive = this.#mayReceive(swarm, claim.right);
     if (mayReceive === session.mayReceive) return;
     session.mayReceive = mayReceive;
-    const { swarm, peer } = session;
+    const { peer } = session;
     if (!session.mayLearn) session.informed = false;
     else if (!session.informed) swarm.inform(session);
     this.#deps.tell({
@@ -334,7 +342,8 @@ export class Peers {
   }
 
   #part(session: PeerSession): void {
-    const { peer, swarm, claim } = session;
+    const { peer, claim } = session;
+    const swarm = this.swarmOf(session);
     if (!swarm.sessions.delete(peer.number)) return;
     swarm.hashes.forget(session);
     this.#deps.parted(session);

@@ -14,10 +14,9 @@ import type {
   TrackerMessage,
 } from "./exchange.ts";
 import { HashExchange } from "./hash-exchange.ts";
-import type { ArrivedPiece } from "./inbound-transfers.ts";
 import { Intake } from "./intake.ts";
 import { LateHashes } from "./late-hashes.ts";
-import type { PeerSession } from "./peer-session.ts";
+import type { ArrivedPiece, PeerSession, TransferHost } from "./peer-session.ts";
 import { Proofs } from "./proofs.ts";
 import { Readers } from "./readers.ts";
 import type { TrafficMetrics } from "./traffic-metrics.ts";
@@ -38,7 +37,7 @@ export interface SwarmDeps extends Pick<ExchangeDeps, "verifier" | "signer" | "r
   readonly tookBack: (opening: number) => void;
 }
 
-export class Swarm implements Membership {
+export class Swarm implements Membership, TransferHost {
   readonly number: SwarmNumber;
   readonly held: HeldBlob;
   readonly sessions = new Map<PeerNumber, PeerSession>();
@@ -247,17 +246,23 @@ export class Swarm implements Membership {
 
   // Used by transfers.
 
+  receive(arrived: ArrivedPiece): void {
+    this.intake.take(arrived);
+  }
+
+  sendHash(session: PeerSession, piece: PieceIndex): void {
+    this.hashes.tell(session, piece);
+  }
+
   count(to: PieceOrigin | "sent", bytes: number): void {
     this.#traffic[to] += bytes;
     this.#deps.metrics.count(to, bytes);
   }
 
-  /** Reports a piece that the store found corrupt. */
   lost(piece: PieceIndex): void {
     this.#deps.tell({ type: "lost", swarm: this.number, piece });
   }
 
-  /** Defers the release of the blob until `work` settles. */
   async use<Value>(work: Promise<Value>): Promise<Value> {
     this.#uses += 1;
     try {
