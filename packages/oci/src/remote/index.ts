@@ -54,6 +54,7 @@ export { readRetryAfter } from "./retries.ts";
 export { createHttpsAgent, type SdkRequest, viaHttpProxy } from "./sdk-transport.ts";
 export type { TagWriteOptions } from "./tag-versions.ts";
 export { isSuperseded } from "./tag-versions.ts";
+export { createContextFor } from "./tls-settings.ts";
 export type { BlobSource, ChunkedOptions } from "./uploads.ts";
 export { bytesSource } from "./uploads.ts";
 export { defaultUserAgent } from "./user-agent.ts";

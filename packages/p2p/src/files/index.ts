@@ -2,6 +2,7 @@
 
 export { parseFileRequest, redactUrl } from "./file-request.ts";
 export type { FileInfo, FileRange, FileRequest, FileSource } from "./file-source.ts";
+export { type ListedFile, listFiles } from "./list-files.ts";
 export {
   createMemoryFileSource,
   type MemoryFileOptions,
@@ -12,3 +13,4 @@ export {
   type OriginSource,
   type OriginSourceOptions,
 } from "./origin-source.ts";
+export { isS3Url, resolveS3, type S3Options } from "./s3.ts";

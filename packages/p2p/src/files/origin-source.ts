@@ -1,10 +1,12 @@
 // The origin of a file as a source. It validates each request and picks the protocol.
 
-import type { Env } from "@sampan/env";
-import { createHttpClient } from "@sampan/oci/remote";
+import type { Env, Result } from "@sampan/env";
+import { createContextFor, createHttpClient } from "@sampan/oci/remote";
 import { isForbiddenAddress } from "../source/forbidden-addresses.ts";
+import type { Refusal } from "../source/source.ts";
 import { parseFileRequest } from "./file-request.ts";
-import type { FileSource } from "./file-source.ts";
+import type { FileRequest, FileSource } from "./file-source.ts";
+import type { FtpSource } from "./ftp-source.ts";
 import { createGetFile } from "./http-requests.ts";
 import { readHttp, statHttp } from "./http-source.ts";
 
@@ -26,32 +28,52 @@ export interface OriginSourceOptions {
   readonly certsDir?: string | null;
 }
 
+export interface DirectoryEntry {
+  readonly name: string;
+  readonly isDirectory: boolean;
+}
+
 export interface OriginSource extends FileSource {
+  /** Lists one directory of an FTP server. The names are not checked. */
+  listFtp(directory: FileRequest, signal: AbortSignal): Promise<Result<DirectoryEntry[], Refusal>>;
   /** Closes idle connections. */
   close(): void;
 }
 
 export function createOriginSource(env: Env, options: OriginSourceOptions): OriginSource {
   const { mayReach = (address: string) => !isForbiddenAddress(address) } = options;
-  const http = createHttpClient(env, {
-    stallMs: options.stallMs,
-    connectionsMax: options.connectionsMax,
-    insecure: options.insecure ?? false,
-    ...(typeof options.certsDir === "string" ? { certsDirs: [options.certsDir] } : {}),
-    ...(mayReach === null ? {} : { mayReach }),
-  });
-  const get = createGetFile(env, http, options.hosts);
+  const { hosts, stallMs, connectionsMax, insecure = false, certsDir } = options;
+  const tls = { insecure, ...(typeof certsDir === "string" ? { certsDirs: [certsDir] } : {}) };
+  const guard = mayReach === null ? {} : { mayReach };
+  const http = createHttpClient(env, { stallMs, connectionsMax, ...tls, ...guard });
+  const get = createGetFile(env, http, hosts);
+  const contextFor = createContextFor(env.clock, tls);
+  const ftp = async (): Promise<FtpSource> => {
+    const { createFtpSource } = await import("./ftp-source.ts");
+    const tlsFor = (url: URL) => ({ ...contextFor(url), rejectUnauthorized: !insecure });
+    return createFtpSource(env.clock, { hosts, stallMs, mayReach, tlsFor });
+  };
   return {
     stat: async (file, signal) => {
       const url = parseFileRequest(file);
       if (!url.ok) return url;
+      if (isFtp(url.value)) return await (await ftp()).stat(url.value, signal);
       return await statHttp(get, { url: url.value, headers: file.headers, signal });
     },
     read: async (file, info, range, signal) => {
       const url = parseFileRequest(file);
       if (!url.ok) return url;
+      if (isFtp(url.value)) return await (await ftp()).read(url.value, info, range, signal);
       return await readHttp(get, { url: url.value, headers: file.headers, signal }, info, range);
+    },
+    listFtp: async (directory, signal) => {
+      const url = parseFileRequest(directory);
+      return url.ok ? await (await ftp()).list(url.value, signal) : url;
     },
     close: () => http.close(),
   };
+}
+
+function isFtp(url: URL): boolean {
+  return url.protocol.startsWith("ftp");
 }
