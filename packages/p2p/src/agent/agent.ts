@@ -9,12 +9,16 @@ import type {
   PieceOrigin,
   TrackerMessage,
 } from "../exchange/exchange.ts";
+import type { FileSource } from "../files/file-source.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { createAccess } from "./access.ts";
 import type { Download } from "./download.ts";
 import { Downloads } from "./downloads.ts";
+import { createFileAccess } from "./file-access.ts";
+import { createFileRoute } from "./file-route.ts";
+import { createSwarmFiles } from "./files.ts";
 import { createManifests } from "./manifests.ts";
 import { createMirror, type HttpHandler } from "./mirror.ts";
 import type { SupernodeConnection } from "./supernode-connection.ts";
@@ -24,6 +28,10 @@ import { runUpkeep } from "./upkeep.ts";
 export interface Agent {
   /** The request handler for the mirror's HTTP server. */
   readonly handle: HttpHandler;
+  /** Reads files through the swarm, or from their origin if the swarm cannot supply them. */
+  readonly files: FileSource;
+  /** Like `files`, with back-to-source disabled. */
+  readonly filesFromSwarm: FileSource;
   /** Accepts an inbound link from a peer. */
   accept(link: Link): void;
   /** Runs until the signal aborts, then stores the pieces received and closes every link. */
@@ -43,6 +51,8 @@ export interface AgentDeps {
   readonly store: PieceStore;
   /** Direct access to upstream registries, used if no supernode responds. */
   readonly source: Source;
+  /** Direct access to the origins of files. Without it, files come only from the swarm. */
+  readonly origin?: FileSource;
   /** Saves the supernode addresses for the next start. Null if the list is fixed. */
   readonly keepSupernodes: ((addresses: readonly string[]) => void) | null;
 }
@@ -86,6 +96,11 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const downloads = new Downloads(env, { exchange, store, source, hasSupernode });
   const access = createAccess(env, { supernodes, source });
   const manifests = createManifests({ supernodes, source });
+  const fileAccess = createFileAccess(env, supernodes);
+  const fileDeps = { access: fileAccess, downloads, hasSupernode };
+  const files = createSwarmFiles(env, { ...fileDeps, origin: deps.origin ?? null });
+  const filesFromSwarm = createSwarmFiles(env, { ...fileDeps, origin: null });
+  const mirror = createMirror(env, { access, manifests, downloads, source, hasSupernode }, options);
 
   let grace: Timer | null = null;
   const follow = (): void => {
@@ -95,13 +110,15 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   };
 
   return {
-    handle: createMirror(env, { access, manifests, downloads, source, hasSupernode }, options),
+    handle: createFileRoute(env, { files, filesFromSwarm }, mirror),
+    files,
+    filesFromSwarm,
     accept: (link) => exchange.attach(link),
     async run(signal) {
       await Promise.all([
         exchange.run(signal),
         supernodes.run(signal),
-        runUpkeep(env, { downloads, store, access, supernodes }, signal),
+        runUpkeep(env, { downloads, store, access, fileAccess, supernodes }, signal),
       ]);
       grace?.cancel();
     },

@@ -10,6 +10,7 @@ import { cutIntoPieces } from "../source/piece-cutter.ts";
 import { givesSameParts } from "../source/same-parts.ts";
 import type { Source } from "../source/source.ts";
 import { SourceDenylist } from "../source/source-denylist.ts";
+import { isFileId } from "../wire/file-id.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { Download } from "./download.ts";
 import type { Permission } from "./permissions.ts";
@@ -146,6 +147,14 @@ export class Downloads {
     download.membership.leave();
   }
 
+  /** Stops an incomplete download and deletes its pieces. */
+  discard(download: Download): void {
+    const { held } = download.membership;
+    if (download.isComplete || this.#all.get(held.digest) !== download) return;
+    held.forget();
+    this.leave(download);
+  }
+
   /** Returns the bytes received since startup, by origin. */
   received(): Record<PieceOrigin, number> {
     const total = { ...this.#past };
@@ -164,6 +173,8 @@ export class Downloads {
     signal,
   ) => {
     const { bytes, digest } = membership.held;
+    if (isFileId(digest))
+      throw new IoError("refused", "only a supernode caches a file from its source");
     const download = this.#all.get(digest);
     const wanted = download?.wanted ?? null;
     if (wanted === null)
@@ -224,7 +235,7 @@ export class Downloads {
     void download.membership.complete.then((isWhole) => {
       if (isWhole || this.#all.get(digest) !== download) return;
       this.#remove(download);
-      this.#denySources(download);
+      if (!isFileId(digest)) this.#denySources(download);
     });
     return download;
   }

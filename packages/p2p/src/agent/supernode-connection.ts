@@ -13,9 +13,10 @@ import { orAborted } from "./signals.ts";
 /** A request before it is assigned a number. */
 export type SupernodeRequest =
   | Omit<MessageOf<"find">, "request">
+  | Omit<MessageOf<"find-file">, "request">
   | Omit<MessageOf<"manifest">, "request">;
 
-export type Reply = MessageOf<"found"> | MessageOf<"manifest-found"> | MessageOf<"refused">;
+export type Reply = MessageOf<"found" | "manifest-found" | "file-found" | "refused">;
 
 export interface SupernodeConnectionDeps {
   readonly dialer: Dialer;
@@ -211,7 +212,7 @@ export class SupernodeConnection {
 }
 
 function isReply(message: Message): message is Reply {
-  return ["found", "manifest-found", "refused"].includes(message.type);
+  return ["found", "manifest-found", "file-found", "refused"].includes(message.type);
 }
 
 /**

@@ -10,15 +10,18 @@ import { orAborted } from "./signals.ts";
 import type { SupernodeConnection, SupernodeRequest } from "./supernode-connection.ts";
 import { SupernodeConnections, type SupernodeConnectionsDeps } from "./supernode-connections.ts";
 
+type ReplyType = "found" | "manifest-found" | "file-found";
+
 /** Null means that no supernode responded, so the caller must query the source. */
-export type Answer<Type extends "found" | "manifest-found"> = Result<
-  MessageOf<Type>,
-  Refusal
-> | null;
+export type Answer<Type extends ReplyType> = Result<MessageOf<Type>, Refusal> | null;
 
 export type ManifestQuery = Omit<MessageOf<"manifest">, "type" | "request">;
 
+export type FileQuery = Omit<MessageOf<"find-file">, "type" | "request">;
+
 export interface Supernodes {
+  /** Skips supernodes that do not support files. `subject` is the same for all callers of a file. */
+  findFile(subject: string, wanted: FileQuery, signal: AbortSignal): Promise<Answer<"file-found">>;
   find(wanted: BlobRequest, signal: AbortSignal): Promise<Answer<"found">>;
   manifest(wanted: ManifestQuery, signal: AbortSignal): Promise<Answer<"manifest-found">>;
   /** Handles a message. Returns false if it is not a supernode's response or announcement. */
@@ -45,13 +48,14 @@ export function createSupernodes(
   const connections = new SupernodeConnections(env, deps, options.addresses);
   const opened = untilOpened(env, connections.all);
 
-  const ask = async <Type extends "found" | "manifest-found">(
+  const ask = async <Type extends ReplyType>(
     subject: string,
     about: { readonly query: SupernodeRequest; readonly expected: Type },
     signal: AbortSignal,
   ): Promise<Answer<Type>> => {
     await orAborted(opened, signal);
     for (const connection of rankConnections(connections.all, subject)) {
+      if (about.query.type === "find-file" && !connection.link?.supports("files")) continue;
       const reply = await connection.ask(about.query, signal);
       if (reply === "late") return err(lateRefusal);
       if (reply?.type === "refused") return err(refusalOf(reply));
@@ -64,6 +68,10 @@ export function createSupernodes(
     find: (wanted, signal) => {
       const query = { type: "find", ...wanted } as const;
       return ask(wanted.digest, { query, expected: "found" }, signal);
+    },
+    findFile: (subject, wanted, signal) => {
+      const query = { type: "find-file", ...wanted } as const;
+      return ask(subject, { query, expected: "file-found" }, signal);
     },
     manifest: (wanted, signal) => {
       const subject = `${wanted.registry}/${wanted.repository}:${wanted.reference}`;

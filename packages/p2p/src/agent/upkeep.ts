@@ -2,16 +2,19 @@
 // supernodes, and seed cached blobs after startup.
 
 import { type Env, errorMessage } from "@sampan/env";
+import { isFileCaller } from "../files/file-caller.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import type { Access } from "./access.ts";
 import type { Download } from "./download.ts";
 import { type Downloads, offeredMax } from "./downloads.ts";
+import type { FileAccess } from "./file-access.ts";
 import type { Supernodes } from "./supernodes.ts";
 
 export interface UpkeepDeps {
   readonly downloads: Downloads;
   readonly store: Pick<PieceStore, "list">;
   readonly access: Pick<Access, "renew">;
+  readonly fileAccess: Pick<FileAccess, "ask">;
   readonly supernodes: Pick<Supernodes, "connections" | "reachable">;
 }
 
@@ -73,7 +76,7 @@ function isTicketDue({ supernodes }: UpkeepDeps, { download, moves }: Seen, now:
 
 async function renewTicket(
   env: Env,
-  { access }: UpkeepDeps,
+  { access, downloads, fileAccess }: UpkeepDeps,
   download: Download,
   signal: AbortSignal,
 ): Promise<void> {
@@ -82,6 +85,15 @@ async function renewTicket(
   download.askedAt = env.clock.monotonic();
   download.renewAt = download.askedAt + retryMs;
   try {
+    if (isFileCaller(wanted)) {
+      const found = await fileAccess.ask(wanted.file, wanted.info.version, signal);
+      if (!found.ok) return;
+      const { caller, ticket } = found.value;
+      // Another ID means that the file has changed, so the missing pieces will never arrive.
+      if (caller.digest !== wanted.digest) downloads.discard(download);
+      else if (ticket !== null) download.takeTicket(ticket);
+      return;
+    }
     const answer = await access.renew(wanted, signal);
     if (answer.ok && answer.value.ticket !== null) download.takeTicket(answer.value.ticket);
   } catch (error) {

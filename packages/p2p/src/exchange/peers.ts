@@ -4,6 +4,7 @@ import { assert, type Env } from "@sampan/env";
 import { type Digest, pieceCount } from "@sampan/oci/model";
 import { type MeshEvent, type PeerNumber, PieceSet } from "../core/index.ts";
 import { clockSkewMs } from "../identity/identity.ts";
+import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
 import type { Message, MessageOf, NodeId, PeerAddress } from "../wire/messages.ts";
 import { Claims } from "./claims.ts";
@@ -244,6 +245,7 @@ export class Peers {
   /** Sends an empty bitfield, because the peer's ticket has not been seen yet. */
   #sayEnter(swarm: Swarm, peer: Peer): void {
     if (swarm.sessions.has(peer.number)) return;
+    if (isFileId(swarm.held.digest) && !peer.link.supports("files")) return;
     const session = new PeerSession(swarm, peer);
     swarm.sessions.set(peer.number, session);
     this.#sendEnter(swarm, peer, new PieceSet(swarm.held.have.length));

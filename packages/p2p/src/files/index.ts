@@ -1,5 +1,11 @@
 // Public API of file sources.
 
+export {
+  type AgentFileSource,
+  type AgentFileSourceOptions,
+  createAgentFileSource,
+  servesFiles,
+} from "./agent-file-source.ts";
 export { parseFileRequest, redactUrl } from "./file-request.ts";
 export type { FileInfo, FileRange, FileRequest, FileSource } from "./file-source.ts";
 export { type ListedFile, listFiles } from "./list-files.ts";

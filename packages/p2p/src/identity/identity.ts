@@ -81,6 +81,8 @@ export const clockSkewMs = 30_000;
 export interface Signer {
   ticket(ticket: Ticket): Uint8Array;
   hashes(hashes: PieceHashes): Uint8Array;
+  /** Returns 32 bytes that all supernodes of the cluster, and only they, can compute. */
+  keyedHash(content: Uint8Array): Uint8Array;
 }
 
 /** Issues certificates, to agents only. Errors are messages for the node's operator. */

@@ -16,7 +16,7 @@ import {
   verify,
 } from "node:crypto";
 import { assert, err, ok } from "@sampan/env";
-import { parseDigest } from "@sampan/oci/model";
+import { parseSwarmId } from "../wire/file-id.ts";
 import type { NodeId } from "../wire/messages.ts";
 import {
   clockSkewMs,
@@ -29,6 +29,7 @@ import {
 
 const ticketPrefix = "sampan ticket 2\0";
 const hashesPrefix = "sampan piece hashes 1\0";
+const keyedHashPrefix = "sampan keyed hash 1\0";
 const expiresBytes = 6;
 const nodeBytes = 16;
 const trustBytes = 4 + 1;
@@ -46,6 +47,11 @@ export function createSigner(key: string): Signer {
       return Buffer.concat([content, sign(null, withPrefix(ticketPrefix, content), privateKey)]);
     },
     hashes: (hashes) => sign(null, hashesContent(hashes), privateKey),
+    // Ed25519 signatures are deterministic.
+    keyedHash: (content) => {
+      const signature = sign(null, withPrefix(keyedHashPrefix, content), privateKey);
+      return createHash("sha256").update(signature).digest();
+    },
   };
 }
 
@@ -92,7 +98,7 @@ function readTicket(content: Uint8Array): Ticket | null {
   const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
   const trustStart = expiresBytes + nodeBytes;
   const textStart = trustStart + trustBytes;
-  const digest = parseDigest(bytes.toString("latin1", textStart));
+  const digest = parseSwarmId(bytes.toString("latin1", textStart));
   if (!digest.ok) return null;
   return {
     digest: digest.value,

@@ -3,6 +3,7 @@
 //
 //   DIR/sha256-<hex>.data     the blob, each piece at its offset; sparse until complete
 //   DIR/sha256-<hex>.notes    the piece journal: stored pieces and their checksums (journal.ts)
+//   DIR/file-<hex>.*          the same for a file, which has an ID instead of a digest
 //
 // Crash safety: a piece is recorded after its bytes are written, so a killed process loses only the
 // pieces in flight. The journal is deleted before the data, and data without a journal is removed
@@ -12,7 +13,8 @@ import { constants } from "node:fs";
 import { mkdir, open, readdir, readFile, stat, statfs, unlink, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import { type Env, errorCode } from "@sampan/env";
-import { type Digest, parseDigest } from "@sampan/oci/model";
+import type { Digest } from "@sampan/oci/model";
+import { parseSwarmId } from "../wire/file-id.ts";
 import type { Backend, BlobSummary, Space } from "./backend.ts";
 import { explained, FileSpace, writeAll } from "./file-space.ts";
 import { journalHeader, parseJournal } from "./journal.ts";
@@ -112,7 +114,7 @@ function pathOf(directory: string, digest: Digest, kind: "data" | "notes"): stri
 
 function digestOf(name: string): Digest | null {
   const [, algorithm, hex] = /^(\w+)-(\w+)\.(?:data|notes)$/.exec(name) ?? [];
-  const digest = parseDigest(`${algorithm}:${hex}`);
+  const digest = parseSwarmId(`${algorithm}:${hex}`);
   return digest.ok ? digest.value : null;
 }
 

@@ -52,7 +52,7 @@ export interface HeldBlob {
   write(piece: PieceIndex, content: Uint8Array, hash: Uint8Array | null): Promise<void>;
   /**
    * Verifies the digest once every piece is stored. On a mismatch, deletes the blob and returns
-   * false.
+   * false. A file has no digest, so it passes once it is complete.
    */
   prove(): Promise<boolean>;
   /** Closes this handle. A blob without handles may be evicted. */

@@ -8,6 +8,7 @@
 import { assert, IoError, type Log } from "@sampan/env";
 import { type Digest, pieceCount, pieceIndexAt, pieceRange } from "@sampan/oci/model";
 import { type PieceIndex, PieceSet } from "../core/index.ts";
+import { isFileId } from "../wire/file-id.ts";
 import type { Space } from "./backend.ts";
 import { DigestCheck } from "./digest-check.ts";
 import { checksumMark, isHash, isMarkOf, markBytes } from "./piece-mark.ts";
@@ -24,7 +25,7 @@ export class StoredBlob {
   /** Pieces from an earlier process that have not been checked yet. */
   readonly #unchecked: PieceSet;
   readonly #writes = new Map<PieceIndex, Promise<void>>();
-  readonly #digestCheck: DigestCheck;
+  readonly #digestCheck: DigestCheck | null;
   #working = 0;
   #closed = false;
   /** True after a digest mismatch. Further reads then fail. */
@@ -43,7 +44,7 @@ export class StoredBlob {
     }
     this.#unchecked = this.have.copy();
     this.proved = space.foundProved && this.have.isFull;
-    this.#digestCheck = this.#newDigestCheck();
+    this.#digestCheck = isFileId(blob.digest) ? null : this.#newDigestCheck();
   }
 
   read(start: number, end: number, into?: Uint8Array): Promise<Uint8Array> {
@@ -86,7 +87,8 @@ export class StoredBlob {
       if (this.proved) return true;
       this.#refuseWrong();
       if (!this.have.isFull) throw this.#missing(this.have.firstMissing());
-      this.#wrong = !(await this.#digestCheck.verdict());
+      // A file has no digest. Its pieces were checked against their signed hashes.
+      this.#wrong = this.#digestCheck !== null && !(await this.#digestCheck.verdict());
       if (this.#wrong) return false;
       if (!this.proved) await this.#space.recordVerified();
       this.proved = true;

@@ -1,5 +1,6 @@
 // Public API of sources, the upstream origins of blobs.
 
+export { isForbiddenAddress } from "./forbidden-addresses.ts";
 export { createMemorySource, type MemorySource } from "./memory-source.ts";
 export { isListed, isLoopbackName, type Upstream } from "./registry-location.ts";
 export {

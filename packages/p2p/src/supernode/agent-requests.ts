@@ -1,8 +1,9 @@
-// Handles agents' requests outside swarms: blob authorization and manifest lookups. Every request
-// gets a response, if only an error.
+// Handles agents' requests outside swarms: authorization and manifest lookups. Every request gets
+// a response, if only an error.
 
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { type Digest, parseDigest, verifyDigest } from "@sampan/oci/model";
+import { redactUrl } from "../files/file-request.ts";
 import type { Trust } from "../identity/identity.ts";
 import { isLoopbackName } from "../source/registry-location.ts";
 import type { FoundBlob, Refusal, Source } from "../source/source.ts";
@@ -15,6 +16,7 @@ import {
   type MessageOf,
   type NodeId,
 } from "../wire/messages.ts";
+import { FileRequests, type FileRequestsDeps } from "./file-requests.ts";
 import { Manifests } from "./manifests.ts";
 import { Permissions } from "./permissions.ts";
 import { ResponseCache } from "./response-cache.ts";
@@ -36,16 +38,17 @@ const manifestBytesMax = frameBytesMax - 8 * 1024;
 const challengeCharsMax = 8 * 1024;
 const messageCharsMax = 1_000;
 
-export interface AgentRequestsDeps {
+export interface AgentRequestsDeps extends FileRequestsDeps {
   readonly source: Source;
   readonly swarms: Pick<Swarms, "admit">;
   readonly createTicket: (digest: Digest, link: Link, trust: Trust) => Uint8Array;
 }
 
-type AgentRequest = MessageOf<"find"> | MessageOf<"manifest">;
-type Reply = MessageOf<"found"> | MessageOf<"manifest-found">;
+type AgentRequest = MessageOf<"find" | "manifest" | "find-file">;
+type Reply = MessageOf<"found" | "manifest-found" | "file-found">;
 
 export class AgentRequests {
+  readonly files: FileRequests;
   readonly #env: Env;
   readonly #deps: AgentRequestsDeps;
   readonly #signal: AbortSignal;
@@ -61,6 +64,7 @@ export class AgentRequests {
     this.#env = env;
     this.#deps = deps;
     this.#signal = signal;
+    this.files = new FileRequests(env, deps, signal);
     this.#permissions = new Permissions(env);
     const lifeMs = (answer: Result<FoundBlob, Refusal>) => (answer.ok ? yesMs : noMs);
     this.#blobs = new ResponseCache(env, { entriesMax: blobsMax, lifeMs });
@@ -73,7 +77,8 @@ export class AgentRequests {
   }
 
   handleMessage(link: Link, message: Message): void {
-    if (message.type !== "find" && message.type !== "manifest") return;
+    if (message.type !== "find" && message.type !== "manifest" && message.type !== "find-file")
+      return;
     const open = this.#open.get(link.node) ?? 0;
     if (open >= requestsMax) {
       const busy = `too many requests: this node already has ${requestsMax} in flight`;
@@ -98,8 +103,9 @@ export class AgentRequests {
   async #answer(link: Link, query: AgentRequest): Promise<void> {
     const holdingOn = this.#holdOn(link, query);
     try {
-      const reply = isElsewhere(query.registry, link)
-        ? err(elsewhere(query.registry))
+      const host = query.type === "find-file" ? hostOf(query.url) : query.registry;
+      const reply = isElsewhere(host, link)
+        ? err(elsewhere(host))
         : await this.#replyTo(link, query);
       if (!reply.ok) this.#refuse(link, query, reply.error);
       else {
@@ -111,10 +117,7 @@ export class AgentRequests {
       if (!(error instanceof IoError) && !this.#signal.aborted) {
         this.#env.log.error("cannot handle an agent's request", { about: query.type, error });
       }
-      const { registry, repository } = query;
-      const what = { registry, repository, error: errorMessage(error) };
-      if (!this.#signal.aborted)
-        this.#env.log.info("request to the upstream registry failed", what);
+      if (!this.#signal.aborted) this.#logFailure(query, errorMessage(error));
       const status = code === "stalled" ? 504 : 502;
       this.#refuse(link, query, { status, challenge: null, message: errorMessage(error) });
     } finally {
@@ -125,8 +128,19 @@ export class AgentRequests {
     }
   }
 
+  #logFailure(query: AgentRequest, error: string): void {
+    const { log } = this.#env;
+    if (query.type === "find-file") {
+      log.info("request to the source of a file failed", { url: redactUrl(query.url), error });
+      return;
+    }
+    const { registry, repository } = query;
+    log.info("request to the upstream registry failed", { registry, repository, error });
+  }
+
   async #replyTo(link: Link, query: AgentRequest): Promise<Result<Reply, Refusal>> {
     if (query.type === "manifest") return await this.#manifest(query);
+    if (query.type === "find-file") return await this.#file(link, query);
     const { source } = this.#deps;
     const found = await this.#permissions.ask({
       caller: query,
@@ -147,6 +161,21 @@ export class AgentRequests {
     if (!admitted.ok) return admitted;
     const ticket = this.#deps.createTicket(digest, link, admitted.value);
     return ok({ ...reply, ticket, content: new Uint8Array() });
+  }
+
+  async #file(link: Link, query: MessageOf<"find-file">): Promise<Result<Reply, Refusal>> {
+    const { filteredQueryParams, request, url } = query;
+    const sent = query.headers.map(({ name, value }) => [name, value] as const);
+    const caller = await this.files.authorize({ url, headers: sent, filteredQueryParams });
+    if (!caller.ok) return caller;
+    const { digest: id, info } = caller.value;
+    const { bytes, ranges, version } = info;
+    const headers = Object.entries(info.headers).map(([name, value]) => ({ name, value }));
+    const reply = { type: "file-found", request, id, bytes, version, ranges, headers } as const;
+    if (query.version !== version || bytes === 0) return ok({ ...reply, ticket: new Uint8Array() });
+    const admitted = await this.#deps.swarms.admit(caller.value, bytes);
+    if (!admitted.ok) return admitted;
+    return ok({ ...reply, ticket: this.#deps.createTicket(id, link, admitted.value) });
   }
 
   async #read(caller: BlobRequest, bytes: number): Promise<Result<Uint8Array, Refusal>> {
@@ -199,6 +228,10 @@ export class AgentRequests {
  */
 function isElsewhere(registry: string, { hello }: Link): boolean {
   return isLoopbackName(registry) && !isLoopbackName(hello.address);
+}
+
+function hostOf(url: string): string {
+  return URL.canParse(url) ? new URL(url).host : "";
 }
 
 function elsewhere(registry: string): Refusal {

@@ -9,6 +9,7 @@ import { digestAlgorithm, digestHex } from "@sampan/oci/model";
 import type { Membership } from "../exchange/exchange.ts";
 import { givesSameParts } from "../source/same-parts.ts";
 import type { Source } from "../source/source.ts";
+import { isFileId } from "../wire/file-id.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 
 /** Maximum registries per blob. */
@@ -76,6 +77,11 @@ export class PossessionCheck {
   async #check(caller: BlobRequest, isFirst: boolean): Promise<boolean> {
     const { held } = this.#deps.membership;
     const isNew = (): boolean => held.have.count === 0 && !held.proved;
+    if (isFileId(held.digest)) {
+      // A file's ID covers its origin, so there is nothing to prove. Members may have its pieces.
+      if (isNew()) await this.#haveMembersPieces();
+      return true;
+    }
     // With no pieces here, nothing can leak, and the digest is checked at the end. The ticket is
     // marked as unproven, so it gives no access to the pieces that members have.
     const isOpen = isNew() && isFirst && !(await this.#haveMembersPieces()) && isNew();

@@ -45,9 +45,12 @@ export interface SupernodeActivity {
 }
 
 export interface SwarmStatus {
+  /** A blob's digest, or a file's ID, which starts with `file:`. */
   readonly digest: Digest;
-  /** `registry/repository` of the last authorized request, or empty before the first. */
+  /** `registry/repository` of the last authorized request. Empty before it, and for a file. */
   readonly repository: string;
+  /** A file's URL without its login and query, or null for a blob. */
+  readonly url: string | null;
   readonly bytes: number;
   readonly pieces: number;
   /** Pieces stored on the supernode. */

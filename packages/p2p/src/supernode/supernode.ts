@@ -15,6 +15,7 @@ import type { Digest } from "@sampan/oci/model";
 import { createMesh } from "../core/index.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { createExchange } from "../exchange/mesh-exchange.ts";
+import type { FileSource } from "../files/file-source.ts";
 import { type Signer, type Trust, ticketLifeMs, type Verifier } from "../identity/identity.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import type { Source } from "../source/source.ts";
@@ -45,6 +46,8 @@ export interface SupernodeDeps {
   readonly dialer: Dialer;
   readonly pieces: PieceStore;
   readonly source: Source;
+  /** The origin of files. Without it, the supernode distributes only blobs. */
+  readonly files?: FileSource;
 }
 
 export interface SupernodeOptions {

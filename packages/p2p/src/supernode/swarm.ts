@@ -5,6 +5,7 @@ import { SourceBudget } from "../core/index.ts";
 import type { Membership, TrackerMessage } from "../exchange/exchange.ts";
 import { type Trust, ticketLifeMs } from "../identity/identity.ts";
 import type { Source } from "../source/source.ts";
+import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { Callers } from "./callers.ts";
@@ -111,7 +112,9 @@ export class Swarm {
       this.membership.tell(link, { type: "peers", peers, rarest: [] });
     } else if (trackerMessage.type === "ask-source") {
       const { fails, isDelayed } = this.#sourceFetch;
-      const pieces = isDelayed ? 0 : this.#budget.grant(trackerMessage.pieces, fails, now);
+      // Agents do not store the pieces of a file that they read from its origin.
+      const isBarred = isDelayed || isFileId(this.membership.held.digest);
+      const pieces = isBarred ? 0 : this.#budget.grant(trackerMessage.pieces, fails, now);
       this.membership.tell(link, { type: "grant-source", pieces });
     } else if (trackerMessage.type === "progress") {
       this.#deps.onReceived(link, this.#statistics.note(link, trackerMessage, now, link.node));
@@ -150,10 +153,12 @@ export class Swarm {
     const { held, traffic } = this.membership;
     const { fromPeers, fromSource, fromSupernode } = this.#statistics.totals;
     const best = this.#seen.best;
+    const isFile = isFileId(held.digest);
     const inProgress = this.#statistics.inProgress(this.#env.clock.monotonic());
     return {
       digest: held.digest,
-      repository: this.#repository,
+      repository: isFile ? "" : this.#repository,
+      url: isFile ? this.#repository : null,
       bytes: held.bytes,
       pieces: held.have.length,
       piecesHeld: held.have.count,

@@ -3,18 +3,23 @@
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import type { Exchange, Membership, TrackerMessage } from "../exchange/exchange.ts";
+import type { FileSource } from "../files/file-source.ts";
 import { clockSkewMs, type Trust, ticketLifeMs } from "../identity/identity.ts";
 import type { HeldBlob, PieceStore } from "../pieces/piece-store.ts";
 import type { Refusal, Source } from "../source/source.ts";
 import { SourceDenylist } from "../source/source-denylist.ts";
+import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
 import type { BlobRequest } from "../wire/messages.ts";
+import { createFileReads } from "./file-reads.ts";
 import { Slots } from "./slots.ts";
 import type { SwarmStatus } from "./status.ts";
 import { Swarm, type SwarmDeps } from "./swarm.ts";
 
 /** If this many are active, further ones are rejected and their pulls go to the registry. */
 const swarmsMax = 2_048;
+/** Files get only a part of them, so that a large directory of files cannot displace images. */
+const fileSwarmsMax = 1_024;
 /**
  * A swarm without a request for this long has no downloaders. It is closed when its last member
  * leaves or its capacity is needed, and the blob may then be evicted.
@@ -26,6 +31,7 @@ const readsMax = { allMax: 64, eachMax: 8 } as const;
 
 export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived"> {
   readonly source: Source;
+  readonly files?: FileSource;
   readonly pieces: PieceStore;
   readonly exchange: Pick<Exchange, "enter">;
   readonly createTicket: (digest: Digest, trust: Trust) => Uint8Array;
@@ -115,19 +121,26 @@ export class Swarms {
     if (this.#opening.size >= swarmsMax && !this.#closeUnwanted()) {
       return Promise.reject(new IoError("busy", `too many swarms: the limit is ${swarmsMax}`));
     }
+    if (isFileId(digest) && this.#fileSwarms >= fileSwarmsMax && !this.#closeUnwanted(isFileId)) {
+      return Promise.reject(new IoError("busy", `too many files: the limit is ${fileSwarmsMax}`));
+    }
     const opening = this.#enter(digest, bytes);
     this.#opening.set(digest, opening);
     opening.catch(() => this.#opening.delete(digest));
     return opening;
   }
 
+  get #fileSwarms(): number {
+    return [...this.#opening.keys()].filter(isFileId).length;
+  }
+
   async #enter(digest: Digest, bytes: number): Promise<Swarm> {
     const held = await this.#hold(digest, bytes);
-    const { createTicket, exchange, onReceived, source } = this.#deps;
+    const { createTicket, exchange, onReceived } = this.#deps;
     const opening = 1 + this.#env.random.int(2 ** 32 - 1);
     const membership = exchange.enter({ held, ticket: null, opening, shared: true });
-    const swarm = new Swarm(this.#env, {
-      source,
+    const swarm: Swarm = new Swarm(this.#env, {
+      source: this.#sourceOf(digest, () => this.#discard(swarm)),
       membership,
       opening,
       onReceived,
@@ -144,6 +157,19 @@ export class Swarms {
     return swarm;
   }
 
+  #sourceOf(digest: Digest, onChanged: () => void): Source {
+    const { files, source } = this.#deps;
+    return files !== undefined && isFileId(digest) ? createFileReads(files, onChanged) : source;
+  }
+
+  /** Deletes a file that changed at its origin before it was complete. */
+  #discard(swarm: Swarm): void {
+    const { held } = swarm.membership;
+    this.#env.log.info("a file changed at its source during the download", { id: held.digest });
+    held.forget();
+    this.#close(swarm);
+  }
+
   /** Handles a complete blob that does not match its digest. */
   #denySources(registries: ReadonlySet<string>, digest: Digest): void {
     const given = { digest, registries: [...registries].join(" ") };
@@ -156,7 +182,7 @@ export class Swarms {
     for (;;) {
       try {
         const held = await this.#deps.pieces.open(digest, bytes);
-        if (held.proved || held.have.count === 0) return held;
+        if (held.proved || held.have.count === 0 || isFileId(digest)) return held;
         // Discard an unverified partial blob: if wrong, it would make honest registries fail.
         held.forget();
         held.release();
@@ -167,9 +193,10 @@ export class Swarms {
   }
 
   /** Closes the swarm that has been idle longest. Returns false if all are active. */
-  #closeUnwanted(): boolean {
+  #closeUnwanted(mayClose: (digest: Digest) => boolean = () => true): boolean {
     let oldest: Swarm | null = null;
     for (const swarm of this.#open.values()) {
+      if (!mayClose(swarm.membership.held.digest)) continue;
       if (oldest === null || swarm.wantedAt < oldest.wantedAt) oldest = swarm;
     }
     if (oldest === null || this.#isWanted(oldest)) return false;

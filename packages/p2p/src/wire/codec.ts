@@ -20,6 +20,7 @@ import {
   u32,
   u48,
 } from "./fields.ts";
+import { fileForms, swarmId } from "./file-messages.ts";
 import {
   channel,
   credential,
@@ -69,6 +70,7 @@ const address = text(300);
 const zone = text(nameBytesMax);
 
 const forms: Forms<ControlMessage> = {
+  ...fileForms,
   hello: form(1, { version: u16, name: truncatedText(nameBytesMax), address, zone }),
   bye: form(2, { reason: truncatedText(1024) }),
   ping: form(3, { number: u32 }),
@@ -112,7 +114,7 @@ const forms: Forms<ControlMessage> = {
   }),
   waits: form(25, { request }),
 
-  enter: form(30, { channel, digest, bytes: u48, ticket, have: bytes(pieceSetBytesMax) }),
+  enter: form(30, { channel, digest: swarmId, bytes: u48, ticket, have: bytes(pieceSetBytesMax) }),
   ticket: form(31, { channel, ticket }),
   leave: form(32, { channel }),
   have: form(33, { channel, pieces }),

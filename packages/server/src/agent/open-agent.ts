@@ -13,6 +13,7 @@ import { createDialer, createLinkServer, type Introduction } from "@sampan/p2p/w
 import type { Closers } from "../closers.ts";
 import type { AgentConfig } from "../config/agent-config.ts";
 import { formatAddress } from "../config/config.ts";
+import { createLazyOrigin } from "../lazy-origin.ts";
 import { defaultCacheBytes } from "./cache-size.ts";
 import { createRouteProbes, type RouteProbes } from "./route-probes.ts";
 
@@ -69,6 +70,13 @@ export async function openAgent(
     connectionsMax: sourceConnectionsMax,
   });
   closers.add("connections to registries", async () => source.close());
+  const origin = createLazyOrigin(env, {
+    hosts: null,
+    certsDir: config.certsDir,
+    stallMs: sourceStallMs,
+    connectionsMax: sourceConnectionsMax,
+  });
+  closers.add("connections to the sources of files", () => origin.close());
 
   let address = "";
   const identity = () => member.identity();
@@ -82,6 +90,7 @@ export async function openAgent(
       dialer,
       store,
       source,
+      origin,
       keepSupernodes: parts.keepSupernodes,
       exchange: (owner) => {
         const seed = env.random.int(2 ** 32);

@@ -16,8 +16,10 @@ import { createDialer, createLinkServer, type Introduction } from "@sampan/p2p/w
 import type { Closers } from "../closers.ts";
 import { type Address, type Config, formatAddress } from "../config/config.ts";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
+import { createLazyOrigin } from "../lazy-origin.ts";
 import { advertisedAddress } from "./addresses.ts";
 import { saveAdvertisedAddress } from "./advertised-address.ts";
+import { fileAddressGuard } from "./file-address-guard.ts";
 
 export interface RunningSupernode {
   /** The advertised address. */
@@ -73,6 +75,15 @@ export async function openSupernode(
     connectionsMax: sourceConnectionsMax,
   });
   closers.add("connections to registries", async () => registries.close());
+  const files = createLazyOrigin(env, {
+    hosts: config.sources,
+    mayReach: fileAddressGuard(parts.listen, config.sources),
+    certsDir: config.certsDir,
+    stallMs: sourceStallMs,
+    // Each read of a file ends with a second request, which must not wait for a connection.
+    connectionsMax: 2 * sourceConnectionsMax,
+  });
+  closers.add("connections to the sources of files", () => files.close());
 
   let address = "";
   const identity = () => cluster.identity();
@@ -85,6 +96,7 @@ export async function openSupernode(
       node: identity().node,
       signer,
       verifier,
+      files,
       dialer: createDialer(env, identity, introduction),
       ...(compose === null ? outside : compose(outside)),
     },

@@ -5,6 +5,7 @@ import type { Env } from "@sampan/env";
 import { createMesh } from "../../core/index.ts";
 import { createExchange } from "../../exchange/index.ts";
 import type { createKeys } from "../../exchange/testing/keys.ts";
+import type { FileSource } from "../../files/index.ts";
 import { createMemoryPieces, type PieceStore } from "../../pieces/index.ts";
 import type { Source } from "../../source/index.ts";
 import { createSupernode, type Supernode } from "../../supernode/index.ts";
@@ -17,6 +18,8 @@ export interface Cluster {
   readonly network: MemoryNetwork;
   readonly keys: ReturnType<typeof createKeys>;
   readonly source: Source;
+  /** The origin of files. */
+  readonly files?: FileSource;
 }
 
 export interface AgentSettings {
@@ -43,6 +46,7 @@ export function runAgent(
     {
       dialer,
       source,
+      ...(cluster.files === undefined ? {} : { origin: cluster.files }),
       store: settings.store,
       keepSupernodes: () => undefined,
       exchange: (owner) => {
@@ -70,6 +74,7 @@ export function runSupernode(
       node: self.node,
       ...cluster.keys,
       source: cluster.source,
+      ...(cluster.files === undefined ? {} : { files: cluster.files }),
       dialer: cluster.network.dialer(self),
       pieces: createMemoryPieces(env, { bytesMax: 256 * MiB }),
     },

@@ -7,6 +7,7 @@ import type { Clock } from "@sampan/env";
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
 import type { Digest } from "@sampan/oci/model";
 import { createKeys } from "../../exchange/testing/keys.ts";
+import { createMemoryFileSource } from "../../files/index.ts";
 import { createMemoryPieces, type MemoryPieces } from "../../pieces/index.ts";
 import { createMemorySource } from "../../source/index.ts";
 import { createMemoryNetwork } from "../../wire/index.ts";
@@ -26,6 +27,7 @@ export type VirtualSupernode = ReturnType<typeof runSupernode>;
 export class VirtualCluster {
   readonly world: SimulatedWorld;
   readonly source = createMemorySource();
+  readonly files = createMemoryFileSource();
   readonly network;
   readonly keys = createKeys();
   /** The supernode addresses given to agents started from now on. */

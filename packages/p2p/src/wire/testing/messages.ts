@@ -1,6 +1,7 @@
 // A sample message of each type.
 
 import { parseDigest } from "@sampan/oci/model";
+import { formatFileId } from "../file-id.ts";
 import type { MessageOf, MessageType, NodeId } from "../messages.ts";
 
 const parsed = parseDigest(`sha256:${"0123456789abcdef".repeat(4)}`);
@@ -58,6 +59,24 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   abort: { type: "abort", channel, piece },
   hashes: { type: "hashes", channel, first: piece, hashes: bytes, signature: bytes },
   "ask-hashes": { type: "ask-hashes", channel, first: piece, count: 2 },
+  "find-file": {
+    type: "find-file",
+    request,
+    url: "https://files.example/a?sig=1",
+    headers: [{ name: "authorization", value: "Bearer x" }],
+    filteredQueryParams: ["sig"],
+    version: "v1",
+  },
+  "file-found": {
+    type: "file-found",
+    request,
+    id: formatFileId(new Uint8Array(32)),
+    bytes: 5,
+    version: "v1",
+    ranges: true,
+    headers: [{ name: "etag", value: '"1"' }],
+    ticket: bytes,
+  },
   void: { type: "void", channel },
   seek: { type: "seek", channel },
   peers: {

@@ -1,0 +1,89 @@
+// The HTTP protocol between a local program and the agent, on the mirror's port.
+//
+//   POST /sampan/v1/files/stat   AgentFileQuery → 200 FileInfo
+//   POST /sampan/v1/files/read   AgentFileQuery with info and range → 200 and the bytes
+//
+// Any other outcome has status 422 and an AgentFileFailure. A failure after the first byte closes
+// the connection.
+
+import type { Refusal } from "../source/source.ts";
+import type { FileInfo, FileRange, FileRequest } from "./file-source.ts";
+
+export const statPath = "/sampan/v1/files/stat";
+export const readPath = "/sampan/v1/files/read";
+export const failureStatus = 422;
+/** The limit on a JSON body in either direction. */
+export const jsonBytesMax = 256 * 1024;
+
+export interface AgentFileQuery {
+  readonly file: FileRequest;
+  readonly disableBackToSource: boolean;
+  readonly info?: FileInfo;
+  readonly range?: FileRange;
+}
+
+export type AgentFileFailure =
+  | { readonly refusal: Refusal }
+  /** An IoError. */
+  | { readonly code: string; readonly message: string };
+
+/** Returns null if the text is not a valid query. */
+export function parseAgentFileQuery(text: string): AgentFileQuery | null {
+  const query = parseJsonObject(text);
+  if (query === null) return null;
+  const { disableBackToSource, file, info, range } = query;
+  if (!isFileRequest(file) || typeof disableBackToSource !== "boolean") return null;
+  if (info === undefined && range === undefined) return { file, disableBackToSource };
+  return isFileInfo(info) && isRange(range) ? { file, disableBackToSource, info, range } : null;
+}
+
+/** Returns null if the text is not a JSON object. */
+export function parseJsonObject(text: string): Record<string, unknown> | null {
+  try {
+    const value: unknown = JSON.parse(text);
+    return isObject(value) ? value : null;
+  } catch {
+    return null;
+  }
+}
+
+export function isFileInfo(value: unknown): value is FileInfo {
+  if (!isObject(value)) return false;
+  const { bytes, headers, ranges, version } = value;
+  return (
+    (bytes === null || isOffset(bytes)) &&
+    (version === null || typeof version === "string") &&
+    typeof ranges === "boolean" &&
+    isObject(headers) &&
+    isStrings(Object.values(headers))
+  );
+}
+
+function isFileRequest(value: unknown): value is FileRequest {
+  if (!isObject(value)) return false;
+  const { filteredQueryParams, headers, url } = value;
+  return (
+    typeof url === "string" &&
+    isStrings(filteredQueryParams) &&
+    Array.isArray(headers) &&
+    headers.every((header) => isStrings(header) && header.length === 2)
+  );
+}
+
+function isRange(value: unknown): value is FileRange {
+  if (!isObject(value)) return false;
+  const { end, start } = value;
+  return isOffset(start) && (end === null || (isOffset(end) && end >= start));
+}
+
+function isOffset(value: unknown): value is number {
+  return Number.isSafeInteger(value) && Number(value) >= 0;
+}
+
+function isStrings(value: unknown): value is string[] {
+  return Array.isArray(value) && value.every((item) => typeof item === "string");
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}

@@ -1,0 +1,62 @@
+// Adapts the origin of a file to the back-to-source fetch of blobs.
+
+import { err, errorCode, IoError, ok } from "@sampan/env";
+import { type FileCaller, isFileCaller, readAnyRange } from "../files/file-caller.ts";
+import { changedError, refusal } from "../files/file-request.ts";
+import type { FileSource } from "../files/file-source.ts";
+import type { Source } from "../source/source.ts";
+
+const notFile = refusal(400, "the request is not for a file");
+
+/** `onChanged` is called if the origin no longer has the swarm's version of the file. */
+export function createFileReads(files: FileSource, onChanged: () => void): Source {
+  const rethrow = (error: unknown): never => {
+    if (errorCode(error) === "changed") onChanged();
+    throw error;
+  };
+
+  // A file that is overwritten in place changes in the middle of a response, and nothing in the
+  // response shows it. The last chunk is therefore held back until the version is checked again.
+  async function* checked(
+    chunks: AsyncIterable<Uint8Array>,
+    length: number,
+    { file, info }: FileCaller,
+    signal: AbortSignal,
+  ): AsyncGenerator<Uint8Array> {
+    let left = length;
+    try {
+      for await (const chunk of chunks) {
+        left -= chunk.length;
+        if (left <= 0) {
+          // A refusal says nothing about the content: a signed URL may expire during the read.
+          const now = await files.stat(file, signal);
+          if (now.ok && (now.value.version !== info.version || now.value.bytes !== info.bytes)) {
+            throw changedError(file.url);
+          }
+        }
+        yield chunk;
+      }
+    } catch (error) {
+      rethrow(error);
+    }
+  }
+
+  const read: Source["read"] = async (caller, range, signal) => {
+    // The fetch tries anonymous access last, but that might return other content.
+    if (!isFileCaller(caller) || caller.credential === "") {
+      return err(refusal(401, "the source no longer accepts any caller's credentials"));
+    }
+    const read = await readAnyRange(files, caller, range, signal).catch(rethrow);
+    // A refusal would drop the caller, so a temporary one is thrown and the read is retried.
+    if (!read.ok && (read.error.status >= 500 || read.error.status === 429)) {
+      throw new IoError("unreachable", read.error.message);
+    }
+    return read.ok ? ok(checked(read.value, range.end - range.start, caller, signal)) : read;
+  };
+
+  return {
+    read,
+    find: async (caller) => (isFileCaller(caller) ? ok(caller.info) : err(notFile)),
+    manifest: async () => err(notFile),
+  };
+}

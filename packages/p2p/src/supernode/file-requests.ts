@@ -1,0 +1,98 @@
+// Authorizes reads of files at their origin, identifies each file, and opens its swarm.
+
+import { createHash } from "node:crypto";
+import { type Env, err, ok, type Result } from "@sampan/env";
+import { createFileCaller, type FileCaller, type SharedFileInfo } from "../files/file-caller.ts";
+import { contentKey, filterUrl, requestKey } from "../files/file-identity.ts";
+import { parseFileRequest, redactUrl, refusal } from "../files/file-request.ts";
+import type { FileInfo, FileRequest, FileSource } from "../files/file-source.ts";
+import type { Signer } from "../identity/identity.ts";
+import type { Refusal } from "../source/source.ts";
+import { formatFileId } from "../wire/file-id.ts";
+import { versionCharsMax } from "../wire/file-messages.ts";
+import { ResponseCache } from "./response-cache.ts";
+
+/** TTL of a sample, which is cached for one request and one version. */
+const sampleMs = 600_000;
+const entriesMax = 10_000;
+/** Bytes read from each end of a file whose URL has filtered parameters. */
+const sampleBytes = 4 * 1024;
+/** The largest file whose bitfield fits in a message. */
+const fileBytesMax = 1024 ** 4;
+
+export interface FileRequestsDeps {
+  /** The origin of files. Without it, the supernode distributes only blobs. */
+  readonly files?: FileSource;
+  readonly signer: Pick<Signer, "keyedHash">;
+}
+
+export class FileRequests {
+  readonly #deps: FileRequestsDeps;
+  readonly #signal: AbortSignal;
+  readonly #stats: ResponseCache<Result<FileInfo, Refusal>>;
+  readonly #samples: ResponseCache<Result<string, Refusal>>;
+
+  /** `signal` aborts when the supernode stops. */
+  constructor(env: Env, deps: FileRequestsDeps, signal: AbortSignal) {
+    this.#deps = deps;
+    this.#signal = signal;
+    // A file can change at any time, so only concurrent callers share a response.
+    this.#stats = new ResponseCache(env, { entriesMax, lifeMs: () => 0 });
+    this.#samples = new ResponseCache(env, {
+      entriesMax,
+      lifeMs: (sample) => (sample.ok ? sampleMs : 0),
+    });
+  }
+
+  /**
+   * Checks the caller's own URL and headers at the origin. Pass the result to `Swarms.admit` to
+   * start the download. A file that cannot be shared is refused with status 501. Throws the
+   * origin's IoErrors.
+   */
+  async authorize(file: FileRequest): Promise<Result<FileCaller, Refusal>> {
+    const { files, signer } = this.#deps;
+    if (files === undefined) return err(refusal(501, "the supernode does not distribute files"));
+    const url = parseFileRequest(file);
+    if (!url.ok) return url;
+    const stat = await this.#stats.get(requestKey(file), () => files.stat(file, this.#signal));
+    if (!stat.ok) return stat;
+    const { bytes, version } = stat.value;
+    const unshared = (why: string) =>
+      err(refusal(501, `cannot share ${redactUrl(file.url)}: ${why}`));
+    if (bytes === null) return unshared("the source does not report its size");
+    if (bytes > fileBytesMax) return unshared("it is larger than 1 TiB");
+    if (version === null || version === "" || version.length > versionCharsMax) {
+      return unshared("the source reports no strong ETag or settled modification time");
+    }
+    const info = { ...stat.value, bytes, version };
+    const sample = await this.#sample(files, file, info);
+    if (!sample.ok) return sample;
+    // The ID appears in status pages, so it must not allow guessing the credentials offline.
+    const id = formatFileId(signer.keyedHash(contentKey(file, info, sample.value)));
+    return ok(createFileCaller(file, info, id));
+  }
+
+  /**
+   * A caller may filter a parameter that does select the content, and two files may have the same
+   * size and version. Parts of what the origin gives this very caller tell them apart.
+   */
+  async #sample(
+    files: FileSource,
+    file: FileRequest,
+    info: SharedFileInfo,
+  ): Promise<Result<string, Refusal>> {
+    const { bytes, ranges, version } = info;
+    if (bytes === 0 || filterUrl(file).names.length === 0) return ok("");
+    return await this.#samples.get(`${requestKey(file)} ${bytes} ${version}`, async () => {
+      const parts = [{ start: 0, end: Math.min(sampleBytes, bytes) }];
+      if (ranges && bytes > sampleBytes) parts.push({ start: bytes - sampleBytes, end: bytes });
+      const hash = createHash("sha256");
+      for (const part of parts) {
+        const read = await files.read(file, info, part, this.#signal);
+        if (!read.ok) return read;
+        for await (const chunk of read.value) hash.update(chunk);
+      }
+      return ok(hash.digest("base64"));
+    });
+  }
+}

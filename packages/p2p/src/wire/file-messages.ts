@@ -1,0 +1,76 @@
+// Messages about files, for links that support the `files` feature. An error is sent as `refused`.
+
+import type { Digest } from "@sampan/oci/model";
+import { type Field, FrameError, flag, list, record, text, u48 } from "./fields.ts";
+import { parseSwarmId } from "./file-id.ts";
+import { type Forms, form, headerBytesMax, request, ticket } from "./forms.ts";
+import type { RequestNumber } from "./messages.ts";
+
+export interface WireHeader {
+  readonly name: string;
+  readonly value: string;
+}
+
+export type FileMessage =
+  /** Asks a supernode whether a caller may read a file. The URL and headers are never logged. */
+  | {
+      readonly type: "find-file";
+      readonly request: RequestNumber;
+      readonly url: string;
+      readonly headers: readonly WireHeader[];
+      /** The filtered query parameters that occur in the URL. */
+      readonly filteredQueryParams: readonly string[];
+      /** The version to download. Empty asks only for the file's description. */
+      readonly version: string;
+    }
+  | {
+      readonly type: "file-found";
+      readonly request: RequestNumber;
+      readonly id: Digest;
+      readonly bytes: number;
+      readonly version: string;
+      readonly ranges: boolean;
+      readonly headers: readonly WireHeader[];
+      /** Empty unless the request named the current version. */
+      readonly ticket: Uint8Array;
+    };
+
+/** The limit on a version, in characters. */
+export const versionCharsMax = 2_048;
+/** The limit on the entries of each list. */
+export const fileListMax = 64;
+
+const idText = text(255);
+
+/** A blob's digest or a file's ID. */
+export const swarmId: Field<Digest> = {
+  ...idText,
+  read: (reader) => {
+    const parsed = parseSwarmId(idText.read(reader));
+    if (!parsed.ok) throw new FrameError(`a digest is malformed (${parsed.error})`);
+    return parsed.value;
+  },
+};
+
+const value = text(headerBytesMax);
+const headers = list(record<WireHeader>({ name: value, value }), fileListMax);
+const version = text(3 * versionCharsMax);
+
+export const fileForms: Forms<FileMessage> = {
+  "find-file": form(64, {
+    request,
+    url: value,
+    headers,
+    filteredQueryParams: list(value, fileListMax),
+    version,
+  }),
+  "file-found": form(65, {
+    request,
+    id: swarmId,
+    bytes: u48,
+    version,
+    ranges: flag,
+    headers,
+    ticket,
+  }),
+};
