@@ -33,6 +33,7 @@ import {
   ticket,
 } from "./forms.ts";
 import {
+  dataBytesMax,
   frameBytesMax,
   inlineBytesMax,
   type Message,
@@ -127,6 +128,11 @@ const forms: Forms<ControlMessage> = {
   hashes: form(41, { channel, first: piece, hashes: bytes(32 * hashesMax), signature }),
   "ask-hashes": form(42, { channel, first: piece, count: u32 }),
   void: form(43, { channel }),
+  "compressed-data": form(44, {
+    header: record({ channel, piece, offset: u32 }),
+    bytes: u32,
+    content: bytes(dataBytesMax),
+  }),
 
   seek: form(50, { channel }),
   peers: form(51, {

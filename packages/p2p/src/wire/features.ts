@@ -19,6 +19,11 @@ export const allFeatures = [
 
 export type Feature = (typeof allFeatures)[number];
 
+/** Returns the features of a node with these settings. */
+export function featuresOf(settings: { readonly peerCompression: boolean }): readonly Feature[] {
+  return allFeatures.filter((feature) => feature !== "compression" || settings.peerCompression);
+}
+
 export const negotiatingProtocol = "sampan-p2p/1";
 
 /** Limits of a `features` frame. */

@@ -4,6 +4,8 @@
 import type { Duplex } from "node:stream";
 import { assert, type Env, errorMessage, IoError, type Timer } from "@sampan/env";
 import { type ControlMessage, encode, encodeDataHead } from "./codec.ts";
+import { CompressingSender } from "./compressing-sender.ts";
+import { type Compressor, decompress } from "./compressor.ts";
 import { Decoder, type DecoderOptions } from "./decoder.ts";
 import { allFeatures, type Feature } from "./features.ts";
 import { FrameError } from "./fields.ts";
@@ -38,6 +40,8 @@ export interface FramedLinkOptions {
   readonly introduction: Introduction;
   /** True if the peer understands the `features` frame. */
   readonly negotiates: boolean;
+  /** Without one, data is sent uncompressed. Simulations have none, since it uses real threads. */
+  readonly compressor?: Compressor;
   /** Enables keepalives. In-memory links do not need them. */
   readonly watched: boolean;
   /** Wall-clock expiry of the peer's certificate, which closes the link. Null for none. */
@@ -73,6 +77,13 @@ export class FramedLink implements Link {
   #gathers = false;
   /** Settles when the `data` frame in flight has been written. */
   #part: Promise<boolean> | null = null;
+  /** Created with the first `data` frame, if the link compresses. */
+  #sender: CompressingSender | null = null;
+  /**
+   * Non-null while a frame is being decompressed. The link reads nothing meanwhile, which keeps the
+   * order and bounds the memory, and the stream's final events wait here.
+   */
+  #deferred: (() => void)[] | null = null;
 
   constructor(env: Env, stream: Duplex, options: FramedLinkOptions) {
     this.node = options.node;
@@ -83,12 +94,12 @@ export class FramedLink implements Link {
     this.#options = options;
     this.#decoder = new Decoder(options.only === undefined ? {} : { only: options.only });
     this.closed = new Promise((resolve) => {
-      stream.once("close", () => resolve(this.#onClose()));
+      stream.once("close", () => this.#inOrder(() => resolve(this.#onClose())));
     });
-    stream.on("error", (error) => this.#note(errorMessage(error)));
+    stream.on("error", (error) => this.#inOrder(() => this.#note(errorMessage(error))));
     stream.on("data", (chunk: Buffer) => this.take(chunk));
     // An end without `bye` means that the peer died or the network dropped the connection.
-    stream.on("end", () => this.#note("the other side closed the connection"));
+    stream.on("end", () => this.#inOrder(() => this.#note("the other side closed the connection")));
   }
 
   get hello(): MessageOf<"hello"> {
@@ -124,7 +135,7 @@ export class FramedLink implements Link {
     assert(this.#handle === null, "the link already has a receiver");
     this.#handle = handle;
     this.#drain();
-    this.#stream.resume();
+    if (this.#deferred === null) this.#stream.resume();
   }
 
   /** Routes certificate renewal requests to `renew` instead of the receiver. */
@@ -167,9 +178,20 @@ export class FramedLink implements Link {
   async sendData(message: MessageOf<"data">): Promise<boolean> {
     while (this.#part !== null) await this.#part;
     if (this.#reason !== null) return false;
-    this.#part = this.#write(message);
-    const sent = await this.#part;
-    return sent;
+    this.#sender ??= this.#createSender();
+    this.#part = (this.#sender?.send(message) ?? this.#write(message)).finally(() => {
+      this.#part = null;
+    });
+    return await this.#part;
+  }
+
+  #createSender(): CompressingSender | null {
+    const { compressor } = this.#options;
+    if (compressor === undefined || !this.supports("compression")) return null;
+    return new CompressingSender(this.#env.clock, compressor, {
+      write: (message) => this.#write(message),
+      ping: (number) => this.send({ type: "ping", number }),
+    });
   }
 
   close(reason: string): void {
@@ -189,13 +211,13 @@ export class FramedLink implements Link {
     this.close(reason);
   }
 
-  #write(message: MessageOf<"data">): Promise<boolean> {
+  #write(message: MessageOf<"data" | "compressed-data">): Promise<boolean> {
+    if (this.#reason !== null) return Promise.resolve(false);
     const stream = this.#stream;
     return new Promise((resolve) => {
       stream.cork();
-      stream.write(encodeDataHead(message));
-      stream.write(message.content, (error) => {
-        this.#part = null;
+      if (message.type === "data") stream.write(encodeDataHead(message));
+      stream.write(message.type === "data" ? message.content : encode(message), (error) => {
         // A completed write shows that the peer is alive, even if its pong is delayed.
         this.#heard = true;
         resolve(error === null || error === undefined);
@@ -204,10 +226,10 @@ export class FramedLink implements Link {
     });
   }
 
-  /** Dispatches received messages. Pauses the stream if there is no receiver yet. */
+  /** Dispatches received messages. Pauses the stream while they cannot be delivered. */
   #drain(): void {
     while (this.#reason === null) {
-      if (this.#hello !== null && this.#handle === null) {
+      if (this.#deferred !== null || (this.#hello !== null && this.#handle === null)) {
         this.#stream.pause();
         this.#decoder.keep();
         return;
@@ -237,7 +259,35 @@ export class FramedLink implements Link {
     else if (this.#hello === null) this.#onHello(message);
     else if (message.type === "ping") this.send({ type: "pong", number: message.number });
     else if (message.type === "renew" && this.#renew !== null) this.#renew(message);
-    else if (message.type !== "pong") this.#handle?.(message);
+    else if (message.type === "pong") this.#sender?.pong(message.number);
+    else if (message.type === "compressed-data") void this.#onCompressed(message);
+    else this.#handle?.(message);
+  }
+
+  async #onCompressed(message: MessageOf<"compressed-data">): Promise<void> {
+    if (!this.supports("compression")) {
+      this.close("malformed: compression was not negotiated");
+      return;
+    }
+    const deferred: (() => void)[] = [];
+    this.#deferred = deferred;
+    const content = await decompress(message.content, message.bytes).catch((error: unknown) => {
+      this.close(`malformed: ${errorMessage(error)}`);
+      return null;
+    });
+    this.#deferred = null;
+    if (content !== null && this.#reason === null) {
+      this.#handle?.({ type: "data", ...message.header, content });
+    }
+    this.#drain();
+    if (this.#deferred === null) this.#stream.resume();
+    for (const act of deferred) this.#inOrder(act);
+  }
+
+  /** Runs `act` once the messages that have arrived are delivered. */
+  #inOrder(act: () => void): void {
+    if (this.#deferred === null) act();
+    else this.#deferred.push(act);
   }
 
   #onFeatures({ names }: MessageOf<"features">): void {

@@ -5,7 +5,7 @@ export type {
   ControlMessage as Word,
 } from "./codec.ts";
 export { type ControlMessage, dataFieldsBytes, headBytes } from "./codec.ts";
-export { allFeatures, type Feature } from "./features.ts";
+export { allFeatures, type Feature, featuresOf } from "./features.ts";
 export { controlBytesMax, type Introduction, silenceMs } from "./framed-link.ts";
 export type { Dialer, ExpectedNode, Link, LinkServer, NodeRole } from "./link.ts";
 export { createLinkServer, type LinkServerDeps, type LinkServerOptions } from "./link-server.ts";

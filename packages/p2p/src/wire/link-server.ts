@@ -6,6 +6,7 @@ import { createServer, type Server, type TLSSocket } from "node:tls";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { NodeIdentity, Registrar } from "../identity/identity.ts";
 import { formatAddress, parseAddress } from "./address.ts";
+import { Compressor } from "./compressor.ts";
 import { negotiatingProtocol } from "./features.ts";
 import {
   type FramedLink,
@@ -15,7 +16,14 @@ import {
 } from "./framed-link.ts";
 import type { Link, LinkServer } from "./link.ts";
 import type { NodeId } from "./messages.ts";
-import { contextOptions, handshakeMs, linkOver, type Peer, peerOf } from "./tls-peer.ts";
+import {
+  contextOptions,
+  handshakeMs,
+  linkOver,
+  type Peer,
+  peerOf,
+  type TlsLinkOptions,
+} from "./tls-peer.ts";
 
 export interface LinkServerDeps {
   /** Called for each connection, because certificates are renewed. */
@@ -83,6 +91,7 @@ class Acceptor {
   /** Unauthenticated connections by remote address and port, oldest first. */
   readonly #arriving = new Map<string, Socket>();
   readonly #links = new Set<FramedLink>();
+  readonly #compressor: Compressor;
   #nodes = 0;
   #identity: NodeIdentity;
 
@@ -90,6 +99,7 @@ class Acceptor {
     this.#env = env;
     this.#connectionsMax = connectionsMax;
     this.#deps = deps;
+    this.#compressor = new Compressor(env);
     this.#identity = deps.identity();
     this.server = createServer({
       ...contextOptions(this.#identity),
@@ -168,8 +178,8 @@ class Acceptor {
     return reason === null ? peer : { type: "refused", reason };
   }
 
-  #linkOptions(): { readonly dialed: false; readonly introduction: Introduction } {
-    return { dialed: false, introduction: this.#deps.introduction() };
+  #linkOptions(): TlsLinkOptions {
+    return { dialed: false, introduction: this.#deps.introduction(), compressor: this.#compressor };
   }
 
   async #greet(link: FramedLink, then: () => void): Promise<void> {

@@ -27,6 +27,7 @@ export interface Link {
   /**
    * Sends part of a piece and resolves when the next part may follow, so at most one part delays a
    * control message. The caller may then reuse the content. Returns false if the link is closed.
+   * The link may compress the part, and the peer receives the original bytes.
    */
   sendData(message: MessageOf<"data">): Promise<boolean>;
   /**

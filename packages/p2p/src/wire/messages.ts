@@ -170,6 +170,17 @@ export type Message =
        */
       readonly content: Uint8Array;
     }
+  /** A `data` frame of `bytes` bytes, compressed. The link delivers it as a `data` message. */
+  | {
+      readonly type: "compressed-data";
+      readonly header: {
+        readonly channel: Channel;
+        readonly piece: PieceIndex;
+        readonly offset: number;
+      };
+      readonly bytes: number;
+      readonly content: Uint8Array;
+    }
   | { readonly type: "got"; readonly channel: Channel; readonly piece: PieceIndex }
   | { readonly type: "cancel"; readonly channel: Channel; readonly piece: PieceIndex }
   | { readonly type: "abort"; readonly channel: Channel; readonly piece: PieceIndex }

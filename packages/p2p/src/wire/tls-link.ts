@@ -12,6 +12,7 @@ import {
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { NodeIdentity } from "../identity/identity.ts";
 import { parseAddress } from "./address.ts";
+import { Compressor } from "./compressor.ts";
 import { negotiatingProtocol } from "./features.ts";
 import type { FramedLink, Introduction } from "./framed-link.ts";
 import type { Dialer, ExpectedNode } from "./link.ts";
@@ -30,6 +31,7 @@ export function createDialer(
   introduction: () => Introduction,
 ): Dialer {
   let cached: CachedContext | null = null;
+  const compressor = new Compressor(env);
   return {
     dial: async (address, expected, signal) => {
       // Hundreds of dials may share one signal. Each removes its listener when it ends.
@@ -45,6 +47,7 @@ export function createDialer(
       const link = linkOver(env, socket, peer.node, {
         dialed: true,
         introduction: introduction(),
+        compressor,
       });
       inlet.take = (chunk) => link.take(chunk);
       await greet(link, address, signal);

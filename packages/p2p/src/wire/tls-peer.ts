@@ -58,7 +58,7 @@ export function peerOf(env: Env, socket: TLSSocket): Peer {
   return { type: "node", node };
 }
 
-export interface TlsLinkOptions extends Pick<FramedLinkOptions, "dialed" | "only"> {
+export interface TlsLinkOptions extends Pick<FramedLinkOptions, "dialed" | "only" | "compressor"> {
   readonly introduction: Introduction;
 }
 

@@ -54,6 +54,12 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   take: { type: "take", channel, piece },
   pass: { type: "pass", channel },
   data: { type: "data", channel, piece, offset: 65_536, content: bytes },
+  "compressed-data": {
+    type: "compressed-data",
+    header: { channel, piece, offset: 0 },
+    bytes: 9,
+    content: bytes,
+  },
   got: { type: "got", channel, piece },
   cancel: { type: "cancel", channel, piece },
   abort: { type: "abort", channel, piece },

@@ -1,0 +1,135 @@
+// Compresses and decompresses the content of one data frame, with Brotli in Node's thread pool.
+//
+// On 64 KiB parts of a Debian system, Brotli at quality 1 shrinks data as much as deflate at level 1
+// (2.2 times) in half the CPU time, and gives up on random data fifteen times sooner.
+
+import { promisify } from "node:util";
+import type { Clock, Counter, Env } from "@sampan/env";
+import { FrameError } from "./fields.ts";
+import { dataBytesMax } from "./messages.ts";
+
+const quality = 1;
+/** The smallest window at this quality, 256 KiB. It bounds the memory of a decompression. */
+const windowBits = 18;
+/** The low four bits of a stream's first byte for that window (RFC 7932, section 9.1). */
+const windowHeader = 0b0011;
+/** With room for a whole frame, a job takes one trip to the thread pool. */
+const chunkSize = dataBytesMax + 1024;
+
+/** Frames that are compressed at once. Further ones are sent as they are, without waiting. */
+export const jobsMax = 4;
+/** A smaller saving is not worth the receiver's CPU time. */
+const savedShareMin = 1 / 16;
+
+/** The speed in bytes per millisecond that is assumed without a recent measurement. */
+const assumedSpeed = 80_000;
+const speedLifeMs = 10_000;
+/** The speed is the best recent one, because the others include waits for a CPU. */
+const speedDecay = 31 / 32;
+
+/** What happened to a frame on a link that supports compression. */
+export type Outcome = "compressed" | "incompressible" | "fast_link" | "busy";
+
+/** Shared by all links of a dialer or a server. */
+export class Compressor {
+  readonly #clock: Clock;
+  readonly #input: Counter;
+  readonly #saved: Counter;
+  #jobs = 0;
+  #speed = assumedSpeed;
+  #measuredMs = Number.NEGATIVE_INFINITY;
+
+  constructor({ clock, metrics }: Env) {
+    this.#clock = clock;
+    this.#input = metrics.counter("sampan_pieces_compression_bytes_total", {
+      help: "Piece bytes sent on links that support compression, before compression, by outcome.",
+      labels: ["outcome"],
+    });
+    this.#saved = metrics.counter("sampan_pieces_compression_saved_bytes_total", {
+      help: "Bytes that compression removed from the pieces sent to other nodes.",
+    });
+  }
+
+  /** Bytes of input per millisecond. */
+  get speed(): number {
+    return this.#clock.monotonic() - this.#measuredMs > speedLifeMs ? assumedSpeed : this.#speed;
+  }
+
+  /** Returns null if the content should be sent as it is. It must not change during the call. */
+  async compress(content: Uint8Array): Promise<Uint8Array | null> {
+    if (this.#jobs === jobsMax) {
+      this.count("busy", content.length);
+      return null;
+    }
+    const startMs = this.#clock.monotonic();
+    this.#jobs += 1;
+    const compressed = await compress(content).finally(() => {
+      this.#jobs -= 1;
+    });
+    const saved = content.length - compressed.length;
+    if (saved < content.length * savedShareMin) {
+      this.count("incompressible", content.length);
+      return null;
+    }
+    const endMs = this.#clock.monotonic();
+    const speed = content.length / Math.max(endMs - startMs, 0.1);
+    this.#speed = Math.max(speed, this.speed * speedDecay);
+    this.#measuredMs = endMs;
+    this.count("compressed", content.length);
+    this.#saved.add(saved);
+    return compressed;
+  }
+
+  count(outcome: Outcome, bytes: number): void {
+    this.#input.add(bytes, { outcome });
+  }
+}
+
+const sampleBytes = 1024;
+/** A random sample has 2,046 pairs of equal bytes, with a standard deviation of 45. */
+const equalPairsMin = 2_300;
+const counts = new Uint16Array(256);
+
+/**
+ * Returns false for short content, and for content whose bytes are distributed as evenly as those
+ * of compressed or encrypted data. It reads only a sample.
+ */
+export function looksCompressible(content: Uint8Array): boolean {
+  if (content.length < sampleBytes) return false;
+  const step = (content.length - 1) / sampleBytes;
+  counts.fill(0);
+  let equalPairs = 0;
+  for (let index = 0; index < sampleBytes; index += 1) {
+    const byte = content[Math.floor(index * step)] ?? 0;
+    const seen = counts[byte] ?? 0;
+    equalPairs += seen;
+    counts[byte] = seen + 1;
+  }
+  return equalPairs >= equalPairsMin;
+}
+
+let zlib: typeof import("node:zlib") | undefined;
+
+async function compress(content: Uint8Array): Promise<Buffer> {
+  zlib ??= await import("node:zlib");
+  const { BROTLI_PARAM_QUALITY, BROTLI_PARAM_LGWIN } = zlib.constants;
+  const params = { [BROTLI_PARAM_QUALITY]: quality, [BROTLI_PARAM_LGWIN]: windowBits };
+  return await promisify(zlib.brotliCompress)(content, { params, chunkSize });
+}
+
+/** Returns exactly `bytes` bytes, at most `dataBytesMax`, or throws FrameError. */
+export async function decompress(compressed: Uint8Array, bytes: number): Promise<Buffer> {
+  if (bytes < 1 || bytes > dataBytesMax) {
+    throw new FrameError(`invalid length for compressed data: ${bytes} bytes`);
+  }
+  if (((compressed[0] ?? 0) & 0x0f) !== windowHeader) {
+    throw new FrameError(`compressed data must have a window of ${windowBits} bits`);
+  }
+  zlib ??= await import("node:zlib");
+  const options = { maxOutputLength: bytes, chunkSize };
+  const content = await promisify(zlib.brotliDecompress)(compressed, options).catch(() => null);
+  if (content?.length !== bytes) {
+    throw new FrameError(`compressed data is corrupt or does not have ${bytes} bytes`);
+  }
+  return content;
+}
