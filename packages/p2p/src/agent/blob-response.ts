@@ -58,7 +58,9 @@ export async function sendBlob(
     response.writeHead(isPart ? 206 : 200, headers);
   };
   if (request.method === "GET" && range.start < range.end) {
-    const body = readBody(env, deps, { wanted, permission: permission.value, range }, signal);
+    const isOpenEnded = /-\s*$/.test(request.headers.range ?? "");
+    const read = { wanted, permission: permission.value, range, isOpenEnded };
+    const body = readBody(env, deps, read, signal);
     await sendBody(visit, writeHead, body);
   } else writeHead();
   response.end();

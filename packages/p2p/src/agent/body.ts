@@ -3,11 +3,11 @@
 // current offset, so the runtime sees one continuous stream. This is a hot path.
 
 import { type Env, errorCode, IoError } from "@sampan/env";
-import type { ByteRange } from "@sampan/oci/model";
 import type { Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Downloads } from "./downloads.ts";
 import type { Permission } from "./permissions.ts";
+import { type RangeRead, verifyCached } from "./range-reads.ts";
 
 export interface BodyDeps {
   readonly downloads: Pick<Downloads, "open" | "close">;
@@ -15,10 +15,9 @@ export interface BodyDeps {
   readonly hasSupernode: () => boolean;
 }
 
-export interface BodyRequest {
+export interface BodyRequest extends RangeRead {
   readonly wanted: BlobRequest;
   readonly permission: Permission;
-  readonly range: ByteRange;
 }
 
 const chunkBytes = 256 * 1024;
@@ -51,7 +50,7 @@ export async function* readBody(
   }
   let position = range.start;
   try {
-    for await (const chunk of readStored(deps, request, signal)) {
+    for await (const chunk of readStored(env, deps, request, signal)) {
       position += chunk.length;
       yield chunk;
     }
@@ -75,12 +74,15 @@ export async function* readBody(
 }
 
 async function* readStored(
+  { clock }: Env,
   { downloads, hasSupernode }: BodyDeps,
-  { permission, range, wanted }: BodyRequest,
+  request: BodyRequest,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
-  const download = await downloads.open(wanted, permission);
+  const { permission, range, wanted } = request;
+  const download = await downloads.open(wanted, permission, request);
   try {
+    await verifyCached(clock, download.membership, { range, timeoutMs: supernodeStallMs }, signal);
     const bufferBytes = Math.min(chunkBytes, range.end - range.start);
     let into = Buffer.allocUnsafe(bufferBytes);
     let other = Buffer.allocUnsafe(bufferBytes);

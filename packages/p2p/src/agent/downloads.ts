@@ -14,6 +14,7 @@ import { isFileId } from "../wire/file-id.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { Download } from "./download.ts";
 import type { Permission } from "./permissions.ts";
+import { planRead, type RangeRead } from "./range-reads.ts";
 
 export interface DownloadsDeps {
   readonly exchange: Pick<Exchange, "enter">;
@@ -51,7 +52,7 @@ export class Downloads {
    * `spoilt` if the registry is denylisted for this digest, `unproved` if the registry fails the
    * proof of possession, or an error of the piece store or the source.
    */
-  async open(wanted: BlobRequest, permission: Permission): Promise<Download> {
+  async open(wanted: BlobRequest, permission: Permission, part?: RangeRead): Promise<Download> {
     const { digest, registry } = wanted;
     if (this.#denylist.has(registry, digest)) {
       throw new IoError(
@@ -75,6 +76,8 @@ export class Downloads {
     }
     download.wanted = wanted;
     if (permission.ticket !== null) download.takeTicket(permission.ticket);
+    const hasTicket = permission.ticket !== null;
+    planRead(download.membership, { part: part ?? null, hasTicket, readers: download.readers });
     this.#allowSourceIfAlone(download);
     return download;
   }

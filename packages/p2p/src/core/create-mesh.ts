@@ -2,6 +2,7 @@
 
 import { answer, answerAll, onOffer, passHeld } from "./answers.ts";
 import { Chance } from "./chance.ts";
+import { onDemand, onPeerDemand } from "./demand.ts";
 import { FanOut } from "./fan-out.ts";
 import { idleUntil } from "./idle.ts";
 import type { Mesh, MeshAction, MeshEvent, MeshOptions, Ms, PeerNumber } from "./mesh.ts";
@@ -128,6 +129,10 @@ function handleSwarm(state: NodeState, swarm: Swarm, event: OfSwarm): void {
     case "urgent":
       swarm.urgent = event.piece;
       return;
+    case "demand":
+      onDemand(state, swarm, event);
+      answerAll(state, swarm);
+      return;
     case "rarest":
       swarm.hinted.fill(0);
       for (const piece of event.pieces) swarm.hinted[piece] = 1;
@@ -175,6 +180,9 @@ function handlePeer(state: NodeState, from: Neighbour, event: PeerEvent): void {
       onNews(state, from);
       answer(state, from);
       return;
+    case "peer-demand":
+      onPeerDemand(state, from, event);
+      return;
     case "offer":
       onOffer(state, from, event.piece);
       return;
@@ -212,7 +220,8 @@ function sweep(state: NodeState): void {
     answerAll(state, swarm);
     passHeld(state, swarm);
     seek(state, swarm);
-    if (!swarm.have.isFull) askSource(state, swarm);
+    // Pieces that this node reads from the source have no signed hash to verify them.
+    if (!swarm.have.isFull && !swarm.isOnDemand) askSource(state, swarm);
     if (state.now >= swarm.tellAt && !state.options.superSeeds) tellAll(state, swarm);
   }
   expireOutgoing(state);

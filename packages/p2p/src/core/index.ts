@@ -3,12 +3,14 @@
 export { createMesh } from "./create-mesh.ts";
 export { Introductions, type MemberNumber } from "./introductions.ts";
 export type {
+  Demand,
   Mesh,
   MeshAction,
   MeshEvent,
   MeshOptions,
   Ms,
   PeerNumber,
+  PieceRun,
   SwarmNumber,
 } from "./mesh.ts";
 export { type PieceIndex, PieceSet } from "./piece-set.ts";

@@ -37,6 +37,18 @@ export interface MeshOptions {
   readonly neighboursAim: number;
 }
 
+/** Consecutive pieces. */
+export interface PieceRun {
+  readonly first: PieceIndex;
+  readonly count: number;
+}
+
+/** Pieces that a node's readers need. The run may be empty, to change only the mode. */
+export interface Demand extends PieceRun {
+  /** True if the node takes only demanded pieces. Otherwise they merely come first. */
+  readonly only: boolean;
+}
+
 interface About {
   readonly swarm: SwarmNumber;
 }
@@ -70,6 +82,8 @@ export type MeshEvent =
   | (OfPiece & { readonly type: "corrupt" })
   /** A local reader is waiting for this piece, and will need the following ones next. */
   | (About & { readonly type: "urgent"; readonly piece: PieceIndex })
+  /** Local readers need these pieces, in addition to those demanded earlier. */
+  | (About & Demand & { readonly type: "demand" })
   /** The supernode's hint: the rarest pieces of the whole swarm, rarest first. */
   | (About & { readonly type: "rarest"; readonly pieces: readonly PieceIndex[] })
   /**
@@ -95,6 +109,7 @@ export type MeshEvent =
   | (With & { readonly type: "may-receive"; readonly mayReceive: boolean })
   | (With & { readonly type: "left" })
   | (With & { readonly type: "have"; readonly pieces: readonly PieceIndex[] })
+  | (With & Demand & { readonly type: "peer-demand" })
   /** The peer has an upload slot for this node. `piece` is null if any piece may be chosen. */
   | (With & { readonly type: "offer"; readonly piece: PieceIndex | null })
   /** The peer accepts an offer and requests this piece. */

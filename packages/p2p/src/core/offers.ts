@@ -1,6 +1,7 @@
 // Upload scheduling: chooses which neighbour gets the next offer. Accepted pieces are sent
 // immediately and concurrently.
 
+import { hasUnmetDemand } from "./demand.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
 import type { Ms } from "./mesh.ts";
 import { act, type NodeState, type Outgoing, type Uplink } from "./node-state.ts";
@@ -88,7 +89,7 @@ function flowsOf({ up, options }: NodeState, { have, unseeded }: Swarm): number 
 
 /** Returns a neighbour that needs a piece, or the time at which to scan again. */
 function pickReceiver(state: NodeState, swarm: Swarm): Neighbour | Ms {
-  const { neighbours, have } = swarm;
+  const { neighbours } = swarm;
   const looks = Math.min(neighbours.length, scanMax);
   let at = looks === 0 ? 0 : state.chance.below(neighbours.length);
   let best: Neighbour | null = null;
@@ -103,12 +104,17 @@ function pickReceiver(state: NodeState, swarm: Swarm): Neighbour | Ms {
       quietUntil = Math.min(quietUntil, one.quietUntil);
       continue;
     }
-    if (!have.hasMoreThan(one.have, promisedTo(one, state))) continue;
+    if (!needsOffer(state, one)) continue;
     candidates += 1;
     if (best === null || needOf(one) < needOf(best)) best = one;
   }
   if (best !== null) return best;
   return looks < neighbours.length ? Math.min(quietUntil, state.now + rescanMs) : quietUntil;
+}
+
+function needsOffer(state: NodeState, one: Neighbour): boolean {
+  if (one.isOnDemand) return hasUnmetDemand(one);
+  return one.swarm.have.hasMoreThan(one.have, promisedTo(one, state));
 }
 
 /** Limits offers to frequent passers: most neighbours seed the same hundreds of blobs. */
@@ -136,7 +142,7 @@ function offer(state: NodeState, to: Neighbour): void {
   const named = state.options.superSeeds ? pickToSeed(swarm, to, state.now) : noPiece;
   const piece = named === noPiece ? null : named;
   const untold = swarm.acquired.length - to.told;
-  const isWorthIt = swarm.have.isFull || untold * untoldShare >= swarm.have.count;
+  const isWorthIt = to.isOnDemand || swarm.have.isFull || untold * untoldShare >= swarm.have.count;
   if (piece === null && isWorthIt) tell(state, to);
   act(state, { type: "offer", swarm: swarm.number, peer, piece });
   if (to.offered.length === 0) to.offeredAt = state.now;
@@ -176,7 +182,9 @@ export function onPass(state: NodeState, from: Neighbour): void {
   const named = closeOffer(state, from);
   if (named === null) return;
   if (named !== noPiece) from.swarm.unseeded.unshift(named);
-  from.quietUntil = state.now + quietAfter(from.passes);
+  // An on-demand neighbour may be waiting for a piece that this node is about to get.
+  const quietMsLimit = from.isOnDemand ? quietMsMax : quietMsSated;
+  from.quietUntil = state.now + Math.min(quietAfter(from.passes), quietMsLimit);
   from.passes += 1;
 }
 

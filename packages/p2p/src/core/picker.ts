@@ -46,7 +46,9 @@ export function pickToTake(swarm: Swarm, from: Neighbour, chance: Chance): Piece
  * There is no read-ahead from a supernode, because the whole swarm would request the same pieces
  * from it. With 10% corrupt data that took 2.3 times the lower bound instead of 1.2.
  */
-function pickToRead({ urgent, wanted }: Swarm, { have, isSupernode }: Neighbour): PieceIndex {
+function pickToRead(swarm: Swarm, { have, isSupernode }: Neighbour): PieceIndex {
+  const { demanded, urgent, wanted } = swarm;
+  for (const piece of demanded) if (wanted.has(piece) && have.has(piece)) return piece;
   if (urgent < 0) return noPiece;
   const end = Math.min(urgent + (isSupernode ? 1 : readAhead), wanted.length);
   for (let piece = urgent; piece < end; piece++) {

@@ -1,6 +1,7 @@
 // Super-seeding: a supernode names the pieces it offers and sends each once before any twice, so
 // the swarm has a full copy after one copy's upload time. After that, receivers choose.
 
+import { takeDemanded } from "./demand.ts";
 import type { Ms } from "./mesh.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
@@ -20,8 +21,14 @@ export function pauseEnd({ have, unseeded, unowned, seededAt }: Swarm, width: nu
   return isOver ? 0 : seededAt + pauseMs;
 }
 
-/** Returns the next piece that no neighbour has or was promised, or `noPiece`. */
+/**
+ * Returns a piece that the neighbour asked for, or else the next one that no neighbour has or was
+ * promised, or `noPiece`. An on-demand neighbour chooses for itself.
+ */
 export function pickToSeed(swarm: Swarm, to: Neighbour, now: Ms): PieceIndex {
+  if (to.isOnDemand) return noPiece;
+  const demanded = takeDemanded(to);
+  if (demanded !== noPiece) return demanded;
   const { unseeded, have, owners } = swarm;
   for (let looked = unseeded.length; looked > 0; looked--) {
     const piece = unseeded.shift();

@@ -28,6 +28,10 @@ export interface Neighbour {
   passes: number;
   /** Pieces that it has requested but not yet acknowledged. */
   outgoing: number;
+  /** True if it takes only the pieces in `demanded`. */
+  isOnDemand: boolean;
+  /** Pieces that it asked for and has not received. Null until it asks for one. */
+  demanded: PieceSet | null;
 
   // Download state.
   /** Its offers that await a response, oldest first. Each is the named piece or `noPiece`. */
@@ -59,7 +63,7 @@ export class Swarm {
   readonly number: SwarmNumber;
   readonly pieceBytes: number;
   readonly have: PieceSet;
-  /** Pieces that are neither stored nor in flight. */
+  /** Pieces that are needed, and neither stored nor in flight. */
   readonly wanted: PieceSet;
   /** Pieces in order of arrival, for announcements. */
   readonly acquired: PieceIndex[] = [];
@@ -81,6 +85,10 @@ export class Swarm {
   arriving = 0;
   /** The piece that a reader is waiting for, or -1. */
   urgent: PieceIndex = -1;
+  /** Missing pieces of the ranges that readers asked for, oldest first. */
+  readonly demanded = new Set<PieceIndex>();
+  /** True if only the pieces in `demanded` are needed. */
+  isOnDemand = false;
   readonly source = { allowed: 0, reading: 0, askedAt: 0, pausedUntil: 0 };
   /** When to seek neighbours next, and how many there were at the last search. */
   readonly seeking = { nextAt: 0, everyMs: 0, found: -1 };
@@ -131,6 +139,8 @@ export class Swarm {
       quietUntil: 0,
       passes: 0,
       outgoing: 0,
+      isOnDemand: false,
+      demanded: null,
       held: [],
       heldSince: 0,
       incoming: 0,
@@ -157,6 +167,7 @@ export class Swarm {
 
   /** Records that a neighbour has a piece. */
   learn(neighbour: Neighbour, piece: PieceIndex): void {
+    neighbour.demanded?.delete(piece);
     if (neighbour.have.add(piece)) this.#countOwner(piece, 1);
   }
 
@@ -164,6 +175,7 @@ export class Swarm {
   acquire(piece: PieceIndex, now: Ms): boolean {
     if (!this.have.add(piece)) return false;
     this.wanted.delete(piece);
+    this.demanded.delete(piece);
     this.acquired.push(piece);
     this.unseeded.push(piece);
     this.progressAt = now;
@@ -201,7 +213,7 @@ export class Swarm {
   }
 
   wantAgain(piece: PieceIndex): void {
-    if (this.have.has(piece)) return;
+    if (this.have.has(piece) || (this.isOnDemand && !this.demanded.has(piece))) return;
     if (this.incoming.some((one) => one.piece === piece && !one.isLate)) return;
     this.wanted.add(piece);
   }

@@ -2,7 +2,7 @@
 // and writes links, verifies and stores pieces, feeds events to the mesh and performs its actions.
 // Its owner, the agent or the supernode, decides on authorization and peer discovery.
 
-import type { Mesh, PieceIndex, PieceSet } from "../core/index.ts";
+import type { Mesh, PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
 import type { Signer, Verifier } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { Dialer, Link } from "../wire/link.ts";
@@ -50,7 +50,7 @@ export interface ExchangeDeps {
    */
   readonly readSource: (
     membership: Membership,
-    pieces: { readonly first: PieceIndex; readonly count: number },
+    pieces: PieceRun,
     signal: AbortSignal,
   ) => Promise<void>;
 }
@@ -65,13 +65,14 @@ export interface ExchangeOptions {
 
 /**
  * A message between an agent and its supernode about a swarm. The exchange adds the channel. It
- * sends `seek` and `ask-source` itself, for the mesh; the owner sends the others with `tell`.
+ * sends `seek`, `ask-source` and `want` itself; the owner sends the others with `tell`.
  */
 export type TrackerMessage =
   | Omit<MessageOf<"seek">, "channel">
   | Omit<MessageOf<"peers">, "channel">
   | Omit<MessageOf<"ask-source">, "channel">
   | Omit<MessageOf<"grant-source">, "channel">
+  | Omit<MessageOf<"want">, "channel">
   | Omit<MessageOf<"progress">, "channel">;
 
 export interface SwarmBlob {
@@ -102,6 +103,19 @@ export interface Membership {
   tell(link: Link, word: TrackerMessage): void;
   /** Allows reading this many pieces from the source. Infinity allows all missing pieces. */
   allowSource(pieces: number): void;
+  /**
+   * Downloads these pieces and no others that were not asked for. It acts as `wantFirst` after
+   * `wantAll` or `allowSource(Infinity)`, or if a supernode cannot serve pieces on demand.
+   */
+  wantOnly(pieces: PieceRun): void;
+  /** Downloads these pieces first. A supernode reads them from the source out of order. */
+  wantFirst(pieces: PieceRun): void;
+  /** Downloads the whole blob, whatever is asked for later. */
+  wantAll(): void;
+  /** True while only the pieces that were asked for are downloaded. */
+  readonly isOnDemand: boolean;
+  /** Resolves when signed hashes have confirmed those of the pieces that are stored. See `wait`. */
+  confirm(pieces: PieceRun, signal: AbortSignal): Promise<void>;
   /**
    * Prioritizes the piece and those after it, and resolves when it is stored. Rejects with the
    * signal's reason, the piece store's error, or one of these IoErrors:

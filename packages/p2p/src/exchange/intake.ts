@@ -3,7 +3,8 @@
 //
 // A piece that a supernode sends without a hash is not hashed: TLS authenticates the sender, and
 // the whole digest is checked at the end. If a signed hash exists, the piece is always checked. The
-// supernode's disk may have corrupted it, and peers would ban this node for forwarding it.
+// supernode's disk may have corrupted it, and peers would ban this node for forwarding it. An
+// on-demand download has no final check, so it always waits for the hash.
 
 import { hash as hashOf } from "node:crypto";
 import { type Env, errorMessage } from "@sampan/env";
@@ -21,6 +22,7 @@ export interface IntakeDeps {
   readonly held: HeldBlob;
   readonly proofs: Proofs;
   readonly hashExchange: HashExchange;
+  readonly isOnDemand: () => boolean;
   readonly tell: (event: MeshEvent) => void;
   readonly use: (work: Promise<void>) => Promise<void>;
   readonly stored: (arrived: ArrivedPiece) => void;
@@ -55,7 +57,8 @@ export class Intake {
       this.#deps.end(arrived);
       return;
     }
-    if (session.peer.link.role === "supernode" && !proofs.hasHash(piece)) {
+    const isTrusted = session.peer.link.role === "supernode" && !this.#deps.isOnDemand();
+    if (isTrusted && !proofs.hasHash(piece)) {
       void this.#store(arrived, null);
       return;
     }

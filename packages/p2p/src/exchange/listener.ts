@@ -100,6 +100,9 @@ export class Listener {
       case "ask-hashes":
         if (session.mayLearn) swarm.hashes.asked(session, message);
         break;
+      case "want":
+        this.#want(swarm, session, message);
+        break;
       case "void":
         if (session.peer.link.role === "supernode") swarm.takenBack();
         break;
@@ -120,6 +123,17 @@ export class Listener {
     }
     peer.link.send({ type: "abort", channel: swarm.number, piece });
     this.#deps.tell({ type: "pass", ...about });
+  }
+
+  #want(swarm: Swarm, { peer, mayReceive }: PeerSession, message: MessageOf<"want">): void {
+    const { first, count, only } = message;
+    if (first + count > swarm.held.have.length) {
+      this.#deps.peers.ban(peer, noSuchPiece);
+      return;
+    }
+    const about = { swarm: swarm.number, peer: peer.number };
+    this.#deps.tell({ type: "peer-demand", ...about, first, count, only });
+    if (mayReceive) this.#deps.word(swarm, peer.link, message);
   }
 
   #abort(session: PeerSession, { piece }: MessageOf<"abort">): void {

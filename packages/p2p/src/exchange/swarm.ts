@@ -2,10 +2,18 @@
 
 import { createHash } from "node:crypto";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import type { MeshEvent, PeerNumber, PieceIndex, PieceSet, SwarmNumber } from "../core/index.ts";
+import type {
+  MeshEvent,
+  PeerNumber,
+  PieceIndex,
+  PieceRun,
+  PieceSet,
+  SwarmNumber,
+} from "../core/index.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { Link } from "../wire/link.ts";
 import type { MessageOf, PeerAddress } from "../wire/messages.ts";
+import { Demands } from "./demands.ts";
 import type {
   ExchangeDeps,
   Membership,
@@ -52,6 +60,9 @@ export class Swarm implements Membership, TransferHost {
   readonly #deps: SwarmDeps;
   readonly #traffic = { peer: 0, supernode: 0, source: 0, sent: 0 };
   readonly #readers = new Readers();
+  /** Readers that are waiting for the signed hash of a stored piece. */
+  readonly #confirming = new Readers();
+  readonly #demands: Demands;
   readonly #lateHashes: LateHashes;
   readonly #leaving = new AbortController();
   /** Messages queued while no supernode was in the swarm. */
@@ -82,11 +93,14 @@ export class Swarm implements Membership, TransferHost {
       lacking: deps.signer === null ? null : (piece) => this.#hashLate(piece),
     });
     this.#lateHashes = new LateHashes(env, held, (piece) => this.hashes.answer(piece));
+    const { proofs, sessions } = this;
+    this.#demands = new Demands({ swarm: number, proofs, sessions, tell: deps.tell });
     this.intake = new Intake(env, {
       swarm: number,
       held,
       proofs: this.proofs,
       hashExchange: this.hashes,
+      isOnDemand: () => this.isOnDemand,
       tell: deps.tell,
       end: deps.end,
       use: (work) => this.use(work),
@@ -131,7 +145,31 @@ export class Swarm implements Membership, TransferHost {
   }
 
   allowSource(pieces: number): void {
+    if (pieces === Number.POSITIVE_INFINITY) this.wantAll();
     this.#deps.tell({ type: "source-allowed", swarm: this.number, pieces });
+  }
+
+  wantOnly(pieces: PieceRun): void {
+    this.#demands.wantOnly(pieces);
+  }
+
+  wantFirst(pieces: PieceRun): void {
+    this.#demands.wantFirst(pieces);
+  }
+
+  wantAll(): void {
+    this.#demands.wantAll();
+  }
+
+  get isOnDemand(): boolean {
+    return this.#demands.isOnDemand;
+  }
+
+  async confirm({ first, count }: PieceRun, signal: AbortSignal): Promise<void> {
+    for (let piece = first; piece < first + count; piece++) {
+      if (this.#hasLeft) throw this.#leaving.signal.reason;
+      if (this.proofs.withheld.has(piece)) await this.#confirming.wait(piece, signal);
+    }
   }
 
   wait(piece: PieceIndex, signal: AbortSignal): Promise<void> {
@@ -140,6 +178,7 @@ export class Swarm implements Membership, TransferHost {
     const stored = this.#readers.wait(piece, signal);
     // The owner may have found the piece corrupt, which the mesh has not seen yet.
     this.lost(piece);
+    this.#demands.need(piece);
     if (this.#readers.oldest === piece) this.#hurry(piece);
     return stored;
   }
@@ -210,8 +249,9 @@ export class Swarm implements Membership, TransferHost {
 
   // Peer messages.
 
-  /** Called when a session starts. Sends the queued requests if the peer is a supernode. */
+  /** Called when a session starts. Sends the requests that are still open. */
   joined(session: PeerSession): void {
+    this.#demands.joined(session);
     if (session.peer.link.role !== "supernode") return;
     for (const trackerMessage of this.#unasked.values()) this.askSupernode(trackerMessage);
     this.#unasked.clear();
@@ -292,7 +332,7 @@ export class Swarm implements Membership, TransferHost {
   #setFree(): void {
     const free = this.proofs.confirmed();
     if (free !== null) {
-      this.tellHave(this.sessions.keys(), free);
+      this.#share(free);
       return;
     }
     const message = `stored pieces of ${this.held.digest} do not match their signed hashes; blob deleted`;
@@ -300,8 +340,14 @@ export class Swarm implements Membership, TransferHost {
     this.#end(new IoError("spoilt", message));
   }
 
+  #share(confirmed: readonly PieceIndex[]): void {
+    this.tellHave(this.sessions.keys(), confirmed);
+    for (const piece of confirmed) this.#confirming.wake(piece);
+  }
+
   #storedFrom({ session: { peer }, piece, content }: ArrivedPiece): void {
     this.proofs.setFree(piece);
+    this.#confirming.wake(piece);
     this.count(peer.link.role === "supernode" ? "supernode" : "peer", content.byteLength);
     this.#stored(piece, peer.number);
   }
@@ -343,7 +389,7 @@ export class Swarm implements Membership, TransferHost {
       this.#end(new IoError("spoilt", message));
       return;
     }
-    this.tellHave(this.sessions.keys(), this.proofs.setAllFree());
+    this.#share(this.proofs.setAllFree());
     this.#settleComplete(true);
   }
 
@@ -390,6 +436,7 @@ export class Swarm implements Membership, TransferHost {
     this.#lateHashes.stop();
     this.#deps.left(this);
     this.#readers.failAll(reason);
+    this.#confirming.failAll(reason);
     this.#settleComplete(false);
     this.#releaseUnused();
   }

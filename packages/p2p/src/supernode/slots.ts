@@ -17,8 +17,16 @@ export class Slots {
   #takenCount = 0;
   readonly #waiting: Waiting[] = [];
 
+  #express: Slots | null = null;
+
   constructor(options: SlotsOptions) {
     this.#options = options;
+  }
+
+  /** As many slots again, for short urgent work that must not queue behind long work. */
+  get express(): Slots {
+    this.#express ??= new Slots(this.#options);
+    return this.#express;
   }
 
   /** Waits for a slot, runs `work`, and frees the slot. */

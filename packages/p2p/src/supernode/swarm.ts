@@ -116,6 +116,8 @@ export class Swarm {
       const isBarred = isDelayed || isFileId(this.membership.held.digest);
       const pieces = isBarred ? 0 : this.#budget.grant(trackerMessage.pieces, fails, now);
       this.membership.tell(link, { type: "grant-source", pieces });
+    } else if (trackerMessage.type === "want") {
+      this.#sourceFetch.hurry(trackerMessage, this.#ending.signal);
     } else if (trackerMessage.type === "progress") {
       this.#deps.onReceived(link, this.#statistics.note(link, trackerMessage, now, link.node));
     }

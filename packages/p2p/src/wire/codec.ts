@@ -133,6 +133,7 @@ const forms: Forms<ControlMessage> = {
     bytes: u32,
     content: bytes(dataBytesMax),
   }),
+  want: form(55, { channel, first: piece, count: u32, only: flag }),
 
   seek: form(50, { channel }),
   peers: form(51, {

@@ -206,6 +206,17 @@ export type Message =
       readonly count: number;
     }
   /**
+   * The sender's readers need `count` pieces from `first` on. With `only`, it takes no pieces but
+   * those that it has asked for. Requires the feature `want`.
+   */
+  | {
+      readonly type: "want";
+      readonly channel: Channel;
+      readonly first: PieceIndex;
+      readonly count: number;
+      readonly only: boolean;
+    }
+  /**
    * A supernode revokes its signed hashes, because the registry's content did not match the digest.
    * Receivers delete the blob unless they have verified its digest.
    */

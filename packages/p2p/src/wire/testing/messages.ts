@@ -84,6 +84,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     ticket: bytes,
   },
   void: { type: "void", channel },
+  want: { type: "want", channel, first: piece, count: 2, only: true },
   seek: { type: "seek", channel },
   peers: {
     type: "peers",

@@ -1,0 +1,52 @@
+// The positions of a blob's concurrent source reads, so that no two of them read the same piece.
+
+import type { PieceIndex } from "../core/index.ts";
+
+/** One source read of the pieces from `first` up to `end`. */
+export interface Cursor {
+  readonly first: PieceIndex;
+  readonly end: PieceIndex;
+  /** Monotonic time at which the read began. */
+  readonly startedMs: number;
+  /** The piece being read. */
+  next: PieceIndex;
+}
+
+/** A piece that a running read will reach within this time is not worth another request. */
+const soonMs = 500;
+
+export class ReadCursors {
+  readonly #cursors = new Set<Cursor>();
+
+  open(first: PieceIndex, end: PieceIndex, nowMs: number): Cursor {
+    const cursor = { first, end, startedMs: nowMs, next: first };
+    this.#cursors.add(cursor);
+    return cursor;
+  }
+
+  close(cursor: Cursor): void {
+    this.#cursors.delete(cursor);
+  }
+
+  /** True if a read has this piece ahead of it. */
+  covers(piece: PieceIndex): boolean {
+    return this.#some(({ next, end }) => next <= piece && piece < end);
+  }
+
+  isReading(piece: PieceIndex): boolean {
+    return this.#some(({ next, end }) => next === piece && piece < end);
+  }
+
+  /** True if a read will reach the piece soon, at its speed so far. */
+  reachesSoon(piece: PieceIndex, nowMs: number): boolean {
+    return this.#some(({ first, next, end, startedMs }) => {
+      const pieceMs = (nowMs - startedMs) / (next - first + 1);
+      return next <= piece && piece < end && (piece - next) * pieceMs <= soonMs;
+    });
+  }
+
+  #some(matches: (cursor: Cursor) => boolean): boolean {
+    for (const cursor of this.#cursors) if (matches(cursor)) return true;
+    return false;
+  }
+}
