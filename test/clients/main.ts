@@ -24,6 +24,7 @@ import { replication } from "./replication/replication.ts";
 import { scan } from "./scan/scan.ts";
 import { goes, runSuite, type Score } from "./suite.ts";
 import { agent } from "./swarm/agent.ts";
+import { dfget } from "./swarm/dfget.ts";
 import { dockerEngine } from "./swarm/docker-engine.ts";
 import { trust } from "./trust/trust.ts";
 
@@ -31,7 +32,7 @@ const clients: readonly Client[] = [
   ...[skopeo, podman, buildah, ctr, cri, docker],
   ...[crane, oras, helm, regctl],
   ...[goClient, harborCli],
-  ...[agent, dockerEngine],
+  ...[agent, dockerEngine, dfget],
   scan,
   trust,
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
@@ -47,6 +48,7 @@ const usage = `usage: npm run clients -- [NAME…] [--except NAME] [--way WAY] [
 
 Clients: ${clients.map((client) => client.name).join(", ")}.
 By default all of them run. The name kv selects all clients of the key-value store.
+The name dfget downloads files from HTTP, FTP and S3 servers, directly and through the swarm.
 The name scan compares the findings for a Debian image with Trivy's, and tests the pull gate.
 The name trust signs images with cosign and notation-go, and tests the signature gate.
 The name portal drives Chromium through the web portal.

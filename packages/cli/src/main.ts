@@ -35,6 +35,7 @@ import { addKeygen } from "./artifact/keygen.ts";
 import { addSignAndVerify } from "./artifact/signing-options.ts";
 import { addCompletion } from "./completion.ts";
 import { CommandFailure } from "./failure.ts";
+import { addGet, defineGet } from "./get/get.ts";
 import { addKv } from "./host/kv.ts";
 import { addResetPassword } from "./host/reset-password.ts";
 import { addServe } from "./host/serve.ts";
@@ -55,7 +56,19 @@ export async function main(argv: readonly string[], terminal: Terminal): Promise
     await createProgram(terminal).parseAsync(helpLast(argv), { from: "user" });
     return 0;
   } catch (error) {
-    return exitCodeOf(error, escapingTerminal(terminal));
+    return exitCodeOf(error, escapingTerminal(terminal), "sampan");
+  }
+}
+
+/** Runs the `dfget` program, which is `sampan get` under its own name. */
+export async function dfgetMain(argv: readonly string[], unescaped: Terminal): Promise<number> {
+  const terminal = escapingTerminal(unescaped);
+  try {
+    const program = defineGet(createRoot("dfget", terminal), terminal, "dfget");
+    await program.parseAsync([...argv], { from: "user" });
+    return 0;
+  } catch (error) {
+    return exitCodeOf(error, terminal, "dfget");
   }
 }
 
@@ -67,12 +80,18 @@ function helpLast(argv: readonly string[]): string[] {
 
 export function createProgram(unescaped: Terminal): Command {
   const terminal = escapingTerminal(unescaped);
-  const program = new Command("sampan");
-  program
+  const program = createRoot("sampan", terminal)
     .description(
       "Sampan is a container registry, a P2P image distribution system and a distributed " +
         "key-value store.",
     )
+    .addHelpText("after", examples);
+  addCommands(program, terminal);
+  return program;
+}
+
+function createRoot(name: string, terminal: Terminal): Command {
+  return new Command(name)
     .version(readVersion(), "-V, --version", "print the version")
     .helpOption("-h, --help", "show help")
     .configureHelp({
@@ -83,12 +102,9 @@ export function createProgram(unescaped: Terminal): Command {
     .configureOutput({
       writeOut: (text) => terminal.out(text),
       writeErr: (text) => terminal.err(text),
-      outputError: (text, write) => write(`sampan: ${oneLine(text)}\n`),
+      outputError: (text, write) => write(`${name}: ${oneLine(text)}\n`),
     })
-    .exitOverride()
-    .addHelpText("after", examples);
-  addCommands(program, terminal);
-  return program;
+    .exitOverride();
 }
 
 const termColumnsMax = 30;
@@ -120,6 +136,8 @@ function addCommands(program: Command, terminal: Terminal): void {
   for (const noun of [tagNoun, labelNoun]) addNoun(program, terminal, noun);
   for (const noun of [scanNoun, allowlistNoun, vexNoun, sbomNoun]) addNoun(program, terminal, noun);
   addKeygen(addNoun(program, terminal, trustNoun), terminal);
+  program.commandsGroup("Files:");
+  addGet(program, terminal);
   program.commandsGroup("Access control:");
   addResetPassword(addNoun(program, terminal, userNoun), terminal);
   for (const noun of [memberNoun, robotNoun, tokenNoun]) addNoun(program, terminal, noun);
@@ -144,20 +162,20 @@ Examples:
 Run any command with --help for details, or see docs/reference/commands.md.
 Settings are described in docs/reference/configuration.md.`;
 
-function exitCodeOf(error: unknown, terminal: Terminal): number {
+function exitCodeOf(error: unknown, terminal: Terminal, name: string): number {
   // Commander prints its own errors, but not those that an action throws while parsing a value.
-  if (error instanceof InvalidArgumentError) terminal.err(`sampan: ${error.message}\n`);
+  if (error instanceof InvalidArgumentError) terminal.err(`${name}: ${error.message}\n`);
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
   if (error instanceof CommandFailure) {
     const message = asCalledHere(error.message, terminal);
-    for (const line of message.split("\n")) terminal.err(`sampan: ${line}\n`);
+    for (const line of message.split("\n")) terminal.err(`${name}: ${line}\n`);
     return error.exitCode;
   }
   // An error with a code is an IO failure that its message explains. Any other is a bug, so print
   // the stack.
   const explained = errorCode(error) !== null || !hasStack(error);
   const told = explained ? asCalledHere(errorMessage(error), terminal) : error.stack;
-  terminal.err(`sampan: ${told}\n`);
+  terminal.err(`${name}: ${told}\n`);
   return 1;
 }
 

@@ -1,14 +1,15 @@
 // Runs the command line in the real process: streams, prompts and signals. bin/sampan.cjs imports
-// this file.
+// this file, also for bin/dfget.cjs.
 
 import { setMaxListeners } from "node:events";
+import { basename } from "node:path";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { decodeText } from "@sampan/env/parse";
 import { cloneDirectory } from "./clone.ts";
 import { CommandFailure } from "./failure.ts";
 import { readAll } from "./input.ts";
-import { main } from "./main.ts";
+import { dfgetMain, main } from "./main.ts";
 import { detectProgram } from "./program-name.ts";
 import { inputBytesMax, type Terminal } from "./terminal.ts";
 
@@ -31,8 +32,11 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
 const words = process.argv.slice(2);
 const shown = words.map((word) => word.replace(/join_.+/, "join_…"));
 if (shown.join() !== words.join()) process.title = ["sampan", ...shown].join(" ");
+const isDfget = basename(process.argv[1] ?? "") === "dfget.cjs";
+// A download's URL, headers and storage keys may all be secret.
+if (isDfget || words[0] === "get") process.title = isDfget ? "dfget" : "sampan get";
 
-const code = await main(process.argv.slice(2), createTerminal());
+const code = await (isDfget ? dfgetMain : main)(words, createTerminal());
 // Flush before exiting: a pipe buffers only 64 KiB until its reader catches up.
 await Promise.all([process.stdout, process.stderr].map(written));
 // Do not wait for idle workers and keepalive connections.

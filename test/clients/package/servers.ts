@@ -1,8 +1,8 @@
 // Starts the servers of an installed package and sends an image through them.
 
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
-import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { inspect } from "node:util";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { randomImage, seededRandom } from "@sampan/oci/testing";
@@ -79,6 +79,11 @@ export async function checkWithoutAddon(installed: Installation): Promise<void> 
     const mirror = await freeAddress();
     await serve([...joinArgs, "--listen", mirror, "--pieces-listen", await freeAddress()]);
     await pull(mirror, `?ns=${registry.host}`);
+
+    const dfget = { ...shell, program: join(dirname(shell.program), "dfget") };
+    const url = `http://${registry.host}/api/v2.0/ping`;
+    match(await finish(dfget, [url, "--agent", mirror]), /through the agent/);
+    equal(readFileSync(join(shell.home, "ping"), "utf8"), "Pong");
   } finally {
     for (const server of servers) await server.stop();
   }

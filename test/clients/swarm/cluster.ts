@@ -124,13 +124,17 @@ export interface Supernode {
 }
 
 /** Starts a standalone supernode, which works with any registry. */
-export async function startSupernode(folder: string): Promise<Supernode> {
+export async function startSupernode(
+  folder: string,
+  variables: Readonly<Record<string, string>> = {},
+): Promise<Supernode> {
   await mkdir(folder);
   const listen = await freeAddress();
   const adminListen = await freeAddress();
   const environment = {
     SAMPAN_DATA: join(folder, "data"),
     SAMPAN_SUPERNODE_LISTEN: listen,
+    ...variables,
   };
   const nodeOptions = { adminListen, environment, logFile: join(folder, "supernode.log") };
   const start = () => startNode(["serve", "supernode"], nodeOptions);

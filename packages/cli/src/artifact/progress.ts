@@ -125,7 +125,7 @@ interface Bar {
   readonly still: number;
 }
 
-function barLine(name: string, { bytes, of, ms, still }: Bar): string {
+export function barLine(name: string, { bytes, of, ms, still }: Bar): string {
   const share = of === 0 ? 1 : Math.min(bytes / of, 1);
   const full = Math.floor(share * barColumns);
   const bar = `${"=".repeat(full)}${" ".repeat(barColumns - full)}`;

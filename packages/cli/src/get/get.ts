@@ -1,0 +1,73 @@
+// The flags and help of `sampan get`, which is also the `dfget` program. The flags have the names
+// and meanings of Dragonfly's dfget.
+
+import { type Command, Option } from "commander";
+import type { Terminal } from "../terminal.ts";
+import type { GetFlags } from "./request.ts";
+
+export function addGet(program: Command, terminal: Terminal): void {
+  const get = program.command("get").summary("download a file through the swarm (also: dfget)");
+  defineGet(get, terminal, "sampan get");
+}
+
+/** `name` is the command as the user types it. */
+export function defineGet(command: Command, terminal: Terminal, name: string): Command {
+  const append = (text: string, before: readonly string[] = []) => [...before, text];
+  return (
+    command
+      .description(
+        "Download a file from an HTTP, HTTPS, FTP, FTPS or S3 source. The download goes through " +
+          "this node's agent if there is one, else through a temporary peer if --supernode is " +
+          "given, else directly to the source. Run the same command again to resume it.",
+      )
+      .argument("[URL]", "the file, or a directory if it ends with a slash")
+      .option("-O, --output <PATH>", "where to save it (default: its name in the URL)")
+      .option("--overwrite", "replace the output if it exists")
+      .option("--digest <DIGEST>", "verify the file: sha256:HEX, or sha512, sha1, md5 or crc32")
+      .option("-H, --header <HEADER>", "send 'Name: value' to the source; repeatable", append)
+      .option(
+        "--filtered-query-param <NAME>",
+        "a query parameter that does not change the content, such as a signature; repeatable",
+        append,
+      )
+      .option("--timeout <DURATION>", "time limit for each file, or 0 for none (default: 2h)")
+      .option("--rate-limit <SIZE>", "maximum bytes per second, such as 20MiB")
+      .option("--connections <N>", "connections per file directly to the source (default: 4)")
+      .option("--no-progress", "do not show a progress bar")
+      .optionsGroup("Directories:")
+      .option("-r, --recursive", "download all files under the URL")
+      .option("--max-files <N>", "refuse a directory with more files (default: 100)")
+      .option("--max-concurrent-requests <N>", "files to download at once (default: 5)")
+      .optionsGroup("Swarm:")
+      .option("--agent <ADDRESS>", "HOST:PORT of the agent, or off (default: 127.0.0.1:4001)")
+      .option("--supernode <ADDRESS>", "HOST:PORT to join if there is no agent; repeatable", append)
+      .option("--token <TOKEN>", "join token for --supernode [SAMPAN_JOIN_TOKEN]")
+      .option("--disable-back-to-source", "fail if the swarm cannot supply the file")
+      .optionsGroup("S3:")
+      .option("--storage-endpoint <URL>", "endpoint of an S3-compatible service")
+      .option("--storage-region <REGION>", "region of the bucket")
+      .option("--storage-access-key-id <ID>", "access key ID")
+      .option("--storage-access-key-secret <SECRET>", "secret access key")
+      .option("--storage-session-token <TOKEN>", "session token of temporary credentials")
+      .optionsGroup("Options:")
+      // The first version of Dragonfly spells the URL and the output like this.
+      .addOption(new Option("-u, --url <URL>").hideHelp())
+      .addOption(new Option("-o <PATH>").hideHelp().conflicts("output"))
+      .addHelpText("after", examples(name))
+      .action(async (url: string | undefined, flags: GetFlags) => {
+        const { runGet } = await import("./run.ts");
+        await runGet(terminal, url, flags);
+      })
+  );
+}
+
+function examples(name: string): string {
+  return `
+Most flags can also be set in the environment: --storage-region is
+DFGET_STORAGE_REGION. See docs/guides/dfget.md.
+
+Examples:
+  ${name} https://example.com/model.bin -O model.bin --digest sha256:…
+  ${name} s3://models/v3/ -O models --recursive
+  ${name} ftp://example.com/a.iso --supernode s1:8002 --token join_…`;
+}

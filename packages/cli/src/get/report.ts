@@ -1,0 +1,102 @@
+// Reports the downloads of `dfget`: a line for each finished file on standard output and, on a
+// terminal, a bar for each active one on standard error.
+
+import { basename } from "node:path";
+import type { Clock, Timer } from "@sampan/env";
+import type { DfgetObserver } from "@sampan/server/dfget";
+import { barLine, formatBytes } from "../artifact/progress.ts";
+import { printable } from "../output.ts";
+import type { Terminal } from "../terminal.ts";
+
+export interface Report extends DfgetObserver {
+  readonly counts: { readonly files: number; readonly failed: number };
+  /** Erases the bars. */
+  close(): void;
+}
+
+export interface ReportOptions {
+  readonly clock: Pick<Clock, "monotonic" | "timer">;
+  /** The URL, without its secrets. */
+  readonly source: string;
+  readonly showsProgress: boolean;
+}
+
+interface Active {
+  readonly of: number | null;
+  readonly resumed: number;
+  readonly since: number;
+  bytes: number;
+}
+
+const frameMs = 100;
+const barsMax = 8;
+const nameColumns = 19;
+
+export function createReport(terminal: Terminal, options: ReportOptions): Report {
+  const { clock } = options;
+  const raw = terminal.unescaped ?? terminal;
+  const counts = { files: 0, failed: 0 };
+  const active = new Map<string, Active>();
+  let frame: Timer | null = null;
+  let drawn = 0;
+
+  const erase = (): void => {
+    if (drawn > 0) raw.err(`\u001b[${drawn}A\r\u001b[J`);
+    drawn = 0;
+  };
+  const draw = (): void => {
+    // A terminal that does not know its width reports 0.
+    const width = terminal.errorColumns() || 80;
+    const lines = [...active].slice(0, barsMax).map(([output, { bytes, of, resumed, since }]) => {
+      // Only ASCII has a known width, and a line that wraps cannot be erased.
+      const name = basename(output)
+        .replace(/[^ -~]/gu, "?")
+        .slice(0, nameColumns);
+      if (of === null) return `${name}  ${formatBytes(bytes)}`;
+      return barLine(name, { bytes, of, ms: clock.monotonic() - since, still: resumed });
+    });
+    erase();
+    raw.err(lines.map((line) => `${line.slice(0, width - 1)}\n`).join(""));
+    drawn = lines.length;
+    frame = clock.timer(frameMs, draw);
+  };
+  const say = (stream: "out" | "err", line: string): void => {
+    erase();
+    terminal[stream](`${printable(line)}\n`);
+  };
+
+  return {
+    counts,
+    planned: (files, route) => {
+      counts.files = files;
+      const what = files === 1 ? options.source : `${files} files of ${options.source}`;
+      say("err", `downloading ${what} ${route}`);
+      if (options.showsProgress && terminal.errorColumns() !== null) draw();
+    },
+    observe: (output) => ({
+      started: (of, resumed) => {
+        if (resumed > 0) say("err", `resuming ${output} after ${formatBytes(resumed)}`);
+        active.set(output, { of, resumed, bytes: resumed, since: clock.monotonic() });
+      },
+      received: (bytes) => {
+        const download = active.get(output);
+        if (download !== undefined) download.bytes += bytes;
+      },
+      notice: (message) => say("err", `${output}: ${message}`),
+    }),
+    finished: (output, outcome) => {
+      active.delete(output);
+      if (outcome.kind === "saved") say("out", `saved ${output} (${formatBytes(outcome.bytes)})`);
+      else if (outcome.kind === "exists") {
+        say("out", `skipped ${output}: it exists; use --overwrite to replace it`);
+      } else {
+        counts.failed += 1;
+        say("err", `cannot download ${output}: ${outcome.reason}`);
+      }
+    },
+    close: () => {
+      frame?.cancel();
+      erase();
+    },
+  };
+}

@@ -1,0 +1,46 @@
+// Classifies the failures of a source, and paces the retries of those that may pass.
+
+import { type Clock, errorCode, IoError, type Result } from "@sampan/env";
+import type { Refusal } from "../source/source.ts";
+
+/** The limit on consecutive attempts that receive nothing. */
+export const attemptsMax = 5;
+const backoffFirstMs = 250;
+
+const transientStatuses = new Set([408, 429, 500, 502, 503, 504]);
+const networkCodes = new Set(["unreachable", "stalled", "interrupted"]);
+
+/** Throws a refusal as IoError `unavailable` if a retry may help, and otherwise as `refused`. */
+export function accepted<Value>(answer: Result<Value, Refusal>): Value {
+  if (answer.ok) return answer.value;
+  const { status, message } = answer.error;
+  const remedy = status === 401 ? "; pass credentials with --header or in the URL" : "";
+  throw new IoError(transientStatuses.has(status) ? "unavailable" : "refused", message + remedy);
+}
+
+export function isNetworkFailure(error: unknown): boolean {
+  return networkCodes.has(errorCode(error) ?? "");
+}
+
+export function isTransient(error: unknown): boolean {
+  return isNetworkFailure(error) || errorCode(error) === "unavailable";
+}
+
+export function backOff(clock: Clock, failures: number, signal: AbortSignal): Promise<void> {
+  return clock.sleep(backoffFirstMs * 2 ** (failures - 1), signal);
+}
+
+export async function withRetries<Value>(
+  clock: Clock,
+  signal: AbortSignal,
+  attempt: () => Promise<Value>,
+): Promise<Value> {
+  for (let failures = 1; ; failures++) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!isTransient(error) || failures === attemptsMax) throw error;
+      await backOff(clock, failures, signal);
+    }
+  }
+}

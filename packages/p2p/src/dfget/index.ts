@@ -1,0 +1,15 @@
+// Public API of the downloader behind `dfget`.
+
+export { type FileDigest, parseFileDigest } from "./digest.ts";
+export {
+  type Download,
+  type DownloadDeps,
+  type Downloaded,
+  type DownloadObserver,
+  downloadFile,
+  type Route,
+} from "./download.ts";
+export { accepted } from "./failures.ts";
+export { checkOutput } from "./output.ts";
+export type { AcquireLock } from "./staging.ts";
+export { createThrottle } from "./throttle.ts";

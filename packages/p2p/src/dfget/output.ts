@@ -1,0 +1,39 @@
+// Checks the path that a download is written to, and gives a finished file that name.
+
+import { link, lstat, open, rename } from "node:fs/promises";
+import { dirname } from "node:path";
+import { errorCode, IoError } from "@sampan/env";
+
+/** Throws IoError `exists` for a file that may not be replaced, and `output` for a non-file. */
+export async function checkOutput(output: string, overwrite: boolean): Promise<void> {
+  const found = await lstat(output).catch((error: unknown) => {
+    if (errorCode(error) === "ENOENT") return null;
+    throw error;
+  });
+  if (found === null) return;
+  if (!found.isFile()) {
+    const kind = found.isDirectory() ? "a directory" : "not a regular file";
+    throw new IoError("output", `${output} is ${kind}; name a file with --output`);
+  }
+  if (!overwrite) {
+    throw new IoError("exists", `${output} already exists; use --overwrite to replace it`);
+  }
+}
+
+/** Names a complete, synced file `output`. The caller removes the old name if it remains. */
+export async function publish(file: string, output: string, overwrite: boolean): Promise<void> {
+  // Unlike a rename, a link never replaces a file that has appeared during the download.
+  const isLinked = await link(file, output).then(
+    () => true,
+    () => false,
+  );
+  if (!isLinked) {
+    // Either the output exists, or the filesystem has no hard links.
+    await checkOutput(output, overwrite);
+    await rename(file, output);
+  }
+  // Some filesystems cannot sync a directory. A power failure may then lose only the new name.
+  const directory = await open(dirname(output)).catch(() => null);
+  await directory?.sync().catch(() => {});
+  await directory?.close();
+}

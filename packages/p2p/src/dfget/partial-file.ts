@@ -1,0 +1,118 @@
+// An unfinished download of one version of a file, with the record of the ranges that it holds.
+//
+// Crash safety. The data is synced before the record lists it, and the record is replaced by a
+// rename. A kill or a power failure therefore loses only what arrived after the last checkpoint.
+// Both files are named after the version, so even two processes that cannot see each other's lock
+// never write different content to one file.
+
+import { constants } from "node:fs";
+import {
+  type FileHandle,
+  open,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  stat,
+  writeFile,
+} from "node:fs/promises";
+import { join } from "node:path";
+import { IoError } from "@sampan/env";
+import { publish } from "./output.ts";
+import { addSpan, type Span } from "./ranges.ts";
+
+const readChunkBytes = 1024 * 1024;
+
+export class PartialFile {
+  readonly #base: string;
+  readonly #handle: FileHandle;
+  #done: readonly Span[];
+
+  private constructor(base: string, handle: FileHandle, done: readonly Span[]) {
+    this.#base = base;
+    this.#handle = handle;
+    this.#done = done;
+  }
+
+  /** Opens the download with this key, and deletes those of other versions and URLs. */
+  static async open(directory: string, key: string): Promise<PartialFile> {
+    for (const name of await readdir(directory)) {
+      const isStale = /\.(data|done|next)$/.test(name) && !name.startsWith(`${key}.`);
+      if (isStale) await rm(join(directory, name), { force: true });
+    }
+    const base = join(directory, key);
+    const found = await stat(`${base}.data`).catch(() => null);
+    // A second name means that a kill came just after the file was published.
+    if (found !== null && found.nlink > 1) await rm(`${base}.data`);
+    const done = found?.nlink === 1 ? await readRecord(`${base}.done`, found.size) : [];
+    if (done.length === 0) await rm(`${base}.done`, { force: true });
+    const handle = await open(`${base}.data`, constants.O_RDWR | constants.O_CREAT);
+    return new PartialFile(base, handle, done);
+  }
+
+  /** The ranges that have been written, in order. */
+  get done(): readonly Span[] {
+    return this.#done;
+  }
+
+  async write(position: number, chunk: Uint8Array): Promise<void> {
+    for (let at = 0; at < chunk.length; ) {
+      at += (await this.#handle.write(chunk, at, chunk.length - at, position + at)).bytesWritten;
+    }
+    if (chunk.length > 0) this.#done = addSpan(this.#done, [position, position + chunk.length]);
+  }
+
+  /** Records the progress durably. Calls must not overlap. */
+  async checkpoint(): Promise<void> {
+    const done = this.#done;
+    if (done.length === 0) return;
+    await this.#handle.datasync();
+    await writeFile(`${this.#base}.next`, JSON.stringify(done));
+    await rename(`${this.#base}.next`, `${this.#base}.done`);
+  }
+
+  /** Each chunk is valid only until the next one is requested. */
+  async *content(signal: AbortSignal): AsyncIterable<Uint8Array> {
+    const buffer = Buffer.allocUnsafe(readChunkBytes);
+    for (let position = 0; ; ) {
+      signal.throwIfAborted();
+      const { bytesRead } = await this.#handle.read(buffer, 0, buffer.length, position);
+      if (bytesRead === 0) return;
+      position += bytesRead;
+      yield buffer.subarray(0, bytesRead);
+    }
+  }
+
+  async publish(output: string, overwrite: boolean): Promise<void> {
+    await this.#handle.sync();
+    const named = await stat(`${this.#base}.data`).catch(() => null);
+    if (named?.ino !== (await this.#handle.stat()).ino) {
+      throw new IoError("busy", `another process removed the unfinished download of ${output}`);
+    }
+    await publish(`${this.#base}.data`, output, overwrite);
+  }
+
+  /** With `keep`, a later download can resume from the last checkpoint. */
+  async close(keep: boolean): Promise<void> {
+    await this.#handle.close();
+    for (const suffix of keep ? ["next"] : ["done", "next", "data"]) {
+      await rm(`${this.#base}.${suffix}`, { force: true });
+    }
+  }
+}
+
+/** A missing or damaged record, or one that lists more than the data file holds, lists nothing. */
+async function readRecord(path: string, dataBytes: number): Promise<readonly Span[]> {
+  let spans: Span[];
+  try {
+    spans = JSON.parse(await readFile(path, "utf8")).map(([start, end]: Span) => [start, end]);
+  } catch {
+    return [];
+  }
+  const bounds = spans.flat();
+  const isValid = bounds.every(
+    (bound, index) =>
+      Number.isSafeInteger(bound) && bound > (bounds[index - 1] ?? -1) && bound <= dataBytes,
+  );
+  return isValid ? spans : [];
+}

@@ -1,0 +1,66 @@
+// The hidden directory beside an output file that holds its unfinished download.
+//
+//   .NAME.dfget/
+//     lock        names the process that is downloading
+//     KEY.data    the content; KEY identifies the URL and its version (partial-file.ts)
+//     KEY.done    the ranges of KEY.data that are on disk
+//
+// It is on the output's filesystem, so the finished file gets its name in one atomic step.
+
+import { createHash } from "node:crypto";
+import { lstat, mkdir, rmdir, stat } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import { errorCode, IoError, type Result } from "@sampan/env";
+
+/** Takes a lock that ends with the process. The error describes the holder. */
+export type AcquireLock = (path: string) => Promise<Result<{ release(): Promise<void> }, string>>;
+
+export interface Staging {
+  readonly path: string;
+  /** Releases the lock, and removes the directory if nothing is left to resume. */
+  close(): Promise<void>;
+}
+
+/** Leaves room for the prefix and suffix within the usual limit of 255 bytes. */
+const nameBytesMax = 200;
+const openTriesMax = 3;
+const stickyBit = 0o1000;
+
+export function stagingPath(output: string): string {
+  const name = basename(output);
+  const fits = Buffer.byteLength(name) <= nameBytesMax;
+  const short = fits ? name : createHash("sha256").update(name).digest("hex");
+  return join(dirname(output), `.${short}.dfget`);
+}
+
+/** Throws IoError `busy` if another process is downloading to the same output. */
+export async function openStaging(output: string, acquireLock: AcquireLock): Promise<Staging> {
+  const path = stagingPath(output);
+  // The removal fails, as it should, while the directory holds a download or another's lock.
+  const removeIfEmpty = () => rmdir(path).catch(() => {});
+  for (let tries = 1; ; tries++) {
+    try {
+      await mkdir(path, { mode: 0o700, recursive: true });
+      await checkOwner(path);
+      const lock = await acquireLock(join(path, "lock"));
+      if (!lock.ok) {
+        const remedy = "wait for it, or choose another output";
+        throw new IoError("busy", `${lock.error} is already downloading to ${output}; ${remedy}`);
+      }
+      return { path, close: () => lock.value.release().then(removeIfEmpty) };
+    } catch (error) {
+      // A process that has just finished may have removed the directory.
+      if (errorCode(error) === "ENOENT" && tries < openTriesMax) continue;
+      await removeIfEmpty();
+      throw error;
+    }
+  }
+}
+
+/** In a shared directory such as /tmp, another user could supply the start of the download. */
+async function checkOwner(path: string): Promise<void> {
+  const found = await lstat(path);
+  const isShared = ((await stat(dirname(path))).mode & stickyBit) !== 0;
+  if (found.isDirectory() && (!isShared || found.uid === process.geteuid?.())) return;
+  throw new IoError("output", `${path} is not your directory; remove it, or choose another output`);
+}

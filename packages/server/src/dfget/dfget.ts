@@ -1,0 +1,129 @@
+// Assembles `dfget`: the source, the route through the swarm, and the download of each file.
+
+import { join } from "node:path";
+import { err, errorCode, errorMessage, IoError } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
+import type { NodeEnv } from "@sampan/env/node";
+import {
+  type AcquireLock,
+  accepted,
+  checkOutput,
+  createThrottle,
+  type Download,
+  type Downloaded,
+  type DownloadObserver,
+  downloadFile,
+} from "@sampan/p2p/dfget";
+import {
+  createOriginSource,
+  type FileRequest,
+  listFiles,
+  resolveS3,
+  type S3Options,
+} from "@sampan/p2p/files";
+import { Closers } from "../closers.ts";
+import { acquireLock } from "../data-directory/directory-lock.ts";
+import { openRoutes, type RouteOptions } from "./routes.ts";
+
+export { type DownloadObserver, parseFileDigest } from "@sampan/p2p/dfget";
+
+export interface Dfget extends Omit<Download, "observer">, RouteOptions {
+  readonly s3: S3Options;
+  /** Null if the URL names one file. Otherwise the output is a directory. */
+  readonly directory: DirectoryOptions | null;
+}
+
+export interface DirectoryOptions {
+  readonly filesMax: number;
+  readonly concurrentFiles: number;
+}
+
+export type Outcome =
+  | ({ readonly kind: "saved" } & Downloaded)
+  | { readonly kind: "exists" }
+  | { readonly kind: "failed"; readonly reason: string };
+
+export interface DfgetObserver {
+  /** `route` completes the sentence "downloading …". */
+  planned(files: number, route: string): void;
+  observe(output: string): DownloadObserver;
+  finished(output: string, outcome: Outcome): void;
+}
+
+const sourceStallMs = 30_000;
+
+/**
+ * Throws an IoError if a single file fails. The failure of a file in a directory is an outcome,
+ * and the other files continue.
+ */
+export async function runDfget(
+  env: NodeEnv,
+  options: Dfget,
+  observer: DfgetObserver,
+  signal: AbortSignal,
+): Promise<void> {
+  const { directory, s3 } = options;
+  const closers = new Closers(env.log);
+  try {
+    const origin = createOriginSource(env, {
+      hosts: null,
+      stallMs: sourceStallMs,
+      connectionsMax: options.connections * (directory?.concurrentFiles ?? 1),
+    });
+    closers.add("connections to the source", async () => origin.close());
+    if (directory === null) await checkOutput(options.output, options.overwrite);
+    const routes = await openRoutes(env, { origin, closers }, options, signal);
+    const deps = {
+      ...routes,
+      acquireLock: lock,
+      throttle: createThrottle(env.clock, options.rate),
+    };
+    const save = async (named: FileRequest, output: string): Promise<Outcome> => {
+      const file = accepted(await resolveS3(env, named, s3));
+      const download = { ...options, file, output, observer: observer.observe(output) };
+      return { kind: "saved", ...(await downloadFile(env, deps, download, signal)) };
+    };
+    if (directory === null) {
+      observer.planned(1, routes.description);
+      observer.finished(options.output, await save(options.file, options.output));
+      return;
+    }
+
+    const listing = { origin, s3, filesMax: directory.filesMax };
+    const listed = accepted(await listFiles(options.file, listing, signal));
+    if (listed.length === 0) throw new IoError("empty", "it lists no files; check the URL");
+    observer.planned(listed.length, routes.description);
+    const slots = new Semaphore(directory.concurrentFiles);
+    const saveListed = async (file: FileRequest, output: string): Promise<void> => {
+      if (signal.aborted) return;
+      const outcome = await save(file, output).catch(outcomeOf);
+      if (!signal.aborted) observer.finished(output, outcome);
+    };
+    await Promise.all(
+      listed.map(({ file, path }) =>
+        slots.run(1, () => saveListed(file, join(options.output, path))),
+      ),
+    );
+    signal.throwIfAborted();
+  } finally {
+    await closers.close();
+  }
+}
+
+/** A file that exists is skipped, so that running the command again completes the directory. */
+function outcomeOf(error: unknown): Outcome {
+  if (errorCode(error) === "exists") return { kind: "exists" };
+  return { kind: "failed", reason: errorMessage(error) };
+}
+
+const lock: AcquireLock = async (path) => {
+  try {
+    const held = await acquireLock(path);
+    return held.ok ? held : err(`another dfget (process ${held.error.pid} on ${held.error.host})`);
+  } catch (error) {
+    // The lock needs hard links, which FAT and some network filesystems lack. Downloads stay
+    // correct without it (p2p/dfget/partial-file.ts).
+    if (!["EPERM", "ENOTSUP", "ENOSYS"].includes(errorCode(error) ?? "")) throw error;
+    return { ok: true, value: { release: async () => {} } };
+  }
+};

@@ -1,0 +1,68 @@
+// Chooses where `dfget` reads from: the local agent, a temporary peer, or the source itself.
+
+import { IoError } from "@sampan/env";
+import type { NodeEnv } from "@sampan/env/node";
+import type { DownloadDeps } from "@sampan/p2p/dfget";
+import { createAgentFileSource, type OriginSource, servesFiles } from "@sampan/p2p/files";
+import type { Closers } from "../closers.ts";
+import type { PeerOptions } from "./temporary-peer.ts";
+
+export interface RouteOptions {
+  /** Where to look for an agent. Unless it is `required`, its absence is not an error. */
+  readonly agent: { readonly address: string; readonly required: boolean } | null;
+  /** How to join the swarm if there is no agent. */
+  readonly peer: PeerOptions | null;
+  readonly disableBackToSource: boolean;
+  /** The number of connections to the source for each file. */
+  readonly connections: number;
+  /** Bytes per second, or null for no limit. */
+  readonly rate: number | null;
+}
+
+export interface Routes extends Pick<DownloadDeps, "route" | "fallback"> {
+  /** Completes the sentence "downloading …". */
+  readonly description: string;
+}
+
+export async function openRoutes(
+  env: NodeEnv,
+  { origin, closers }: { readonly origin: OriginSource; readonly closers: Closers },
+  options: RouteOptions,
+  signal: AbortSignal,
+): Promise<Routes> {
+  const { agent, peer, disableBackToSource } = options;
+  const direct = { source: origin, connections: options.connections };
+  const through = (address: string, description: string): Routes => {
+    const source = createAgentFileSource(env, { address, disableBackToSource });
+    closers.add("connections to the agent", async () => source.close());
+    // The agent already fetches pieces in parallel.
+    const route = { source, connections: 1 };
+    return { route, fallback: disableBackToSource ? null : direct, description };
+  };
+
+  if (agent !== null && (await servesFiles(env, agent.address, signal))) {
+    return through(agent.address, `through the agent at ${agent.address}`);
+  }
+  signal.throwIfAborted();
+  if (peer !== null) {
+    const { startTemporaryPeer } = await import("./temporary-peer.ts");
+    const started = await startTemporaryPeer(env, { ...peer, rate: options.rate }, signal);
+    closers.add("temporary peer", started.close);
+    return through(started.address, `as a temporary peer of ${peer.supernodes.join(", ")}`);
+  }
+  if (agent?.required) {
+    throw new IoError(
+      "unreachable",
+      `no agent that serves files answers at ${agent.address}; start or upgrade it, or download ` +
+        "from the source with --agent off",
+    );
+  }
+  if (disableBackToSource) {
+    throw new IoError(
+      "unreachable",
+      "--disable-back-to-source needs a swarm, but there is no agent; name one with --agent, or " +
+        "join with --supernode and --token",
+    );
+  }
+  return { route: direct, fallback: null, description: "from the source" };
+}

@@ -1,0 +1,274 @@
+// The dfget program downloads from real servers: directly, through agents and as a temporary peer.
+
+import assert from "node:assert/strict";
+import { createHash, randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { mkdir, mkdtemp, readdir, readFile } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import type { Bench, Check, Client } from "../client.ts";
+import { type Daemon, run, startDaemon, tryRun } from "../command.ts";
+import { sampanProgram } from "../registry/registry-under-test.ts";
+import {
+  type AgentNode,
+  end,
+  type Invitation,
+  startAgent,
+  startSupernode,
+  until,
+} from "./cluster.ts";
+import { authorization, type Sources, sourceNeeds, startSources } from "./dfget-sources.ts";
+
+export const dfget: Client = {
+  name: "dfget",
+  needs: [...sourceNeeds, { command: "mount", packages: ["mount"] }],
+  // It mounts a small filesystem to fill.
+  needsRoot: true,
+  onlyWay: "http",
+  prepare,
+};
+
+/** Large enough for three parallel ranges. */
+const fileBytes = 9 * 1024 * 1024 + 17;
+/** At this rate, a download lasts until the check ends it. */
+const slowly = ["--rate-limit", "16KiB"];
+
+interface World {
+  readonly sources: Sources;
+  readonly agents: readonly [AgentNode, AgentNode];
+  readonly invitation: Invitation;
+  /** The content of `file.bin`. */
+  readonly content: Buffer;
+  /** The temporary directory of dfget. */
+  readonly temporary: string;
+  /** Returns a path in a new, empty directory. */
+  newOutput(): Promise<string>;
+  /** Returns all that dfget printed. Throws if it exits with another code. */
+  get(args: readonly string[], code?: number): Promise<string>;
+  /** Starts dfget, and waits until it has recorded some progress. */
+  begin(url: string, output: string, args: readonly string[]): Promise<Daemon>;
+}
+
+async function prepare(bench: Bench): Promise<readonly Check[]> {
+  const { folder, atEnd } = bench;
+  const sources = await startSources(bench);
+  const supernode = await startSupernode(join(folder, "supernode"), sources.trust);
+  atEnd(() => end(supernode.daemon));
+  const { invitation } = supernode;
+  const startNamed = async (name: string) => {
+    const environment = sources.trust;
+    const agent = await startAgent({ folder: join(folder, name), invitation, environment });
+    atEnd(agent.stop);
+    return agent;
+  };
+  const agents = await Promise.all([startNamed("agent-1"), startNamed("agent-2")]);
+  const content = randomBytes(fileBytes);
+  await sources.put("file.bin", content);
+
+  const temporary = await mkdtemp(join(folder, "tmp-"));
+  const program = join(dirname(sampanProgram()), "dfget.cjs");
+  const environment = {
+    ...sources.trust,
+    ...sources.storage,
+    DFGET_AGENT: "off",
+    TMPDIR: temporary,
+  };
+  const world: World = {
+    sources,
+    agents,
+    invitation,
+    content,
+    temporary,
+    newOutput: async () => join(await mkdtemp(join(folder, "out-")), "out"),
+    get: async (args, code = 0) => {
+      const result = await tryRun(program, args, { environment });
+      const said = result.stderr + result.stdout;
+      assert.equal(result.code, code, `dfget exited with ${result.code}:\n${said}`);
+      return said;
+    },
+    begin: async (url, output, args) => {
+      const logFile = join(await mkdtemp(join(folder, "log-")), "dfget.log");
+      const daemon = startDaemon(program, [url, "-O", output, ...args], { environment, logFile });
+      atEnd(daemon.stop);
+      await until(async () => {
+        if (daemon.process.exitCode !== null) throw new Error(await readFile(logFile, "utf8"));
+        const names = await readdir(join(dirname(output), ".out.dfget")).catch(() => []);
+        return names.some((name) => name.endsWith(".done"));
+      });
+      return daemon;
+    },
+  };
+  return [
+    ...[...sources.urls].flatMap(([name, base]) => sourceChecks(world, name, base)),
+    ...faultChecks(world),
+    ...swarmChecks(world),
+  ];
+}
+
+function sourceChecks(world: World, name: string, base: string): Check[] {
+  const { sources, content, get, begin, newOutput } = world;
+  const url = `${base}/file.bin`;
+  const digest = `sha256:${createHash("sha256").update(content).digest("hex")}`;
+  return [
+    {
+      name: `downloads from ${name} directly, and resumes after kill -9`,
+      run: async () => {
+        const output = await newOutput();
+        await kill(await begin(url, output, ["--digest", digest, ...slowly]));
+        assert.deepEqual(await readdir(dirname(output)), [".out.dfget"]);
+        assert.match(await get([url, "-O", output, "--digest", digest]), /resuming/);
+        await expectOnly(output, content);
+      },
+    },
+    {
+      name: `downloads from ${name} through two agents`,
+      run: async () => {
+        const before = await sources.sentBytes("file.bin");
+        await Promise.all(
+          world.agents.map(async ({ mirror }) => {
+            const output = await newOutput();
+            await get([url, "-O", output, "--agent", mirror, "--disable-back-to-source"]);
+            await expectOnly(output, content);
+          }),
+        );
+        const copies = ((await sources.sentBytes("file.bin")) - before) / fileBytes;
+        assert.ok(copies < 1.2, `nginx sent ${copies} copies`);
+      },
+    },
+    {
+      name: `downloads a directory from ${name}, and skips its files the second time`,
+      run: async () => {
+        const paths = ["a.txt", "sub/b c+%ü.txt", "sub/deeper/d.txt"];
+        for (const path of paths) await sources.put(`tree/${path}`, Buffer.from(path));
+        const output = await newOutput();
+        await get([`${base}/tree`, "-r", "-O", output]);
+        const found = await readdir(output, { recursive: true });
+        assert.deepEqual(found.sort(), [...paths, "sub", "sub/deeper"].sort());
+        for (const path of paths) assert.equal(await readFile(join(output, path), "utf8"), path);
+        assert.equal((await get([`${base}/tree/`, "-O", output])).match(/skipped/g)?.length, 3);
+      },
+    },
+  ];
+}
+
+function faultChecks({ sources, content, get, begin, newOutput }: World): Check[] {
+  const url = `${sources.http}/file.bin`;
+  return [
+    {
+      name: "does not mix the versions of a file that changed after a kill",
+      run: async () => {
+        await sources.put("changing.bin", content);
+        const killed = await Promise.all(
+          [...sources.urls.values()].map(async (base) => {
+            const output = await newOutput();
+            await kill(await begin(`${base}/changing.bin`, output, slowly));
+            return { base, output };
+          }),
+        );
+        const changed = randomBytes(fileBytes);
+        await sources.put("changing.bin", changed);
+        for (const { base, output } of killed) {
+          assert.doesNotMatch(await get([`${base}/changing.bin`, "-O", output]), /resuming/);
+          await expectOnly(output, changed);
+        }
+      },
+    },
+    {
+      name: "refuses a second download to one output, and resumes after Ctrl-C",
+      run: async () => {
+        const output = await newOutput();
+        const first = await begin(url, output, slowly);
+        assert.match(await get([url, "-O", output], 1), /another dfget .* is already downloading/);
+        assert.equal(await kill(first, "SIGINT"), 130);
+        assert.match(await get([url, "-O", output]), /resuming/);
+        await expectOnly(output, content);
+      },
+    },
+    {
+      name: "leaves nothing after a wrong digest",
+      run: async () => {
+        const output = await newOutput();
+        const said = await get([url, "-O", output, "--digest", `sha256:${"0".repeat(64)}`], 1);
+        assert.match(said, /digest mismatch/);
+        assert.deepEqual(await readdir(dirname(output)), []);
+      },
+    },
+    {
+      name: "reports a full disk and leaves nothing on it, whether or not the size is known",
+      run: async () => {
+        const disk = await newOutput();
+        await mkdir(disk);
+        await run("mount", ["-t", "tmpfs", "-o", "size=2m", "tmpfs", disk]);
+        try {
+          const output = ["-O", join(disk, "out")];
+          assert.match(await get([url, ...output], 1), /not enough space/);
+          assert.match(await get([`${sources.http}/stream/file.bin`, ...output], 1), /is full/);
+          assert.deepEqual(await readdir(disk), []);
+        } finally {
+          await run("umount", [disk]);
+        }
+      },
+    },
+  ];
+}
+
+function swarmChecks(world: World): Check[] {
+  const { sources, content, invitation, temporary, get, begin, newOutput } = world;
+  const [agent, other] = world.agents;
+  const url = `${sources.http}/file.bin`;
+  const through = ["--agent", agent.mirror];
+  return [
+    {
+      name: "gets a cached private file from an agent only with the source's credentials",
+      run: async () => {
+        await sources.put("private/file.bin", content);
+        const output = await newOutput();
+        const args = [`${sources.http}/private/file.bin`, "-O", output, ...through, "--overwrite"];
+        await get([...args, "-H", `Authorization: ${authorization}`]);
+        await expectOnly(output, content);
+        assert.match(await get(args, 1), /401/);
+      },
+    },
+    {
+      name: "joins as a temporary peer, and removes its own files and those of a killed one",
+      run: async () => {
+        const output = await newOutput();
+        const joining = ["--supernode", invitation.address, "--token", invitation.token];
+        const args = [...joining, "--disable-back-to-source"];
+        await kill(await begin(url, output, [...args, "--rate-limit", "256KiB"]));
+        assert.equal((await readdir(temporary)).length, 1);
+        assert.match(await get([url, "-O", output, ...args]), /as a temporary peer.*resuming/s);
+        await expectOnly(output, content);
+        assert.deepEqual(await readdir(temporary), []);
+      },
+    },
+    {
+      name: "continues from the source when its agent is killed",
+      run: async () => {
+        // Too large for the socket's buffers to hold the rest.
+        const large = Buffer.concat([content, content, content]);
+        await sources.put("large.bin", large);
+        const output = await newOutput();
+        const args = ["--agent", other.mirror, "--rate-limit", "8MiB"];
+        const running = await begin(`${sources.http}/large.bin`, output, args);
+        const exited = once(running.process, "exit");
+        await kill(other.daemon);
+        await exited;
+        assert.equal(running.process.exitCode, 0, await readFile(running.logFile, "utf8"));
+        await expectOnly(output, large);
+      },
+    },
+  ];
+}
+
+/** Returns the exit code. */
+async function kill({ process }: Daemon, signal: NodeJS.Signals = "SIGKILL") {
+  const exited = once(process, "exit");
+  process.kill(signal);
+  await exited;
+  return process.exitCode;
+}
+
+async function expectOnly(output: string, content: Uint8Array): Promise<void> {
+  assert.deepEqual(await readdir(dirname(output)), [basename(output)]);
+  assert.ok((await readFile(output)).equals(content), `${output} has the wrong content`);
+}
