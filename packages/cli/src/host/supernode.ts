@@ -4,6 +4,7 @@ import { type SettingsTable, settings } from "@sampan/server/config";
 import type { Command } from "commander";
 import { parseWholeUnits } from "../admin/client/times.ts";
 import { CommandFailure } from "../failure.ts";
+import { addCache } from "../node/cache.ts";
 import { printJson } from "../output.ts";
 import { commandToJoin, programName } from "../program-name.ts";
 import type { Terminal } from "../terminal.ts";
@@ -13,7 +14,7 @@ import { addBriefSettings, resolveSettings, type SettingsOptions } from "./setti
 export function addSupernode(program: Command, terminal: Terminal): void {
   const supernode = program
     .command("supernode")
-    .summary("create join tokens for P2P nodes")
+    .summary("create join tokens and manage a supernode's cache")
     .description(
       "Manage a P2P supernode. A supernode downloads each image once from its registry and " +
         "coordinates the nodes, which share it with each other.",
@@ -32,6 +33,7 @@ export function addSupernode(program: Command, terminal: Terminal): void {
     .action((options: TokenOptions) => printToken(terminal, options));
   addBriefSettings(token, tokenSettings);
   token.addHelpText("after", examples);
+  addCache(supernode, terminal, "supernode");
 }
 
 const steps = `

@@ -2,6 +2,7 @@
 
 import type { Command } from "commander";
 import type { Terminal } from "../terminal.ts";
+import { addCache } from "./cache.ts";
 import { addDoctor } from "./doctor.ts";
 import { addJoin } from "./join.ts";
 import { addSetup } from "./setup.ts";
@@ -17,5 +18,6 @@ export function addAgent(program: Command, terminal: Terminal): Command {
   addJoin(agent, terminal);
   addSetup(agent, terminal);
   addDoctor(agent, terminal);
+  addCache(agent, terminal, "agent");
   return agent;
 }

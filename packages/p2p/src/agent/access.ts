@@ -1,8 +1,11 @@
 // Authorizes blob reads. The piece store serves a client only if the upstream registry recently
 // authorized that same client. The supernode makes the check; if none responds, the agent does.
 
-import { type Env, err, IoError, ok, type Result } from "@sampan/env";
+import { type Env, IoError, ok, type Result } from "@sampan/env";
 import { verifyDigest } from "@sampan/oci/model";
+import type { PieceStore } from "../pieces/piece-store.ts";
+import { orDuringOutage } from "../source/outage.ts";
+import type { PublicContent } from "../source/public-content.ts";
 import type { Refusal, Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { callerKey, type Permission, Permissions } from "./permissions.ts";
@@ -20,12 +23,12 @@ export interface Access {
 export interface AccessDeps {
   readonly supernodes: Pick<Supernodes, "find">;
   readonly source: Pick<Source, "find">;
+  readonly publicContent: PublicContent;
+  readonly store: Pick<PieceStore, "list">;
 }
 
-/** Statuses that deny this client access, as opposed to reporting an upstream failure. */
-const refusals: readonly number[] = [401, 403, 404];
-
 export function createAccess(env: Env, deps: AccessDeps): Access {
+  const { publicContent, store } = deps;
   const permissions = new Permissions(env);
   const share = createSingleFlight<Result<Permission, Refusal>>();
 
@@ -35,19 +38,23 @@ export function createAccess(env: Env, deps: AccessDeps): Access {
   ): Promise<Result<Permission, Refusal>> => {
     const said = await askSupernode(deps, wanted, signal);
     const answer = said ?? (await askSource(deps, wanted, signal));
-    if (answer.ok) permissions.add(wanted, answer.value, said === null ? "source" : "supernode");
-    else if (refusals.includes(answer.error.status)) permissions.forgetPublic(wanted);
+    if (answer.ok) {
+      permissions.add(wanted, answer.value, said === null ? "source" : "supernode");
+      publicContent.addBlob(wanted, answer.value);
+    } else publicContent.refused(wanted, wanted.digest, answer.error);
     return answer;
   };
+  const recall = (wanted: BlobRequest): Permission | null => {
+    const known = publicContent.findBlob(wanted);
+    if (known === null) return null;
+    const isHere =
+      known.content !== null ||
+      (known.proved && store.list().some((blob) => blob.digest === wanted.digest && blob.proved));
+    return isHere ? { bytes: known.bytes, ticket: null, content: known.content } : null;
+  };
   // Public blobs stay readable during a registry outage. Private blobs cannot be authorized.
-  const askOrRecall = async (wanted: BlobRequest, signal: AbortSignal) => {
-    const known = permissions.findPublic(wanted);
-    if (known === null) return await ask(wanted, signal);
-    const answer = await ask(wanted, signal).catch((error: unknown) => {
-      if (!(error instanceof IoError)) throw error;
-      return err({ status: 502, challenge: null, message: error.message });
-    });
-    return answer.ok || answer.error.status < 500 ? answer : ok(known);
+  const askOrRecall = (wanted: BlobRequest, signal: AbortSignal) => {
+    return orDuringOutage(ask(wanted, signal), () => recall(wanted));
   };
   const renew: Access["renew"] = (wanted, signal) => {
     return share(callerKey(wanted), signal, (until) => askOrRecall(wanted, until));

@@ -2,6 +2,7 @@
 // blobs from the swarm.
 
 import type { Env, Timer } from "@sampan/env";
+import type { Digest } from "@sampan/oci/model";
 import type {
   Exchange,
   ExchangeDeps,
@@ -11,6 +12,8 @@ import type {
 } from "../exchange/exchange.ts";
 import type { FileSource } from "../files/file-source.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
+import { withProofs } from "../source/outage.ts";
+import { PublicContent } from "../source/public-content.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { createAccess } from "./access.ts";
@@ -23,6 +26,7 @@ import { createManifests } from "./manifests.ts";
 import { createMirror, type HttpHandler } from "./mirror.ts";
 import type { SupernodeConnection } from "./supernode-connection.ts";
 import { createSupernodes } from "./supernodes.ts";
+import { guardTokens } from "./token-routes.ts";
 import { runUpkeep } from "./upkeep.ts";
 
 export interface Agent {
@@ -38,6 +42,8 @@ export interface Agent {
   run(signal: AbortSignal): Promise<void>;
   readonly supernodes: readonly SupernodeConnection[];
   downloads(): Iterable<Download>;
+  /** Stops sharing a cached item. Returns false if a client is reading it. */
+  release(digest: Digest): boolean;
   /** Returns the piece bytes received since startup, by origin. */
   received(): Readonly<Record<PieceOrigin, number>>;
 }
@@ -53,6 +59,8 @@ export interface AgentDeps {
   readonly source: Source;
   /** Direct access to the origins of files. Without it, files come only from the swarm. */
   readonly origin?: FileSource;
+  /** What to serve while a registry is down. The default keeps an hour's records in memory. */
+  readonly publicContent?: PublicContent;
   /** Saves the supernode addresses for the next start. Null if the list is fixed. */
   readonly keepSupernodes: ((addresses: readonly string[]) => void) | null;
 }
@@ -68,7 +76,7 @@ export interface AgentOptions {
 const supernodeGraceMs = 1_000;
 
 export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): Agent {
-  const { dialer, source, store } = deps;
+  const { dialer, store } = deps;
   const supernodes = createSupernodes(
     env,
     {
@@ -93,9 +101,14 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     },
     readSource: (membership, pieces, signal) => downloads.readSource(membership, pieces, signal),
   });
+  const publicContent =
+    deps.publicContent ??
+    new PublicContent(env.clock, null, { maxAgeMs: 3_600_000, tagMaxAgeMs: null });
+  const routes = guardTokens(env, { supernodes, source: deps.source });
+  const source = withProofs(routes.source, publicContent);
   const downloads = new Downloads(env, { exchange, store, source, hasSupernode });
-  const access = createAccess(env, { supernodes, source });
-  const manifests = createManifests({ supernodes, source });
+  const access = createAccess(env, { ...routes, publicContent, store });
+  const manifests = createManifests({ ...routes, publicContent });
   const fileAccess = createFileAccess(env, supernodes);
   const fileDeps = { access: fileAccess, downloads, hasSupernode };
   const files = createSwarmFiles(env, { ...fileDeps, origin: deps.origin ?? null });
@@ -126,6 +139,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
       return supernodes.connections;
     },
     downloads: () => downloads,
+    release: (digest) => downloads.release(digest),
     received: () => downloads.received(),
   };
 }

@@ -19,7 +19,7 @@ import { planRead, type RangeRead } from "./range-reads.ts";
 export interface DownloadsDeps {
   readonly exchange: Pick<Exchange, "enter">;
   readonly store: PieceStore;
-  readonly source: Pick<Source, "read">;
+  readonly source: Pick<Source, "read" | "hasProved" | "markProved">;
   /** Returns true if a supernode is responding. */
   readonly hasSupernode: () => boolean;
 }
@@ -74,6 +74,10 @@ export class Downloads {
       this.close(download);
       throw error;
     }
+    void download.membership.complete.then((isWhole) => {
+      const isAccepted = download.verifiedSources.has(wanted.registry.toLowerCase());
+      if (isWhole && isAccepted) this.#deps.source.markProved?.(wanted);
+    });
     download.wanted = wanted;
     if (permission.ticket !== null) download.takeTicket(permission.ticket);
     const hasTicket = permission.ticket !== null;
@@ -156,6 +160,14 @@ export class Downloads {
     if (download.isComplete || this.#all.get(held.digest) !== download) return;
     held.forget();
     this.leave(download);
+  }
+
+  /** Leaves the blob's swarm. Returns false if it has readers. */
+  release(digest: Digest): boolean {
+    const download = this.#all.get(digest);
+    if (this.#opening.has(digest) || (download?.readers ?? 0) > 0) return false;
+    if (download !== undefined) this.leave(download);
+    return true;
   }
 
   /** Returns the bytes received since startup, by origin. */

@@ -1,7 +1,10 @@
 // Gets manifests from the supernode, which caches them, or from the source if none responds.
+// While the registry is down, public ones come from the node's own records.
 
 import { IoError, ok, type Result } from "@sampan/env";
 import { parseDigest, verifyDigest } from "@sampan/oci/model";
+import { recordedManifest } from "../source/outage.ts";
+import type { PublicContent } from "../source/public-content.ts";
 import type { FoundManifest, ManifestRequest, Refusal, Source } from "../source/source.ts";
 import { createSingleFlight } from "./single-flight.ts";
 import type { Supernodes } from "./supernodes.ts";
@@ -14,6 +17,7 @@ export interface Manifests {
 export interface ManifestsDeps {
   readonly supernodes: Pick<Supernodes, "manifest">;
   readonly source: Pick<Source, "manifest">;
+  readonly publicContent: PublicContent;
 }
 
 export function createManifests(deps: ManifestsDeps): Manifests {
@@ -23,7 +27,9 @@ export function createManifests(deps: ManifestsDeps): Manifests {
       // The key contains the credential, but stays in memory only while the request is in flight.
       const { accept, credential, head, reference, registry, repository } = wanted;
       const key = JSON.stringify([registry, repository, reference, head, accept, credential]);
-      return share(key, signal, (until) => ask(deps, wanted, until));
+      return share(key, signal, (until) => {
+        return recordedManifest(deps.publicContent, wanted, ask(deps, wanted, until));
+      });
     },
   };
 }

@@ -20,18 +20,9 @@ const supernodeRememberMs = 5_000;
 const rememberedMax = 4_096;
 /** Limit on the total size of the small blobs cached with their grants. */
 const contentBytesMax = 8 * 1024 * 1024;
-/** Long enough to finish a pull, yet bounded in case the repository has become private. */
-const publicMs = 3_600_000;
-const publicMax = 16_384;
 
 interface Remembered {
   readonly permission: Permission;
-  /** Monotonic expiry time. */
-  readonly until: number;
-}
-
-interface PublicBlob {
-  readonly bytes: number;
   /** Monotonic expiry time. */
   readonly until: number;
 }
@@ -40,8 +31,6 @@ export class Permissions {
   readonly #env: Env;
   /** Keyed by client and blob, oldest first. */
   readonly #remembered = new Map<string, Remembered>();
-  /** Blobs that were readable anonymously, by name, oldest first. */
-  readonly #public = new Map<string, PublicBlob>();
   #contentBytes = 0;
 
   constructor(env: Env) {
@@ -59,7 +48,6 @@ export class Permissions {
       if (this.#remembered.size <= rememberedMax && this.#contentBytes <= contentBytesMax) break;
       this.#forget(oldest);
     }
-    if (wanted.credential === "") this.#addPublic(blobName(wanted), permission.bytes);
   }
 
   /** Returns null if the client must be authorized again. */
@@ -70,27 +58,6 @@ export class Permissions {
     if (this.#env.clock.monotonic() < found.until) return found.permission;
     this.#forget(key);
     return null;
-  }
-
-  /** Returns a grant if the source recently allowed anonymous access to the blob. */
-  findPublic(wanted: BlobRequest): Permission | null {
-    const found = this.#public.get(blobName(wanted));
-    if (found === undefined || this.#env.clock.monotonic() >= found.until) return null;
-    return { bytes: found.bytes, ticket: null, content: null };
-  }
-
-  /** Called after a denial, because a public blob may have become private. */
-  forgetPublic(wanted: BlobRequest): void {
-    this.#public.delete(blobName(wanted));
-  }
-
-  #addPublic(name: string, bytes: number): void {
-    this.#public.delete(name);
-    this.#public.set(name, { bytes, until: this.#env.clock.monotonic() + publicMs });
-    for (const oldest of this.#public.keys()) {
-      if (this.#public.size <= publicMax) break;
-      this.#public.delete(oldest);
-    }
   }
 
   #forget(key: string): void {

@@ -1,6 +1,7 @@
 // Public API of the piece stores.
 
 export { type FilePiecesOptions, openFilePieces } from "./files.ts";
+export { readInventory } from "./inventory.ts";
 export { createMemoryPieces, type MemoryPieces } from "./memory.ts";
 export type { PieceStoreOptions } from "./piece-cache.ts";
 export type {

@@ -14,7 +14,8 @@ function setUp() {
   const host = { latencyMs: Number.POSITIVE_INFINITY, refuses: false, paths: [] as string[] };
   const network: HttpClient = {
     async send({ signal, url }) {
-      const latencyMs = url.host === "a.example" ? host.latencyMs : 0;
+      const hostMs = url.host === "a.example" ? host.latencyMs : 0;
+      const latencyMs = url.pathname === "/stalls" ? Number.POSITIVE_INFINITY : hostMs;
       host.paths.push(url.pathname);
       if (host.refuses) throw new IoError("unreachable", "refused", { code: "ECONNREFUSED" });
       await clock.sleep(Math.min(latencyMs, stallMs), signal);
@@ -28,7 +29,7 @@ function setUp() {
     http.send({ method: "GET", url: new URL(url), headers: {}, repeatable: true });
   const play = (steps: () => Promise<void>) =>
     world.drive(rejects(get(), { code: "stalled" }).then(steps));
-  return { clock, get, host, play };
+  return { clock, get, host, play, world };
 }
 
 test("after a timeout, requests to that host fail fast and share one probe", async () => {
@@ -37,7 +38,7 @@ test("after a timeout, requests to that host fail fast and share one probe", asy
     const start = clock.monotonic();
     await Promise.all([1, 2, 3].map(() => rejects(get(), { code: "unreachable" })));
     equal(clock.monotonic() - start, 750);
-    deepEqual(host.paths, ["/x", "/v2/"]);
+    deepEqual(host.paths, ["/x", "/v2/", "/v2/"]);
     equal((await get("https://b.example/x")).status, 200);
   });
 });
@@ -79,4 +80,11 @@ test("an old timeout is forgotten", async () => {
     await clock.sleep(61_000);
     equal((await get()).status, 200);
   });
+});
+
+test("one stalled URL does not make requests to a slow host fail", async () => {
+  const { get, host, world } = setUp();
+  host.latencyMs = 2_000;
+  const stalled = rejects(get("https://a.example/stalls"), { code: "stalled" });
+  equal((await world.drive(stalled.then(() => get()))).status, 200);
 });

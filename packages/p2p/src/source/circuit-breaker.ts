@@ -1,14 +1,19 @@
 // Fails fast while a host is known to be unreachable, as behind a firewall that drops packets.
 // Otherwise a container runtime would wait for a full timeout on every request before it falls back.
 //
-// After a timeout, a request to that host first waits briefly for a probe. Any result of a probe
-// other than a timeout closes the circuit, so the first request after the host returns succeeds.
+// One URL can stall on a healthy host, so the host is probed while a slow request is still waiting.
+// If it responds, that request's timeout does not open the circuit.
+//
+// After any other timeout, a request to that host first waits briefly for a probe. Any result of a
+// probe but a timeout closes the circuit, so the first request after the host returns succeeds.
 
 import { type Clock, errorCode, IoError } from "@sampan/env";
 import type { HttpClient, HttpRequest } from "@sampan/oci/remote";
 
 /** How long a request waits for a probe, and the minimum time between probes of one host. */
 const probeWaitMs = 750;
+/** A request without a response for this long starts a probe of its host. */
+const slowMs = 3_000;
 /** A timeout older than this says nothing about the host. */
 const openMs = 60_000;
 /** The oldest entry is evicted first, at the cost of one more timeout. */
@@ -27,6 +32,8 @@ interface Outage {
 
 export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
   const outages = new Map<string, Outage>();
+  const checks = new Map<string, Promise<boolean>>();
+  const closing = new AbortController();
 
   const closeCircuit = (origin: string): void => {
     outages.get(origin)?.over.abort();
@@ -45,20 +52,31 @@ export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
     outages.set(origin, { failedAt, probedAt, over: new AbortController() });
   };
 
+  /** Returns false if the host times out. */
+  const responds = async (origin: string, signal: AbortSignal): Promise<boolean> => {
+    const url = new URL("/v2/", origin);
+    try {
+      (await http.send({ method: "HEAD", url, headers: {}, repeatable: true, signal })).discard();
+      return true;
+    } catch (error) {
+      return !isTimeout(error);
+    }
+  };
+
   // The probe outlives the request that started it, so a slow host also closes the circuit.
   const probe = async (origin: string, outage: Outage): Promise<void> => {
     outage.probedAt = clock.monotonic();
     const { signal } = outage.over;
-    const url = new URL("/v2/", origin);
-    try {
-      (await http.send({ method: "HEAD", url, headers: {}, repeatable: true, signal })).discard();
-    } catch (error) {
-      if (isTimeout(error)) {
-        outage.failedAt = clock.monotonic();
-        return;
-      }
-    }
-    if (!signal.aborted) closeCircuit(origin);
+    if (!(await responds(origin, signal))) outage.failedAt = clock.monotonic();
+    else if (!signal.aborted) closeCircuit(origin);
+  };
+
+  /** Slow requests to one host share a probe. */
+  const check = (origin: string): Promise<boolean> => {
+    const running =
+      checks.get(origin) ?? responds(origin, closing.signal).finally(() => checks.delete(origin));
+    checks.set(origin, running);
+    return running;
   };
 
   const requireReachable = async ({ signal, url: { origin } }: HttpRequest): Promise<void> => {
@@ -82,16 +100,25 @@ export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
     async send(request) {
       const { origin } = request.url;
       await requireReachable(request);
+      let isHostUp = false;
+      const slow = clock.timer(slowMs, () => {
+        void check(origin).then((isUp) => {
+          isHostUp = isUp;
+        });
+      });
       try {
         const response = await http.send(request);
         closeCircuit(origin);
         return response;
       } catch (error) {
-        if (isTimeout(error)) openCircuit(origin);
+        if (isTimeout(error) && !isHostUp) openCircuit(origin);
         throw error;
+      } finally {
+        slow.cancel();
       }
     },
     close() {
+      closing.abort();
       for (const origin of outages.keys()) closeCircuit(origin);
       http.close();
     },

@@ -2,6 +2,10 @@
 
 export { isForbiddenAddress } from "./forbidden-addresses.ts";
 export { createMemorySource, type MemorySource } from "./memory-source.ts";
+export { createOriginLimit, type OriginLimit } from "./origin-limit.ts";
+export { withPublicContent } from "./outage.ts";
+export { PublicContent, type PublicRecord } from "./public-content.ts";
+export { openPublicRecords, readPublicRecords } from "./public-record-files.ts";
 export { isListed, isLoopbackName, type Upstream } from "./registry-location.ts";
 export {
   createRegistrySource,

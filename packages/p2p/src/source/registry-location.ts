@@ -38,6 +38,12 @@ export function upstreamOf(of: Repository, upstreams: readonly Upstream[]): Repo
   return { registry: upstream.host, repository: `${prefix}${fullRepository(of)}` };
 }
 
+/** Returns `registry/repository`, the same for every spelling of a repository's name. */
+export function canonicalName(of: Repository): string {
+  const registry = of.registry.toLowerCase();
+  return `${dockerHub.includes(registry) ? "docker.io" : registry}/${fullRepository(of)}`;
+}
+
 /** Docker Hub's official images are in `library`. */
 function fullRepository({ registry, repository }: Repository): string {
   const isOfficial = dockerHub.includes(registry.toLowerCase()) && !repository.includes("/");

@@ -21,6 +21,7 @@ import {
 import type { BlobRequest } from "../wire/messages.ts";
 import { withCircuitBreaker } from "./circuit-breaker.ts";
 import { isForbiddenAddress } from "./forbidden-addresses.ts";
+import { notAllowedText } from "./outage.ts";
 import {
   isListed,
   type LocationOptions,
@@ -108,7 +109,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       return err(refusal(400, `invalid repository name: ${of.registry}/${of.repository}`));
     for (const name of [of.registry, upstream.registry]) {
       if (options.registries !== null && !isListed(name, options.registries)) {
-        return err(refusal(502, `${name} is not in the list of allowed registries`));
+        return err(refusal(502, `${name} ${notAllowedText}`));
       }
     }
     const url = urlOf(location, path);

@@ -12,7 +12,7 @@ const sampleBytes = 1024;
 
 export interface Comparison {
   readonly held: Pick<HeldBlob, "bytes" | "have" | "proved" | "read">;
-  readonly source: Pick<Source, "read">;
+  readonly source: Pick<Source, "read" | "hasProved">;
   readonly caller: BlobRequest;
 }
 
@@ -25,6 +25,9 @@ export async function givesSameParts(
   comparison: Comparison,
   signal: AbortSignal,
 ): Promise<boolean> {
+  // An earlier proof still holds, and a registry that is down could not repeat it.
+  const { caller, held, source } = comparison;
+  if (held.proved && source.hasProved?.(caller) === true) return true;
   const compare = () => givesSamePart(random, comparison, signal);
   return !(await Promise.all(Array.from({ length: samples }, compare))).includes(false);
 }

@@ -51,5 +51,9 @@ export interface Source {
   ): Promise<Result<AsyncIterable<Uint8Array>, Refusal>>;
   /** Returns true if the source asked, with Retry-After, to delay this client's reads of the blob. */
   isDelayed?(wanted: BlobRequest): boolean;
+  /** Returns true if the registry has passed the proof of possession for this public blob before. */
+  hasProved?(wanted: BlobRequest): boolean;
+  /** Reports that the registry was accepted as a source of a blob whose digest is verified. */
+  markProved?(wanted: BlobRequest): void;
   manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<Result<FoundManifest, Refusal>>;
 }

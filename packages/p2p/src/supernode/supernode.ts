@@ -36,6 +36,8 @@ export interface Supernode {
   /** Returns the connected agents. */
   nodes(): readonly LinkedNode[];
   activity(): SupernodeActivity;
+  /** Stops sharing a cached item. Returns false if a node is downloading it. */
+  release(digest: Digest): boolean;
 }
 
 export interface SupernodeDeps {
@@ -145,6 +147,7 @@ export function createSupernode(
       return { node: deps.node, links: links.size, supernodes, cache, swarms: swarms.status() };
     },
     activity: () => activity.status(),
+    release: (digest) => swarms.release(digest),
     nodes() {
       return [...links].map(({ node, hello: { address, name } }) => ({ node, name, address }));
     },

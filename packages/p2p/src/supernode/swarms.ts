@@ -68,6 +68,9 @@ export class Swarms {
       return err(refusal(503, errorMessage(error)));
     }
     if (swarm.membership.held.bytes === bytes && (await swarm.admit(caller))) {
+      void swarm.membership.complete.then((isWhole) => {
+        if (isWhole) this.#deps.source.markProved?.(caller);
+      });
       return ok(swarm.trust);
     }
     this.#env.log.warn("a registry failed the proof of possession for a blob", {
@@ -79,6 +82,15 @@ export class Swarms {
 
   handleMessage(membership: Membership, link: Link, trackerMessage: TrackerMessage): void {
     this.#open.get(membership.held.digest)?.handleMessage(link, trackerMessage);
+  }
+
+  /** Closes the blob's swarm. Returns false if it is opening or a member is downloading. */
+  release(digest: Digest): boolean {
+    const swarm = this.#open.get(digest);
+    if (swarm === undefined) return !this.#opening.has(digest);
+    if (swarm.status().downloading > 0) return false;
+    this.#close(swarm);
+    return true;
   }
 
   gone(link: Link): void {

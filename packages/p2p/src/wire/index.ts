@@ -6,6 +6,7 @@ export type {
 } from "./codec.ts";
 export { type ControlMessage, dataFieldsBytes, headBytes } from "./codec.ts";
 export { allFeatures, type Feature, featuresOf } from "./features.ts";
+export { isFileId, parseSwarmId } from "./file-id.ts";
 export { controlBytesMax, type Introduction, silenceMs } from "./framed-link.ts";
 export type { Dialer, ExpectedNode, Link, LinkServer, NodeRole } from "./link.ts";
 export { createLinkServer, type LinkServerDeps, type LinkServerOptions } from "./link-server.ts";

@@ -7,9 +7,10 @@ import { type Agent, createAgent } from "@sampan/p2p/agent";
 import { createMesh } from "@sampan/p2p/core";
 import { createExchange } from "@sampan/p2p/exchange";
 import type { ClusterMember } from "@sampan/p2p/identity";
-import { openFilePieces, type PieceStore } from "@sampan/p2p/pieces";
-import { createRegistrySource } from "@sampan/p2p/source";
+import type { PieceStore } from "@sampan/p2p/pieces";
+import { createOriginLimit, createRegistrySource } from "@sampan/p2p/source";
 import { createDialer, createLinkServer, type Introduction } from "@sampan/p2p/wire";
+import { type NodeCache, openNodeCache } from "../cache/node-cache.ts";
 import type { Closers } from "../closers.ts";
 import type { AgentConfig } from "../config/agent-config.ts";
 import { formatAddress } from "../config/config.ts";
@@ -21,6 +22,7 @@ export interface RunningAgent {
   readonly agent: Agent;
   readonly member: ClusterMember;
   readonly store: PieceStore;
+  readonly cache: NodeCache;
   readonly probes: RouteProbes;
   /** Where other nodes fetch pieces. */
   readonly piecesListen: string;
@@ -56,11 +58,10 @@ export async function openAgent(
   closers: Closers,
 ): Promise<RunningAgent> {
   const { config, directory, member } = parts;
-  const store = await openFilePieces(env, {
-    directory,
-    bytesMax: config.cache ?? (await defaultCacheBytes(dirname(directory))),
-  });
-  closers.add("piece cache", () => store.close());
+  const bytesMax = config.cache ?? (await defaultCacheBytes(dirname(directory)));
+  const cache = await openNodeCache(env, { config, directory, bytesMax }, closers);
+  const { pieces: store, publicContent } = cache;
+  const originLimit = createOriginLimit(env.clock, config.originLimit);
   const source = createRegistrySource(env, {
     registries: null,
     upstreams: config.upstreams,
@@ -89,8 +90,9 @@ export async function openAgent(
     {
       dialer,
       store,
-      source,
-      origin,
+      source: originLimit.registries(source),
+      publicContent,
+      origin: originLimit.files(origin),
       keepSupernodes: parts.keepSupernodes,
       exchange: (owner) => {
         const seed = env.random.int(2 ** 32);
@@ -110,7 +112,7 @@ export async function openAgent(
   closers.add("pieces port", () => server.close());
   address = config.piecesAddress === null ? server.address : formatAddress(config.piecesAddress);
   const probes = createRouteProbes(env.clock);
-  return { agent, member, store, probes, piecesListen: server.address };
+  return { agent, member, store, cache, probes, piecesListen: server.address };
 }
 
 interface PeersPort {

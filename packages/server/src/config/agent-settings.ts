@@ -14,6 +14,7 @@ import {
   toggle,
 } from "./kind.ts";
 import { logSettings } from "./log-settings.ts";
+import { originSettings } from "./origin-settings.ts";
 import { type ConfigOf, optional, setting } from "./table.ts";
 import { upstreams } from "./upstreams.ts";
 
@@ -83,6 +84,7 @@ export const agentSettings = {
       "Registries to read from another host when no supernode is reachable. Use the same value " +
       "as on the supernodes.",
   }),
+  ...originSettings,
   plainHttp: setting(registries, {
     default: "none",
     description:

@@ -24,6 +24,7 @@ import {
   toggle,
 } from "./kind.ts";
 import { logSettings } from "./log-settings.ts";
+import { originSettings } from "./origin-settings.ts";
 import { storeLocation } from "./store-location.ts";
 import { type ConfigOf, optional, setting } from "./table.ts";
 import { upstreams } from "./upstreams.ts";
@@ -286,6 +287,7 @@ export const settings = {
       "Registries to read from another host. An example is `docker.io=mirror.example.com/hub`. " +
       "Clients' credentials go to that host, and `sources` must allow both names.",
   }),
+  ...originSettings,
   plainHttp: setting(registries, {
     default: "none",
     description:

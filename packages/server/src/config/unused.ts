@@ -12,6 +12,9 @@ const supernodeNames: readonly SettingName[] = [
   "supernodeCache",
   "sources",
   "upstreams",
+  "originLimit",
+  "offlineMaxAge",
+  "offlineTagMaxAge",
   "plainHttp",
   "certsDir",
 ];

@@ -30,6 +30,8 @@ import { listen } from "../http/listener.ts";
 import { createBackground, createLife, type Life, untilAborted } from "./life.ts";
 import { describeProcess } from "./registry-debug.ts";
 
+export { type CacheLocation, listCache, removeFromCache } from "./cache.ts";
+
 export interface AgentRole {
   readonly config: AgentConfig;
   readonly data: Pick<DataDirectoryOptions, "path" | "create">;
@@ -72,6 +74,9 @@ export async function runAgent(
     const ports = await openPorts(env, { life, role, running }, closers);
     if (!ports.ok) return ports;
     background.start("agent", (until) => running.agent.run(until));
+    background.start("cache removals", (until) =>
+      running.cache.followRemovals(running.agent, until),
+    );
     const addresses = () => running.agent.supernodes.map(({ address }) => address);
     background.start("certificate renewal", (until) => member.run(addresses, until));
     const guarded = { pid: process.pid, ...watchdogDefaults };

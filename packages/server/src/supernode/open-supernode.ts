@@ -4,8 +4,13 @@ import { hostname } from "node:os";
 import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { parseAddress } from "@sampan/env/parse";
 import { openCluster } from "@sampan/p2p/identity";
-import { openFilePieces, type PieceStore } from "@sampan/p2p/pieces";
-import { createRegistrySource, type Source } from "@sampan/p2p/source";
+import type { PieceStore } from "@sampan/p2p/pieces";
+import {
+  createOriginLimit,
+  createRegistrySource,
+  type Source,
+  withPublicContent,
+} from "@sampan/p2p/source";
 import {
   createSupernode,
   type LinkedNode,
@@ -13,6 +18,7 @@ import {
   type SupernodeStatus,
 } from "@sampan/p2p/supernode";
 import { createDialer, createLinkServer, type Introduction } from "@sampan/p2p/wire";
+import { openNodeCache } from "../cache/node-cache.ts";
 import type { Closers } from "../closers.ts";
 import { type Address, type Config, formatAddress } from "../config/config.ts";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
@@ -61,11 +67,9 @@ export async function openSupernode(
 ): Promise<RunningSupernode> {
   const { compose, config, directory } = parts;
   const cluster = await openCluster(env, directory.cluster);
-  const pieces = await openFilePieces(env, {
-    directory: directory.pieces,
-    bytesMax: config.supernodeCache,
-  });
-  closers.add("piece cache", () => pieces.close());
+  const cacheOptions = { config, directory: directory.pieces, bytesMax: config.supernodeCache };
+  const { followRemovals, pieces, publicContent } = await openNodeCache(env, cacheOptions, closers);
+  const originLimit = createOriginLimit(env.clock, config.originLimit);
   const registries = createRegistrySource(env, {
     registries: config.sources,
     upstreams: config.upstreams,
@@ -89,14 +93,15 @@ export async function openSupernode(
   const identity = () => cluster.identity();
   const introduction = (): Introduction => ({ name: hostname(), address, zone: "" });
   const { signer, verifier } = cluster;
-  const outside = { source: registries, pieces };
+  const source = withPublicContent(originLimit.registries(registries), publicContent);
+  const outside = { source, pieces };
   const supernode = createSupernode(
     env,
     {
       node: identity().node,
       signer,
       verifier,
-      files,
+      files: originLimit.files(files),
       dialer: createDialer(env, identity, introduction),
       ...(compose === null ? outside : compose(outside)),
     },
@@ -124,7 +129,7 @@ export async function openSupernode(
     activity: () => supernode.activity(),
     run: async (signal) => {
       const evictions = cluster.followEvictions(() => server.review(), signal);
-      await Promise.all([supernode.run(signal), evictions]);
+      await Promise.all([supernode.run(signal), evictions, followRemovals(supernode, signal)]);
     },
   };
 }

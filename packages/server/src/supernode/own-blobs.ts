@@ -36,6 +36,8 @@ export function createOwnSource(deps: OwnBlobsDeps): Source {
     find: (wanted, signal) => of(wanted).find(wanted, signal),
     manifest: (wanted, signal) => of(wanted).manifest(wanted, signal),
     isDelayed: (wanted) => of(wanted).isDelayed?.(wanted) === true,
+    hasProved: (wanted) => of(wanted).hasProved?.(wanted) === true,
+    markProved: (wanted) => of(wanted).markProved?.(wanted),
     read: async (wanted, range, signal) => {
       const blobFile = isOwn(wanted.registry) ? await locate(deps, wanted.digest) : null;
       if (blobFile === null) return await of(wanted).read(wanted, range, signal);

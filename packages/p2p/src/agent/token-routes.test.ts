@@ -1,0 +1,61 @@
+// An agent and a supernode whose sources for one registry name are different hosts.
+
+import { deepEqual, equal, match } from "node:assert/strict";
+import { test } from "node:test";
+import { err } from "@sampan/env";
+import { createMemorySource } from "../source/index.ts";
+import { runSupernode } from "./testing/parts.ts";
+import { play, type VirtualCluster } from "./testing/virtual-cluster.ts";
+
+const content = Buffer.from("private");
+const withToken = { headers: { authorization: "Bearer good" } };
+
+/** Makes the source private, with a token service at `host`. Returns the credentials it sees. */
+function protect(source: VirtualCluster["source"], host: string): string[] {
+  const seen: string[] = [];
+  const { find } = source;
+  const challenge = `Bearer realm="https://${host}/token",service="registry"`;
+  source.find = async (wanted, signal) => {
+    if (wanted.credential === "") return err({ status: 401, challenge, message: "log in" });
+    seen.push(wanted.credential);
+    return await find(wanted, signal);
+  };
+  return seen;
+}
+
+for (const first of ["supernode", "agent"]) {
+  for (const host of ["mirror.example", "registry.example"]) {
+    test(`a token for the ${first}'s route, if the supernode reads ${host}`, async () => {
+      await play(async (cluster, clock) => {
+        const source = createMemorySource();
+        const digest = source.putBlob("library/app", content);
+        cluster.source.putBlob("library/app", content);
+        const atSupernode = protect(source, host);
+        const atAgent = protect(cluster.source, "registry.example");
+        const start = () => {
+          const { keys, network, world } = cluster;
+          return runSupernode(
+            world.env,
+            { keys, network, source },
+            { name: "supernode", others: [] },
+          );
+        };
+        let supernode = first === "supernode" ? start() : null;
+        const agent = cluster.agent("a");
+        equal((await agent.get(digest)).status, 401);
+
+        await supernode?.stop();
+        supernode = supernode === null ? start() : null;
+        await clock.sleep(10_000);
+        const got = await agent.get(digest, withToken);
+        const seen = first === "supernode" ? atAgent : atSupernode;
+        if (host === "registry.example") deepEqual([got.status, seen], [200, ["Bearer good"]]);
+        else {
+          deepEqual([got.status, seen], [403, []]);
+          match(got.body.toString(), /give both the same --upstreams/);
+        }
+        await supernode?.stop();
+      });
+    });
+  }
+}

@@ -1,0 +1,100 @@
+// Keeps a client's bearer token away from a host that did not ask for it.
+//
+// A request reaches a registry by one of two routes: through a supernode, or directly. If their
+// `upstreams` differ, the routes end at different hosts, and a token that answers the challenge of
+// one must not be sent on the other. So the first route to challenge clients owns that registry's
+// tokens, and the other gets them only after it has returned the same challenge.
+
+import { type Env, err, type Result } from "@sampan/env";
+import type { Refusal, Source } from "../source/source.ts";
+import type { BlobRequest } from "../wire/messages.ts";
+import type { Supernodes } from "./supernodes.ts";
+
+export interface Routes {
+  readonly supernodes: Pick<Supernodes, "find" | "manifest">;
+  readonly source: Source;
+}
+
+type Caller = Pick<BlobRequest, "registry" | "credential">;
+/** Null means that no supernode responded. */
+type Answer = Result<unknown, Refusal> | null;
+
+interface Challenged {
+  readonly issuer: string;
+  /** The routes that have returned this issuer's challenge. */
+  readonly routes: Set<keyof Routes>;
+  /** Monotonic time of the last challenge. */
+  readonly at: number;
+}
+
+/** Tokens are assumed to be out of use this long after the last challenge. */
+const tokenLifeMs = 3_600_000;
+/** The registry with the oldest challenge is evicted first. */
+const registriesMax = 1_024;
+
+export function guardTokens(env: Env, { source, supernodes }: Routes): Routes {
+  const challenges = new Map<string, Challenged>();
+  const current = (registry: string): Challenged | null => {
+    const known = challenges.get(registry);
+    return known !== undefined && env.clock.monotonic() - known.at < tokenLifeMs ? known : null;
+  };
+
+  /** Returns false if the challenge conflicts with that of the other route. */
+  const note = (route: keyof Routes, registry: string, issuer: string): boolean => {
+    const known = current(registry);
+    const isSame = known?.issuer === issuer;
+    if (known !== null && !isSame && !known.routes.has(route)) return false;
+    const routes = (isSame ? known.routes : new Set<keyof Routes>()).add(route);
+    challenges.delete(registry);
+    challenges.set(registry, { issuer, routes, at: env.clock.monotonic() });
+    if (challenges.size > registriesMax) challenges.delete(challenges.keys().next().value ?? "");
+    return true;
+  };
+
+  const send = async <Wanted extends Caller, Reply extends Answer>(
+    route: keyof Routes,
+    wanted: Wanted,
+    ask: (wanted: Wanted) => Promise<Reply>,
+  ): Promise<Reply | Result<never, Refusal>> => {
+    const registry = wanted.registry.toLowerCase();
+    const isForeign = current(registry)?.routes.has(route) === false;
+    const withholds = isForeign && /^Bearer /i.test(wanted.credential);
+    const answer = await ask(withholds ? { ...wanted, credential: "" } : wanted);
+    const issuer = issuerOf(answer);
+    if (issuer === null) return answer;
+    if (note(route, registry, issuer)) return withholds ? await ask(wanted) : answer;
+    const message =
+      `cannot authorize a pull from ${registry}: the agent and the supernode read it from ` +
+      "different hosts; give both the same --upstreams";
+    env.log.warn(message);
+    return err({ status: 403, challenge: null, message });
+  };
+
+  return {
+    supernodes: {
+      find: (wanted, signal) => send("supernodes", wanted, (one) => supernodes.find(one, signal)),
+      manifest: (wanted, signal) => {
+        return send("supernodes", wanted, (one) => supernodes.manifest(one, signal));
+      },
+    },
+    source: {
+      ...source,
+      find: (wanted, signal) => send("source", wanted, (one) => source.find(one, signal)),
+      manifest: (wanted, signal) => send("source", wanted, (one) => source.manifest(one, signal)),
+      read: (wanted, range, signal) => {
+        return send("source", wanted, (one) => source.read(one, range, signal));
+      },
+    },
+  };
+}
+
+/** Returns the token service and audience of a Bearer challenge, or null for any other answer. */
+function issuerOf(answer: Answer): string | null {
+  const challenge = answer?.ok === false ? (answer.error.challenge ?? "") : "";
+  if (!/^Bearer\b/i.test(challenge)) return null;
+  const parameter = (name: string): string => {
+    return new RegExp(`[ ,]${name}="?([^",]*)`, "i").exec(challenge)?.[1] ?? "";
+  };
+  // A supernode may reach the registry in its own process without TLS.
+  return `${parameter("realm").replace(/^https?:/i, "")} ${parameter("service")}`;
+}

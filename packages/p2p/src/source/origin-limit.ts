@@ -1,0 +1,46 @@
+// The bandwidth limit for reads from origins. One limit covers all registries and file sources of
+// a node, so they share its budget.
+
+import { type Clock, ok, type Result } from "@sampan/env";
+import { TokenBucket } from "../exchange/token-bucket.ts";
+import type { FileSource } from "../files/file-source.ts";
+import type { Refusal, Source } from "./source.ts";
+
+export interface OriginLimit {
+  registries(source: Source): Source;
+  files(source: FileSource): FileSource;
+}
+
+type Read = Result<AsyncIterable<Uint8Array>, Refusal>;
+
+/** `rate` is in bytes per second, or null for no limit. Only content counts, not metadata. */
+export function createOriginLimit(clock: Clock, rate: number | null): OriginLimit {
+  if (rate === null) return { registries: (source) => source, files: (source) => source };
+  const bucket = new TokenBucket(clock, rate);
+
+  async function* pace(chunks: AsyncIterable<Uint8Array>, signal: AbortSignal) {
+    for await (const chunk of chunks) {
+      bucket.spend(chunk.length);
+      const waitMs = bucket.debtMs();
+      if (waitMs > 0) await clock.sleep(waitMs, signal);
+      yield chunk;
+    }
+  }
+  const limit = (read: Read, signal: AbortSignal): Read => {
+    return read.ok ? ok(pace(read.value, signal)) : read;
+  };
+
+  return {
+    registries: (source) => ({
+      ...source,
+      read: async (wanted, range, signal) =>
+        limit(await source.read(wanted, range, signal), signal),
+    }),
+    files: (source) => ({
+      stat: (file, signal) => source.stat(file, signal),
+      read: async (file, info, range, signal) => {
+        return limit(await source.read(file, info, range, signal), signal);
+      },
+    }),
+  };
+}

@@ -1,0 +1,232 @@
+// Records what registries have served without credentials, so that a node can keep serving it while
+// a registry is down: manifests, tags, small blobs, and the fact that a large blob is public.
+// Nothing is recorded for a client with credentials, and a refusal deletes what it may apply to.
+
+import type { Clock } from "@sampan/env";
+import { type Digest, parseDigest, parseManifest } from "@sampan/oci/model";
+import type { BlobRequest } from "../wire/messages.ts";
+import { canonicalName } from "./registry-location.ts";
+import type { FoundManifest, ManifestRequest, Refusal } from "./source.ts";
+
+export interface PublicRecord {
+  readonly type: "blob" | "manifest" | "tag";
+  /** `registry/repository`. */
+  readonly repository: string;
+  /** The tag, or else the digest. */
+  readonly reference: string;
+  readonly digest: Digest;
+  readonly bytes: number;
+  /** Empty for a blob. */
+  readonly mediaType: string;
+  /** Null for a tag, for a large blob, and after only a HEAD request. */
+  readonly content: Uint8Array | null;
+  /** True if the registry has passed the proof of possession for this blob. */
+  readonly proved: boolean;
+  /** The time of the last anonymous request that succeeded. */
+  readonly confirmedMs: number;
+}
+
+export interface PublicRecordStore {
+  /** The records of earlier processes. */
+  readonly loaded: Iterable<PublicRecord>;
+  /** Writes in the background. Null deletes the record. */
+  save(key: string, record: PublicRecord | null): void;
+}
+
+export interface PublicContentOptions {
+  /** How long content is served after its registry last served it. Null turns recording off. */
+  readonly maxAgeMs: number | null;
+  /** The same for resolving a tag, capped by `maxAgeMs`. With null, only digests are served. */
+  readonly tagMaxAgeMs: number | null;
+}
+
+export interface BlobFacts {
+  readonly bytes: number;
+  readonly content: Uint8Array | null;
+}
+
+type Caller = Pick<BlobRequest, "registry" | "repository" | "credential">;
+
+/** Beyond either limit, the least recently confirmed records are evicted. */
+export const recordsMax = 10_000;
+export const contentBytesMax = 16 * 1024 * 1024;
+/** A record of which only the time has changed is written once in each period of this length. */
+const rewriteMs = 60_000;
+/** Client errors that say nothing about the content. */
+const neutralStatuses: readonly number[] = [400, 408, 416, 429];
+
+export class PublicContent {
+  readonly #clock: Clock;
+  readonly #store: PublicRecordStore | null;
+  readonly #options: PublicContentOptions;
+  /** Least recently confirmed first. */
+  readonly #records = new Map<string, PublicRecord>();
+  #contentBytes = 0;
+
+  /** Without a store, the records last as long as the process. */
+  constructor(clock: Clock, store: PublicRecordStore | null, options: PublicContentOptions) {
+    this.#clock = clock;
+    this.#store = store;
+    this.#options = options;
+    const loaded = [...(store?.loaded ?? [])].sort((a, b) => a.confirmedMs - b.confirmedMs);
+    for (const record of loaded) {
+      this.#records.set(keyOf(record), record);
+      this.#contentBytes += record.content?.length ?? 0;
+    }
+    this.#evict();
+  }
+
+  /** `content`, if any, must match the digest. */
+  addBlob(wanted: BlobRequest, { bytes, content }: BlobFacts): void {
+    const { digest } = wanted;
+    this.#add(wanted, { type: "blob", reference: digest, digest, bytes, mediaType: "", content });
+  }
+
+  addManifest(wanted: ManifestRequest, found: FoundManifest): void {
+    const digest = parseDigest(found.digest);
+    if (!digest.ok) return;
+    const { bytes, content, mediaType } = found;
+    const facts = { digest: digest.value, bytes, mediaType };
+    this.#add(wanted, { ...facts, type: "manifest", reference: digest.value, content });
+    if (parseDigest(wanted.reference).ok) return;
+    this.#add(wanted, { ...facts, type: "tag", reference: wanted.reference, content: null });
+  }
+
+  /** Adds verified content to a blob's record, without confirming that the blob is still public. */
+  addContent(wanted: BlobRequest, content: Uint8Array): void {
+    const known = this.#get(wanted, "blob", wanted.digest);
+    if (known?.content === null) this.#put({ ...known, bytes: content.length, content });
+  }
+
+  markProved(wanted: BlobRequest): void {
+    const known = this.#get(wanted, "blob", wanted.digest);
+    if (known?.proved === false) this.#put({ ...known, proved: true });
+  }
+
+  findBlob(wanted: BlobRequest): PublicRecord | null {
+    return this.#unexpired(this.#get(wanted, "blob", wanted.digest), this.#options.maxAgeMs);
+  }
+
+  findManifest(wanted: ManifestRequest): FoundManifest | null {
+    const { maxAgeMs, tagMaxAgeMs } = this.#options;
+    let { reference } = wanted;
+    if (!parseDigest(reference).ok) {
+      const tag = this.#unexpired(this.#get(wanted, "tag", reference), tagMaxAgeMs);
+      if (tag === null || !accepts(wanted.accept, tag.mediaType)) return null;
+      if (this.#unexpired(tag, maxAgeMs) === null) return null;
+      reference = tag.digest;
+    }
+    const found = this.#unexpired(this.#get(wanted, "manifest", reference), maxAgeMs);
+    if (found === null || (found.content === null && !wanted.head)) return null;
+    const { bytes, content, digest, mediaType } = found;
+    return { bytes, digest, mediaType, content: wanted.head ? null : content };
+  }
+
+  /** Deletes the records that a registry's refusal of a tag or digest may apply to. */
+  refused(caller: Caller, reference: string, { status }: Refusal): void {
+    if (status >= 500 || neutralStatuses.includes(status)) return;
+    const repository = canonicalName(caller);
+    const isTag = !parseDigest(reference).ok;
+    const isDenied = status === 401 || status === 403;
+    const isPrivate = isDenied && caller.credential === "";
+    // A pull policy that denies a tag does not reveal the digest, and the tag may have moved.
+    const isAnyImage = isTag && !isDenied && status !== 404;
+    const records = [...this.#records.values()].filter((one) => one.repository === repository);
+    const digest = isTag ? this.#get(caller, "tag", reference)?.digest : reference;
+    if (isPrivate || isAnyImage) for (const record of records) this.#delete(record);
+    else if (digest !== undefined) this.#deleteImage(records, digest);
+  }
+
+  /** Deletes every record of this digest, in all repositories. */
+  remove(digest: Digest): void {
+    for (const record of this.#records.values()) if (record.digest === digest) this.#delete(record);
+  }
+
+  /** Deletes a manifest, its tags and children, and the blobs that no other manifest uses. */
+  #deleteImage(records: readonly PublicRecord[], digest: string): void {
+    const manifests = records.filter(({ type }) => type === "manifest");
+    const uses = new Map<string, string[]>(manifests.map((one) => [one.digest, referencesOf(one)]));
+    const doomed = new Set([digest]);
+    for (const parent of doomed) for (const child of uses.get(parent) ?? []) doomed.add(child);
+    const used = new Set([...uses].flatMap(([user, parts]) => (doomed.has(user) ? [] : parts)));
+    used.delete(digest);
+    for (const record of records) {
+      const isShared = record.type === "blob" && used.has(record.digest);
+      if (doomed.has(record.digest) && !isShared) this.#delete(record);
+    }
+  }
+
+  #add(caller: Caller, facts: Omit<PublicRecord, "repository" | "proved" | "confirmedMs">): void {
+    if (this.#options.maxAgeMs === null) return;
+    const known = this.#get(caller, facts.type, facts.reference);
+    const same = known?.digest === facts.digest && known.bytes === facts.bytes ? known : null;
+    // The copy does not keep a larger buffer alive.
+    const content = same?.content ?? (facts.content && new Uint8Array(facts.content));
+    if (caller.credential === "") {
+      const repository = canonicalName(caller);
+      const proved = same?.proved ?? false;
+      this.#put({ ...facts, repository, content, proved, confirmedMs: this.#clock.now() });
+    } else if (same !== null) this.#put({ ...same, content });
+    // The tag has moved, and its new target is not known to be public.
+    else if (known !== undefined) this.#delete(known);
+  }
+
+  #put(record: PublicRecord): void {
+    const key = keyOf(record);
+    const known = this.#records.get(key);
+    if (known?.confirmedMs !== record.confirmedMs) this.#records.delete(key);
+    this.#records.set(key, record);
+    this.#contentBytes += (record.content?.length ?? 0) - (known?.content?.length ?? 0);
+    if (known === undefined || summaryOf(known) !== summaryOf(record)) {
+      this.#store?.save(key, record);
+    }
+    this.#evict();
+  }
+
+  #evict(): void {
+    for (const oldest of this.#records.values()) {
+      const fits = this.#records.size <= recordsMax && this.#contentBytes <= contentBytesMax;
+      if (fits && this.#unexpired(oldest, this.#options.maxAgeMs) !== null) return;
+      this.#delete(oldest);
+    }
+  }
+
+  #delete(record: PublicRecord): void {
+    const key = keyOf(record);
+    this.#records.delete(key);
+    this.#contentBytes -= record.content?.length ?? 0;
+    this.#store?.save(key, null);
+  }
+
+  #get(caller: Caller, type: PublicRecord["type"], reference: string): PublicRecord | undefined {
+    return this.#records.get(keyOf({ type, repository: canonicalName(caller), reference }));
+  }
+
+  #unexpired(record: PublicRecord | undefined, maxAgeMs: number | null): PublicRecord | null {
+    if (record === undefined || maxAgeMs === null) return null;
+    return this.#clock.now() - record.confirmedMs < maxAgeMs ? record : null;
+  }
+}
+
+export function keyOf(record: Pick<PublicRecord, "type" | "repository" | "reference">): string {
+  return `${record.type} ${record.repository} ${record.reference}`;
+}
+
+/** A record is written again only if this changes. */
+function summaryOf({ bytes, confirmedMs, content, digest, proved }: PublicRecord): string {
+  return [digest, bytes, content !== null, proved, Math.floor(confirmedMs / rewriteMs)].join();
+}
+
+function referencesOf({ content, mediaType }: PublicRecord): string[] {
+  const parsed = content === null ? null : parseManifest(content, mediaType);
+  if (parsed?.ok !== true) return [];
+  const { value } = parsed;
+  const parts = value.type === "index" ? value.children : [value.config, ...value.layers];
+  return parts.map(({ digest }) => digest);
+}
+
+function accepts(accept: string, mediaType: string): boolean {
+  const bare = (type: string): string => type.replace(/;.*/, "").trim().toLowerCase();
+  const types = accept.split(",").map(bare);
+  return accept === "" || types.includes("*/*") || types.includes(bare(mediaType));
+}

@@ -1,0 +1,80 @@
+// The cache of an agent or supernode: its pieces, its records of public images, and the task that
+// carries out the operator's removals.
+
+import { type Env, errorMessage } from "@sampan/env";
+import type { Digest } from "@sampan/oci/model";
+import { openFilePieces, type PieceStore } from "@sampan/p2p/pieces";
+import { openPublicRecords, PublicContent } from "@sampan/p2p/source";
+import type { Closers } from "../closers.ts";
+import type { OriginConfig } from "../config/origin-settings.ts";
+import { finishRemoval, pendingRemovals, prepareRemovals } from "./removals.ts";
+
+export interface NodeCache {
+  readonly pieces: PieceStore;
+  readonly publicContent: PublicContent;
+  /** Runs until the signal aborts. */
+  followRemovals(node: CacheUser, signal: AbortSignal): Promise<void>;
+}
+
+export interface CacheUser {
+  /** Stops sharing an item. Returns false if that must wait for a download to end. */
+  release(digest: Digest): boolean;
+}
+
+export interface NodeCacheOptions {
+  /** It is created if missing. */
+  readonly directory: string;
+  readonly bytesMax: number;
+  readonly config: OriginConfig;
+}
+
+const pollMs = 1_000;
+
+/** Registers its resources with `closers`. Throws if the directory is unusable. */
+export async function openNodeCache(
+  env: Env,
+  { bytesMax, config, directory }: NodeCacheOptions,
+  closers: Closers,
+): Promise<NodeCache> {
+  const pieces = await openFilePieces(env, { directory, bytesMax });
+  closers.add("piece cache", () => pieces.close());
+  const records = await openPublicRecords(env.log, directory);
+  closers.add("records of public images", () => records.flush());
+  const publicContent = new PublicContent(env.clock, records, {
+    maxAgeMs: config.offlineMaxAge,
+    tagMaxAgeMs: config.offlineTagMaxAge,
+  });
+
+  const remove = async (node: CacheUser, digest: Digest): Promise<void> => {
+    const held = await pieces.find(digest);
+    const isReleased = node.release(digest);
+    if (isReleased) held?.forget();
+    held?.release();
+    if (!isReleased) return;
+    publicContent.remove(digest);
+    await records.flush();
+    // The store runs its operations in order, so this one waits for the deletion.
+    (await pieces.find(digest))?.release();
+    await finishRemoval(directory, digest);
+    env.log.info("removed an item from the cache", { digest });
+  };
+
+  return {
+    pieces,
+    publicContent,
+    async followRemovals(node, signal) {
+      let lastFailure = "";
+      while (!signal.aborted) {
+        try {
+          await prepareRemovals(directory);
+          for (const digest of await pendingRemovals(directory)) await remove(node, digest);
+        } catch (error) {
+          const reason = errorMessage(error);
+          if (reason !== lastFailure) env.log.warn("cannot remove cached items", { reason });
+          lastFailure = reason;
+        }
+        await env.clock.sleep(pollMs, signal).catch(() => undefined);
+      }
+    },
+  };
+}

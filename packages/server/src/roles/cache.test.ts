@@ -1,0 +1,196 @@
+// The caches of a real supernode and its agents: during a registry outage, and under the operator's
+// commands.
+
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { mkdtemp, rm } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { assert, type Result } from "@sampan/env";
+import { createNodeEnv } from "@sampan/env/node";
+import { computeDigest } from "@sampan/oci/model";
+import { resolveAgentConfig } from "../config/agent-config.ts";
+import { agentSettings } from "../config/agent-settings.ts";
+import { readFlags, resolveConfig } from "../config/config.ts";
+import { type AgentReady, runAgent } from "./agent.ts";
+import { listCache, removeFromCache } from "./cache.ts";
+import { createJoinToken } from "./join-token.ts";
+import { runSupernode } from "./supernode.ts";
+
+const stream = { write: () => undefined };
+const env = createNodeEnv({ service: "test", log: { level: "error", format: "json", stream } });
+const free = "127.0.0.1:0";
+const mediaType = "application/vnd.oci.image.manifest.v1+json";
+
+const layer = randomBytes(300_000);
+const config = Buffer.from("{}");
+const describe = (bytes: Buffer) => ({
+  mediaType: "a/b",
+  digest: computeDigest(bytes),
+  size: bytes.length,
+});
+const manifest = Buffer.from(
+  JSON.stringify({
+    schemaVersion: 2,
+    mediaType,
+    config: describe(config),
+    layers: [describe(layer)],
+  }),
+);
+const byDigest = `manifests/${computeDigest(manifest)}`;
+const layerPath = `blobs/${computeDigest(layer)}`;
+const image = new Map([
+  ["manifests/v1", manifest],
+  [byDigest, manifest],
+  [`blobs/${computeDigest(config)}`, config],
+  [layerPath, layer],
+]);
+
+function value<Value>(result: Result<Value, unknown>): Value {
+  assert(result.ok, JSON.stringify(result));
+  return result.value;
+}
+
+async function createCluster(context: TestContext) {
+  const directory = await mkdtemp(join(tmpdir(), "sampan-cache-"));
+  // A registry that serves the image in every repository, or else fails with `origin.status`.
+  const origin = { status: 200 };
+  const server = createServer(({ headers, url = "" }, response) => {
+    const [, , repository, ...path] = url.split("/");
+    const isDenied = repository === "private" && headers.authorization !== "Bearer good";
+    const body = image.get(path.join("/")) ?? Buffer.alloc(0);
+    const known = { "content-type": mediaType, "content-length": body.length };
+    if (origin.status !== 200) response.writeHead(origin.status).end();
+    else if (isDenied) response.writeHead(401).end();
+    else response.writeHead(200, known).end(body);
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const registry = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const stops: (() => Promise<unknown>)[] = [];
+  const stopAll = async () => void (await Promise.all(stops.splice(0).map((stop) => stop())));
+  context.after(async () => {
+    await stopAll();
+    server.close();
+    await rm(directory, { recursive: true });
+  });
+
+  type Run<Ready> = (
+    show: (ready: Ready) => void,
+    signal: AbortSignal,
+  ) => ReturnType<typeof runAgent>;
+  const start = <Ready>(run: Run<Ready>) =>
+    new Promise<Ready>((resolve, reject) => {
+      const stopping = new AbortController();
+      const running = run(resolve, stopping.signal).then(value).catch(reject);
+      stops.push(() => {
+        stopping.abort();
+        return running;
+      });
+    });
+  const common = (name: string) => {
+    return {
+      version: "1.2.3",
+      data: { path: join(directory, name), create: "directory" } as const,
+    };
+  };
+  const supernodeFlags = readFlags({ supernodeListen: free, adminListen: "off" });
+  const supernodeConfig = value(resolveConfig([supernodeFlags])).config;
+  let address = free;
+
+  return {
+    origin,
+    registry,
+    stopAll,
+    at: (name: string) => {
+      const role = name === "supernode" ? "supernode" : "agent";
+      return { role, dataDirectory: join(directory, name) } as const;
+    },
+    async supernode() {
+      address = await start<string>((show, signal) => {
+        const write = (line: string): void => {
+          const logged = JSON.parse(line);
+          if (logged.msg === "ready") show(logged.supernode);
+        };
+        const log = { level: "info", format: "json", stream: { write } } as const;
+        const role = { ...common("supernode"), config: supernodeConfig };
+        return runSupernode(createNodeEnv({ service: "test", log }), role, signal);
+      });
+    },
+    /** Returns a function that pulls the image and returns the status of each request. */
+    async agent(name: string, more: { readonly offlineTagMaxAge?: string } = {}) {
+      const flags = { listen: free, piecesListen: free, adminListen: "off", ...more };
+      const { config } = value(resolveAgentConfig([readFlags(flags, agentSettings)]));
+      const issuer = { dataDirectory: join(directory, "supernode"), config: supernodeConfig };
+      const { token } = value(await createJoinToken(env, { ...issuer, lifeMs: 600_000 }));
+      const role = { ...common(name), config, join: { addresses: [address], token } };
+      const { listen } = await start<AgentReady>((showReady, signal) => {
+        return runAgent(env, { ...role, showReady }, signal);
+      });
+      return async (repository = "app", paths = [...image.keys()]) => {
+        const headers = repository === "private" ? { authorization: "Bearer good" } : {};
+        const statuses: number[] = [];
+        for (const path of paths) {
+          const url = `http://127.0.0.1:${listen.port}/v2/${repository}/${path}?ns=${registry}`;
+          const response = await fetch(url, { headers });
+          const body = Buffer.from(await response.arrayBuffer());
+          if (response.ok) ok(image.get(path)?.equals(body), path);
+          statuses.push(response.status);
+        }
+        return statuses;
+      };
+    },
+  };
+}
+
+test("public images outlast an outage and a restart, until they are refused", async (context) => {
+  const cluster = await createCluster(context);
+  await cluster.supernode();
+  const before = await cluster.agent("a");
+  deepEqual(await before(), [200, 200, 200, 200]);
+  deepEqual(await before("private"), [200, 200, 200, 200]);
+  await cluster.stopAll();
+
+  cluster.origin.status = 503;
+  const alone = await cluster.agent("a", { offlineTagMaxAge: "1h" });
+  deepEqual(await alone(), [200, 200, 200, 200]);
+  deepEqual(await alone("private"), [503, 503, 503, 503]);
+  cluster.origin.status = 412;
+  deepEqual(await alone("app", [byDigest]), [412]);
+  cluster.origin.status = 503;
+  deepEqual(await alone(), [503, 503, 503, 503]);
+
+  await cluster.supernode();
+  const empty = await cluster.agent("b");
+  deepEqual(await empty(), [503, 200, 200, 200]);
+  deepEqual(await empty("private"), [503, 503, 503, 503]);
+});
+
+test("items are listed, and removed from running nodes", async (context) => {
+  const cluster = await createCluster(context);
+  await cluster.supernode();
+  const pull = await cluster.agent("a");
+  await pull();
+  const remove = (name: string, items: readonly string[] | "all") => {
+    return removeFromCache({ ...cluster.at(name), items, waitMs: 60_000 });
+  };
+  const digest = computeDigest(layer);
+  match(JSON.stringify(await remove("a", [digest, "../x"])), /is not a digest/);
+  match(JSON.stringify(await remove("a", ["0".repeat(20)])), /no cached item matches/);
+  deepEqual(value(await remove("a", [digest.slice(7, 19)])), { removed: [digest], pending: [] });
+
+  const name = `${cluster.registry}/app`;
+  const items = value(await listCache(cluster.at("a"))).sort((a, b) => a.bytes - b.bytes);
+  deepEqual(
+    items.map(({ bytes, names, type }) => [type, bytes, names]),
+    [
+      ["blob", config.length, [name]],
+      ["manifest", manifest.length, [name, `${name}:v1`]],
+    ],
+  );
+  equal(value(await remove("supernode", "all")).removed.length, 3);
+  deepEqual(value(await listCache(cluster.at("supernode"))), []);
+  deepEqual(await pull("again", [layerPath]), [200]);
+});
