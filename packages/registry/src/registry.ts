@@ -38,6 +38,7 @@ import {
 import { createLabelsFeature } from "./features/labels/index.ts";
 import { createLoginsFeature } from "./features/logins/index.ts";
 import { createMembersFeature } from "./features/members/index.ts";
+import { createPreheatFeature, type PreheatSwarm } from "./features/preheat/index.ts";
 import { createProjectsFeature } from "./features/projects/index.ts";
 import {
   createProxyCacheFeature,
@@ -70,6 +71,7 @@ import { createPortal } from "./portal.ts";
 
 export { type Initialised, initialise, resetPassword } from "./auth/first-start.ts";
 export type { KvReport, KvSource, P2pSource } from "./features/infrastructure/index.ts";
+export type { PreheatOrder, PreheatProgress, PreheatSwarm } from "./features/preheat/index.ts";
 export { Connections } from "./http/connections.ts";
 export type { Network } from "./http/networks.ts";
 export {
@@ -89,6 +91,8 @@ export interface RegistryDeps {
   readonly connect?: Connect;
   /** Reports on the P2P network and the key-value store, for administrators. */
   readonly infrastructure?: Infrastructure | undefined;
+  /** The built-in provider of preheat policies. */
+  readonly swarm?: PreheatSwarm | undefined;
 }
 
 export interface RegistryOptions extends AdvisoryOptions, ProxyCacheOptions {
@@ -143,6 +147,7 @@ export function createApiFeatures(
     readonly localRepository?: OpenLocalRepository;
     readonly replication?: Feature;
     readonly infrastructure?: Infrastructure | undefined;
+    readonly swarm?: PreheatSwarm | undefined;
   },
   options: Pick<RegistryOptions, "version" | "graceMs" | "sparseIndexes"> &
     Partial<Pick<RegistryOptions, "externalUrl">> &
@@ -187,7 +192,8 @@ export function createApiFeatures(
     createGcFeature(env, deps, options),
     createAuditFeature(env, deps),
   ];
-  return [...features, createPolicyViolationsFeature(deps, features)];
+  const preheat = createPreheatFeature(env, { ...deps, features }, options);
+  return [...features, preheat, createPolicyViolationsFeature(deps, features)];
 }
 
 export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
@@ -206,8 +212,8 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     { store, localRepository, connect: deps.connect ?? pool },
     options,
   );
-  const { infrastructure } = deps;
-  const featureDeps = { store, blobs, hash, localRepository, replication, infrastructure };
+  const { infrastructure, swarm } = deps;
+  const featureDeps = { store, blobs, hash, localRepository, replication, infrastructure, swarm };
   const features = [pulls, ...createApiFeatures(env, featureDeps, options)];
   const checks = features.flatMap((feature) => feature.pullChecks ?? []);
   const proxyCache = createProxyCacheFeature(env, { store, blobs, auth, checks }, options);

@@ -48,7 +48,9 @@ export type CredentialRef =
   /** `stamp` is the fingerprint of the secret's hash. */
   | { readonly type: "robot"; readonly robotId: number; readonly stamp: string }
   /** An external scanner (scanner-credential.ts). It has no record and is valid until it expires. */
-  | { readonly type: "scanner"; readonly repository: RepositoryName; readonly expiresMs: number };
+  | { readonly type: "scanner"; readonly repository: RepositoryName; readonly expiresMs: number }
+  /** The same for a preheat provider (preheat-credential.ts). */
+  | { readonly type: "preheat"; readonly repository: RepositoryName; readonly expiresMs: number };
 
 /** The credential is correct, but its user is disabled. A wrong credential never reveals this. */
 export interface UserDisabled {
@@ -67,6 +69,12 @@ export function actorOf(identity: Identity): string {
 export function scannedRepositoryOf(identity: Identity): RepositoryName | null {
   if (identity.type === "anonymous" || identity.credentialRef?.type !== "scanner") return null;
   return identity.credentialRef.repository;
+}
+
+/** Returns the one repository to which a scanner or a preheat provider is confined, or null. */
+export function onlyRepositoryOf(identity: Identity): RepositoryName | null {
+  const ref = identity.type === "anonymous" ? undefined : identity.credentialRef;
+  return ref?.type === "scanner" || ref?.type === "preheat" ? ref.repository : null;
 }
 
 /** Returns true if the token grants all of the actions on the resource. */

@@ -12,7 +12,7 @@ import { findMember, listMemberships } from "../features/members/members.store.t
 import { findProject } from "../features/projects/projects.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { Identity } from "./identity.ts";
-import { grants, scannedRepositoryOf } from "./identity.ts";
+import { grants, onlyRepositoryOf } from "./identity.ts";
 import type { TokenAccess } from "./tokens.ts";
 
 export interface RepositoryUse {
@@ -44,7 +44,7 @@ async function mayUseByProject(
   { repository, actions }: RepositoryUse,
 ): Promise<boolean> {
   const name = projectOf(repository);
-  if (name === null || (scannedRepositoryOf(identity) ?? repository) !== repository) return false;
+  if (name === null || (onlyRepositoryOf(identity) ?? repository) !== repository) return false;
   return withSnapshot(store, async (snapshot) => {
     const project = await findProject(snapshot, name);
     const subject = await subjectIn(snapshot, identity, name);
@@ -92,7 +92,7 @@ export async function subjectsIn(
 
 /** Any authenticated account may list the catalog, which shows only what that account may pull. */
 export function mayList(identity: Identity): boolean {
-  if (scannedRepositoryOf(identity) !== null) return false;
+  if (onlyRepositoryOf(identity) !== null) return false;
   if (identity.type !== "token") return true;
   return grants(identity.access, "registry", { name: "catalog", actions: ["*"] });
 }

@@ -73,6 +73,7 @@ async function identityOn(
       const holds = user !== null && !user.disabled && token !== null && !hasEnded(token, nowMs);
       return holds ? tokenIdentity(user, token) : null;
     }
+    case "preheat":
     case "scanner":
       return scannerIdentity(reader, credentialRef, nowMs);
     case "robot": {

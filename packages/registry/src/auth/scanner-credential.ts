@@ -11,6 +11,7 @@ import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { parseAuthorization } from "./credentials.ts";
 import type { CredentialRef, Identity } from "./identity.ts";
+import { preheatUser } from "./preheat-credential.ts";
 import { createTokens, type Tokens } from "./tokens.ts";
 import type { SecretLogin } from "./verification.ts";
 
@@ -81,7 +82,7 @@ export async function scannedRepositoryIn(
 /** Returns null if the credential has expired or its project is gone. */
 export async function scannerIdentity(
   reader: Reader,
-  credentialRef: CredentialRef & { readonly type: "scanner" },
+  credentialRef: CredentialRef & { readonly type: "scanner" | "preheat" },
   nowMs: number,
 ): Promise<Identity | null> {
   const { repository, expiresMs } = credentialRef;
@@ -89,5 +90,6 @@ export async function scannerIdentity(
   const project = name === null ? null : await findProject(reader, name);
   if (project === null || nowMs >= expiresMs) return null;
   const grant = { kind: "project", project: project.id, permissions: ["repository:pull"] } as const;
-  return { type: "robot", name: scannerUser, id: 0, grants: [grant], expiresMs, credentialRef };
+  const user = credentialRef.type === "scanner" ? scannerUser : preheatUser;
+  return { type: "robot", name: user, id: 0, grants: [grant], expiresMs, credentialRef };
 }

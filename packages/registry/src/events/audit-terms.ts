@@ -50,7 +50,7 @@ export function auditTermsOf(event: OutboxEvent): AuditTerms {
 /** A name that is unique only within its project is prefixed with the project's name. */
 function managedName(event: EventBody & { readonly type: "managed" }): string {
   const { resource, name, project } = event;
-  const isOfProject = resource === "member" || resource === "label" || resource === "immutable-tag";
+  const isOfProject = ["member", "label", "immutable-tag", "preheat-policy"].includes(resource);
   return project !== null && isOfProject ? `${project}/${name}` : name;
 }
 

@@ -80,6 +80,8 @@ export type ManagedResource =
   | "job"
   | "label"
   | "member"
+  | "preheat-instance"
+  | "preheat-policy"
   | "pull-policy"
   | "quota"
   | "registry"

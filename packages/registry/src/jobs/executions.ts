@@ -39,7 +39,7 @@ export interface ExecutionRequest {
   readonly trigger: Trigger;
   /** The attributes shown in the execution history. */
   readonly attributes: Attributes;
-  /** 1 to `tasksMax`. */
+  /** At most `tasksMax`. An execution without tasks succeeds at once. */
   readonly tasks: readonly TaskRequest[];
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
@@ -77,7 +77,7 @@ export async function addExecution(
   transaction: Transaction,
   { vendor, trigger, attributes, tasks, nowMs }: ExecutionRequest,
 ): Promise<Execution> {
-  assert(tasks.length > 0 && tasks.length <= tasksMax, "the caller bounds an execution's tasks");
+  assert(tasks.length <= tasksMax, "the caller bounds an execution's tasks");
   assertSmall(attributes);
   const ids = await takeNumbers(transaction, { executions: 1, tasks: tasks.length });
   const counts = { ...noTasks, Pending: tasks.length };
@@ -93,7 +93,7 @@ export async function addExecution(
     attributes,
     startMs: nowMs,
     updateMs: nowMs,
-    endMs: null,
+    endMs: tasks.length === 0 ? nowMs : null,
     birthTs: String(transaction.startTs),
   };
   putExecution(transaction, execution);

@@ -22,6 +22,9 @@ export interface JobKind {
   run(context: JobContext, parameters: Attributes, signal: AbortSignal): Promise<void>;
 }
 
+/** A job throws this to fail its task without further attempts. */
+export class FinalJobError extends Error {}
+
 export interface JobContext {
   readonly env: Env;
   /** The task's log, which is stored with it and served by the API. */

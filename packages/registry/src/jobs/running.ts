@@ -4,7 +4,7 @@
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import { type Store, StoreError } from "@sampan/kv/txn";
 import { withSnapshot } from "../meta/snapshot.ts";
-import type { JobKind } from "./job-kind.ts";
+import { FinalJobError, type JobKind } from "./job-kind.ts";
 import { JobLog } from "./job-log.ts";
 import { giveUpMs, renewMs, retryWaitMs } from "./jobs.core.ts";
 import type { Attributes, Lease, LogPiece } from "./records.ts";
@@ -103,7 +103,8 @@ class Running {
     const message = errorMessage(error);
     this.#log.error(message);
     const fails = run.task.fails + 1;
-    if (fails >= kind.triesMax) return { type: "failed", message, retryAtMs: null };
+    const isFinal = fails >= kind.triesMax || error instanceof FinalJobError;
+    if (isFinal) return { type: "failed", message, retryAtMs: null };
     const waitMs = retryWaitMs(fails, this.#env.random.fraction());
     this.#log.info(`retrying in ${Math.round(waitMs / 1_000)} s`);
     return { type: "failed", message, retryAtMs: this.#env.clock.now() + waitMs };

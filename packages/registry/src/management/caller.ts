@@ -4,7 +4,7 @@ import { err, ok, type Result } from "@sampan/env";
 import type { FastifyRequest } from "fastify";
 import type { Identity } from "../auth/auth.ts";
 import { formChallenge } from "../auth/challenge.ts";
-import { scannedRepositoryOf } from "../auth/identity.ts";
+import { onlyRepositoryOf } from "../auth/identity.ts";
 import { csrfTokenOf, isCsrfToken, sessionIn } from "../auth/sessions.ts";
 import { clientAddressOf } from "../http/forwarding.ts";
 import { authFailed, csrfHeader, failed } from "./failure.ts";
@@ -31,10 +31,10 @@ export async function identifyCaller(
     clientAddress: clientAddressOf(request.raw),
   });
   if (!identified.ok) return err(authFailed(identified.error));
-  // A scanner needs the token service, and nothing else outside /v2/.
-  const isScanner = scannedRepositoryOf(identified.value) !== null;
-  if (!isScanner || request.routeOptions.url === "/service/token") return identified;
-  return err(failed("forbidden", "a scanner's credential can only pull from its repository"));
+  // A scanner or a preheat provider needs the token service, and nothing else outside /v2/.
+  const isConfined = onlyRepositoryOf(identified.value) !== null;
+  if (!isConfined || request.routeOptions.url === "/service/token") return identified;
+  return err(failed("forbidden", "this credential can only pull from its repository"));
 }
 
 /** The session cookie is ignored if the request has an `Authorization` header. */

@@ -16,6 +16,8 @@ export * from "./job.ts";
 export * from "./label.ts";
 export * from "./member.ts";
 export * from "./overview.ts";
+export * from "./preheat.ts";
+export * from "./preheat-settings.ts";
 export * from "./project.ts";
 export * from "./quota.ts";
 export * from "./registry.ts";

@@ -10,8 +10,11 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { text, useText } from "./messages.ts";
 
 export const jobTypes = [
+  "EXECUTION_SWEEP",
   "GARBAGE_COLLECTION",
   "IMAGE_SCAN",
+  "P2P_PREHEAT",
+  "P2P_PREHEAT_SCHEDULE",
   "PURGE_AUDIT_LOG",
   "REPLICATION",
   "SBOM",

@@ -105,7 +105,7 @@ async function changesOf(reader: Reader, event: LogEvent): Promise<NewChange[] |
 }
 
 /** The event of a label that was added or removed is named `LABEL on REPOSITORY@DIGEST`. */
-function labelledArtifact(
+export function labelledArtifact(
   event: LogEvent,
 ): { readonly repository: RepositoryName; readonly digest: Digest } | null {
   if (event.type !== "managed" || event.resource !== "artifact-label") return null;

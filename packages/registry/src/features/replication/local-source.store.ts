@@ -161,7 +161,7 @@ interface Artifact {
   readonly isImage: boolean;
 }
 
-async function readArtifact(
+export async function readArtifact(
   reader: Reader,
   filters: Filters,
   of: ManifestOf,

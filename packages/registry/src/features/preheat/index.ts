@@ -1,0 +1,40 @@
+// Preheat policies, which send a project's images to a P2P network before any node pulls them.
+
+import type { Env } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import type { BlobStore } from "../../blobs/blobs.ts";
+import { createManifestKinds } from "../../content/manifest-kinds.ts";
+import type { Feature } from "../../management/feature.ts";
+import { withDeps } from "../../management/route.ts";
+import { executionRoutes } from "./executions.api.ts";
+import { instanceRoutes } from "./instances.api.ts";
+import { policyRoutes } from "./policies.api.ts";
+import type { PreheatSwarm } from "./provider.job.ts";
+import { createSweepJob } from "./sweep.job.ts";
+import { createPreheatJob } from "./task.job.ts";
+import { createPreheatConsumers, createScheduleJob } from "./triggers.job.ts";
+
+export type { PreheatOrder, PreheatProgress, PreheatSwarm } from "./provider.job.ts";
+
+export interface PreheatFeatureDeps {
+  readonly store: Store;
+  readonly blobs: BlobStore;
+  readonly swarm?: PreheatSwarm | undefined;
+  /** They supply the pull checks that an image must pass. */
+  readonly features: readonly Feature[];
+}
+
+export function createPreheatFeature(
+  env: Env,
+  { store, blobs, swarm, features }: PreheatFeatureDeps,
+  { externalUrl = null }: { readonly externalUrl?: string | null },
+): Feature {
+  const checks = features.flatMap((feature) => feature.pullChecks ?? []);
+  const gate = { checks, kinds: createManifestKinds({ blobs }) };
+  const deps = { env, store, gate, swarm, externalUrl };
+  return {
+    routes: [...withDeps(deps, [...instanceRoutes, ...policyRoutes]), ...executionRoutes],
+    jobKinds: [createPreheatJob(deps), createScheduleJob(deps), createSweepJob(store)],
+    consumers: [createPreheatConsumers(deps)],
+  };
+}

@@ -1,0 +1,171 @@
+// Harbor's routes for the preheat policies of a project.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { XStatic } from "typebox/schema";
+import { actorOf } from "../../auth/auth.ts";
+import { failed } from "../../management/failure.ts";
+import type { PageQuery } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import { requestActor } from "../../management/system-job.ts";
+import { isoTime } from "../../management/time.ts";
+import {
+  type ApiPreheatPolicy,
+  type ApiPreheatPolicyRequest,
+  arrayOf,
+  preheatPolicyRequestSchema,
+  preheatPolicySchema,
+} from "../../schema/index.ts";
+import { type Instance, nameProblem } from "./instance.core.ts";
+import type { PreheatDeps } from "./open-provider.job.ts";
+import { deletePolicy, savePolicy } from "./policies.store.ts";
+import { type Policy, parseSettings } from "./policy.core.ts";
+import { listInstances, listPolicies } from "./records.store.ts";
+import { listQuery, listReply, replyTo } from "./replies.api.ts";
+import { runPolicy } from "./triggers.job.ts";
+
+const base = "/api/v2.0/projects/:project/preheat/policies";
+export const policyPath = `${base}/:policy`;
+
+export const policyParams = {
+  type: "object",
+  required: ["project", "policy"],
+  properties: { ...projectParams.properties, policy: { type: "string", maxLength: 255 } },
+} as const;
+export type PolicyParams = XStatic<typeof policyParams>;
+type SettingsRequest<P = unknown> = ApiRequest<P, unknown, ApiPreheatPolicyRequest>;
+
+export const policyRoutes: readonly Route<PreheatDeps>[] = [
+  {
+    operation: "ListPolicies",
+    method: "GET",
+    path: base,
+    access: { project: "preheat-policy:list" },
+    schema: { params: projectParams, query: listQuery, reply: arrayOf(preheatPolicySchema) },
+    handle: list,
+  },
+  {
+    operation: "CreatePolicy",
+    method: "POST",
+    path: base,
+    access: { project: "preheat-policy:create" },
+    schema: { params: projectParams, body: preheatPolicyRequestSchema },
+    handle: (context, request: SettingsRequest) => save(context, request, null),
+  },
+  {
+    operation: "GetPolicy",
+    method: "GET",
+    path: policyPath,
+    access: { project: "preheat-policy:read" },
+    schema: { params: policyParams, reply: preheatPolicySchema },
+    handle: get,
+  },
+  {
+    operation: "UpdatePolicy",
+    method: "PUT",
+    path: policyPath,
+    access: { project: "preheat-policy:update" },
+    schema: { params: policyParams, body: preheatPolicyRequestSchema },
+    handle: update,
+  },
+  {
+    operation: "ManualPreheat",
+    method: "POST",
+    path: policyPath,
+    // Harbor has no separate permission to run a policy, and ignores the body.
+    access: { project: "preheat-policy:read" },
+    schema: { params: policyParams },
+    handle: run,
+  },
+  {
+    operation: "DeletePolicy",
+    method: "DELETE",
+    path: policyPath,
+    access: { project: "preheat-policy:delete" },
+    schema: { params: policyParams },
+    handle: remove,
+  },
+];
+
+function apiPolicy(policy: Policy, instances: readonly Instance[]): ApiPreheatPolicy {
+  const { id, name, description, enabled, texts } = policy;
+  return {
+    id,
+    name,
+    description,
+    project_id: policy.projectId,
+    provider_id: policy.instanceId,
+    provider_name: instances.find((each) => each.id === policy.instanceId)?.name ?? "",
+    filters: texts.filters,
+    trigger: texts.trigger,
+    extra_attrs: texts.extraAttrs,
+    enabled,
+    creation_time: isoTime(policy.createdMs),
+    update_time: isoTime(policy.updatedMs),
+  };
+}
+
+const locationOf = ({ project, name }: Pick<Policy, "project" | "name">): string =>
+  `${base.replace(":project", project)}/${name}`;
+
+export async function policyIn(
+  context: Context,
+  request: ApiRequest<PolicyParams>,
+): Promise<Result<Policy, ApiReply>> {
+  const { policy } = request.params;
+  const all = await read(context, (reader) => listPolicies(reader, projectIn(request).id));
+  const found = all.find(({ name }) => name === policy);
+  return found ? ok(found) : err(failed("not-found", `preheat policy ${policy} not found`));
+}
+
+async function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
+  const [policies, instances] = await read(context, (reader) =>
+    Promise.all([listPolicies(reader, projectIn(request).id), listInstances(reader)]),
+  );
+  const items = policies.map((policy) => apiPolicy(policy, instances));
+  const fields = ["id", "name", "provider_id", "enabled", "creation_time", "update_time"] as const;
+  return listReply(request, items, fields);
+}
+
+async function get(context: Context, request: ApiRequest<PolicyParams>): Promise<ApiReply> {
+  const found = await policyIn(context, request);
+  if (!found.ok) return found.error;
+  return reply(200, apiPolicy(found.value, await read(context, listInstances)));
+}
+
+async function update(context: Context, request: SettingsRequest<PolicyParams>): Promise<ApiReply> {
+  const found = await policyIn(context, request);
+  return found.ok ? save(context, request, found.value.id) : found.error;
+}
+
+async function save(context: Context, request: SettingsRequest, id: number | null) {
+  const { name = "", description = "", filters = "", trigger = "", ...body } = request.body;
+  const problem = nameProblem(name);
+  if (problem !== null) return failed("bad-request", problem);
+  const settings = parseSettings({ filters, trigger, extraAttrs: body.extra_attrs ?? "" });
+  if (!settings.ok) return failed("bad-request", settings.error);
+  const own = { name, description, instanceId: body.provider_id ?? 0 };
+  const fields = { ...settings.value, ...own, enabled: body.enabled === true };
+  const { id: projectId, name: project } = projectIn(request);
+  const by = requestActor(context, request.identity);
+  const saved = await savePolicy(context.store, { id, project, projectId, fields }, by);
+  return replyTo(saved, id === null ? locationOf({ project, name }) : undefined);
+}
+
+async function run(context: Context, request: ApiRequest<PolicyParams>, deps: PreheatDeps) {
+  const found = await policyIn(context, request);
+  if (!found.ok) return found.error;
+  const started = await runPolicy(deps, found.value, actorOf(request.identity));
+  if (!started.ok) return replyTo(started);
+  context.jobs.wake();
+  return replyTo(started, `${locationOf(found.value)}/executions/${started.value.id}`);
+}
+
+async function remove(context: Context, request: ApiRequest<PolicyParams>): Promise<ApiReply> {
+  const found = await policyIn(context, request);
+  if (!found.ok) return found.error;
+  const by = requestActor(context, request.identity);
+  const deleted = await deletePolicy(context.store, found.value, by);
+  context.jobs.wake();
+  return replyTo(deleted);
+}

@@ -1,0 +1,98 @@
+// Finds the tagged images that a policy selects, and asks the pull policies about them.
+
+import type { Reader, Snapshot } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { preheatUser } from "../../auth/preheat-credential.ts";
+import type { PullCheck } from "../../auth/pull-check.ts";
+import type { ManifestKinds } from "../../content/manifest-kinds.ts";
+import type { ManifestOf } from "../../content/manifest-records.ts";
+import { listManifests, statManifest } from "../../content/manifests.ts";
+import { listRepositoryNames } from "../../content/repositories.ts";
+import type { Project } from "../projects/projects.store.ts";
+import { compileFilters, type Filters, subjectOfTag } from "../replication/filters.core.ts";
+import { readArtifact } from "../replication/local-source.store.ts";
+import type { Policy } from "./policy.core.ts";
+
+export interface Image extends ManifestOf {
+  /** One of the tags that the policy selects. */
+  readonly tag: string;
+}
+
+export interface Gate {
+  readonly checks: readonly PullCheck[];
+  readonly kinds: ManifestKinds;
+}
+
+const pageSize = 200;
+
+/** The returned `repository` filter takes full names, and accepts only the policy's project. */
+export function filtersOf({ project, selection }: Policy): Filters {
+  const filters = compileFilters([
+    { type: "name", value: selection.repository },
+    { type: "tag", value: selection.tag, decoration: "matches" },
+    { type: "label", value: selection.labels, decoration: "matches" },
+    { type: "resource", value: "image" },
+  ]);
+  const prefix = `${project}/`;
+  return {
+    ...filters,
+    repository: (name) => name.startsWith(prefix) && filters.repository(name.slice(prefix.length)),
+    tag: (tag) => tag !== "" && subjectOfTag(tag) === null && filters.tag(tag),
+  };
+}
+
+/** Returns null if the manifest is gone, or if the tag and label filters do not select it. */
+export async function selectImage(
+  reader: Reader,
+  filters: Filters,
+  manifest: ManifestOf,
+): Promise<Image | null> {
+  const tag = (await readArtifact(reader, filters, manifest))?.references[0];
+  return tag === undefined ? null : { ...manifest, tag };
+}
+
+export async function* selectImages(reader: Snapshot, policy: Policy): AsyncGenerator<Image> {
+  const { project } = policy;
+  const filters = filtersOf(policy);
+  for (let after: string | null = null, more = true; more; ) {
+    const page = await listRepositoryNames(reader, { project, after, limit: pageSize });
+    for (const name of page.names.filter(filters.repository))
+      yield* imagesIn(reader, filters, name);
+    after = page.names.at(-1) ?? null;
+    more = page.more;
+  }
+}
+
+async function* imagesIn(
+  reader: Snapshot,
+  filters: Filters,
+  repository: RepositoryName,
+): AsyncGenerator<Image> {
+  for (let after: Digest | null = null, more = true; more; ) {
+    const page = await listManifests(reader, repository, { after, limit: pageSize });
+    const images = await Promise.all(
+      page.manifests.map(({ digest }) => selectImage(reader, filters, { repository, digest })),
+    );
+    yield* images.filter((image) => image !== null);
+    after = page.manifests.at(-1)?.digest ?? null;
+    more = page.more;
+  }
+}
+
+/** Returns why a pull of the image would be refused, or null. Audit-only policies refuse nothing. */
+export async function refusalOf(
+  reader: Snapshot,
+  { checks, kinds }: Gate,
+  { project, image }: { readonly project: Project; readonly image: Image },
+): Promise<string | null> {
+  const { repository, digest } = image;
+  const manifest = await statManifest(reader, repository, { type: "digest", digest });
+  if (manifest === null) return "the image was deleted";
+  const identity = { type: "token", name: preheatUser, access: [] } as const;
+  const pull = { project, repository, manifest, reader, kinds, identity, userAgent: "" };
+  for (const check of checks) {
+    const reason = check.modeOf(project) === "enforce" ? await check.check(pull) : null;
+    if (reason !== null) return reason;
+  }
+  return null;
+}
