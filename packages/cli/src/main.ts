@@ -13,6 +13,8 @@ import { gcNoun } from "./admin/gc.ts";
 import { jobNoun } from "./admin/job.ts";
 import { labelNoun } from "./admin/label.ts";
 import { memberNoun } from "./admin/member.ts";
+import { preheatInstanceNoun } from "./admin/preheat-instance.ts";
+import { preheatPolicyNoun } from "./admin/preheat-policy.ts";
 import { projectNoun } from "./admin/project.ts";
 import { quotaNoun } from "./admin/quota.ts";
 import { registryNoun } from "./admin/registry.ts";
@@ -145,6 +147,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   const upkeep = [quotaNoun, gcNoun, storeNoun, jobNoun, auditNoun, configNoun, registryNoun];
   for (const noun of upkeep) addNoun(program, terminal, noun);
   addNoun(program, terminal, replicationNoun);
+  for (const noun of [preheatPolicyNoun, preheatInstanceNoun]) addNoun(program, terminal, noun);
   addNoun(program, terminal, scannerNoun);
   addNoun(program, terminal, advisoriesNoun);
   program.commandsGroup("Other:");

@@ -6,6 +6,7 @@ import { artifactRoutes } from "./pages/artifact/routes.ts";
 import { browseRoutes, repositoriesTab } from "./pages/browse/routes.ts";
 import { clusterRoutes } from "./pages/cluster/routes.ts";
 import { peopleRoutes, peopleTabs } from "./pages/people/routes.ts";
+import { preheatRoutes, preheatTabs } from "./pages/preheat/routes.ts";
 import { projectTabs } from "./pages/project/routes.ts";
 import { replicationRoutes } from "./pages/replication/routes.ts";
 import { securityRoutes, securityTabs } from "./pages/security/routes.ts";
@@ -21,7 +22,7 @@ const projectRoute: RouteObject = {
   children: [
     {
       Component: ProjectTabs,
-      children: [...repositoriesTab, ...peopleTabs, ...securityTabs, ...systemTabs, ...projectTabs],
+      children: [...repositoriesTab, ...peopleTabs, ...securityTabs, ...systemTabs, ...projectTabs, ...preheatTabs],
     },
     ...artifactRoutes,
   ],
@@ -37,6 +38,7 @@ const adminRoute: RouteObject = {
     ...securityRoutes,
     ...systemRoutes,
     ...clusterRoutes,
+    ...preheatRoutes,
   ],
 };
 

@@ -56,6 +56,8 @@ async function projectStops(site: DemoSite): Promise<Stop[]> {
     ["/projects/shop/signers", "release-key"],
     ["/projects/shop/labels", "canary"],
     ["/projects/shop/immutable-tags", "2.4.*"],
+    ["/projects/shop/preheat", "storefront:2.*"],
+    ["/projects/shop/preheat/releases", "Executions of releases"],
     ["/projects/shop/audit-log", "shop/storefront"],
     ["/projects/shop/settings", "Visibility"],
     ["/projects/shop/repositories/storefront", "2.5.0-rc.1", both],
@@ -99,6 +101,7 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
     ["/admin/jobs/schedules", "Schedules"],
     ["/admin/gc", "Succeeded"],
     ["/admin/p2p", "runs no supernode"],
+    ["/admin/preheat", "Built in"],
     ["/admin/store", "Accepts writes"],
   ];
 }

@@ -24,6 +24,7 @@ const tabs = [
   { path: "signers", label: "signers", needs: "member:list" },
   { path: "labels", label: "labels", needs: "label:create" },
   { path: "immutable-tags", label: "immutableTags", needs: "immutable-tag:list" },
+  { path: "preheat", label: "preheat", needs: "preheat-policy:list" },
   { path: "audit-log", label: "auditLog", needs: "log:list" },
   { path: "settings", label: "settings", needs: "project:update" },
 ] as const;

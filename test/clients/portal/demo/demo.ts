@@ -64,6 +64,7 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
     }),
   });
   await addReplication(site, secondSite);
+  await addPreheatPolicy(site);
   await collectGarbage(site);
   return { site, secondSite };
 }
@@ -104,6 +105,16 @@ async function addAccounts({ api }: DemoSite): Promise<void> {
       permissions: [{ kind: "project", namespace, access }],
     });
   }
+}
+
+async function addPreheatPolicy({ api }: DemoSite): Promise<void> {
+  await api.send("POST", "/projects/shop/preheat/policies", {
+    name: "releases",
+    provider_id: 1,
+    filters: '[{"type":"repository","value":"storefront"},{"type":"tag","value":"2.*"}]',
+    trigger: '{"type":"manual"}',
+    enabled: true,
+  });
 }
 
 async function addReplication(site: DemoSite, secondSite: DemoSite): Promise<void> {

@@ -1,0 +1,123 @@
+// The preheat policies of a project.
+
+import { Anchor, Badge, Button, Menu, Switch, Text } from "@mantine/core";
+import { type ApiPreheatPolicy, decodePreheatSettings } from "@sampan/registry/schema";
+import { Flame, Plus } from "lucide-react";
+import { type ReactNode, useState } from "react";
+import { Link, useNavigate } from "react-router";
+import { path, request } from "../../api/client.ts";
+import { useAction, usePage } from "../../api/queries.ts";
+import { useProject } from "../../api/session.ts";
+import { type Column, DataTable } from "../../components/data-table.tsx";
+import { ConfirmDialog } from "../../components/dialogs.tsx";
+import { Section } from "../../components/page.tsx";
+import { ScheduleText } from "../../components/schedule-input.tsx";
+import { EmptyState } from "../../components/states.tsx";
+import { RowMenu } from "../../components/toolbar.tsx";
+import { useCommonText } from "../../i18n/shared-messages.ts";
+import { useText } from "./messages.ts";
+import { PolicyDialog } from "./policy-dialog.tsx";
+
+export function PreheatPoliciesPage(): ReactNode {
+  const t = useText();
+  const common = useCommonText();
+  const navigate = useNavigate();
+  const base = path`/projects/${useProject().project.name}/preheat`;
+  const targetOf = ({ name }: ApiPreheatPolicy) => `${base}/policies/${name}`;
+  const policies = usePage<ApiPreheatPolicy>(`${base}/policies`, { query: { page_size: -1 } });
+  const [editing, setEditing] = useState<Partial<ApiPreheatPolicy> | null>(null);
+  const [deleting, setDeleting] = useState<ApiPreheatPolicy | null>(null);
+  const save = useAction((body: ApiPreheatPolicy) => request("PUT", targetOf(body), { body }), {
+    success: common("saved"),
+  });
+  const run = useAction((policy: ApiPreheatPolicy) => request("POST", targetOf(policy)), {
+    success: t("started"),
+  });
+  const columns: Column<ApiPreheatPolicy>[] = [
+    {
+      title: common("name"),
+      cell: ({ name }) => (
+        <Anchor component={Link} to={name} fw={600} className="wrap-anywhere">
+          {name}
+        </Anchor>
+      ),
+    },
+    { title: t("images"), visibleFrom: "sm", cell: (policy) => <Images policy={policy} /> },
+    {
+      title: t("trigger"),
+      visibleFrom: "md",
+      cell: (policy) => {
+        const { trigger, cron } = decodePreheatSettings(policy);
+        return trigger === "scheduled" ? <ScheduleText cron={cron} /> : t(trigger);
+      },
+    },
+    { title: t("instance"), visibleFrom: "md", cell: (policy) => policy.provider_name },
+    {
+      title: common("enabled"),
+      cell: (policy) => (
+        <Switch
+          aria-label={`${common("enabled")}: ${policy.name}`}
+          checked={policy.enabled}
+          onChange={() => save.mutate({ ...policy, enabled: !policy.enabled })}
+        />
+      ),
+    },
+    {
+      title: common("actions"),
+      align: "right",
+      cell: (policy) => (
+        <RowMenu name={policy.name}>
+          <Menu.Item
+            disabled={!policy.enabled}
+            onClick={() => run.mutate(policy, { onSuccess: () => void navigate(policy.name) })}
+          >
+            {t("run")}
+          </Menu.Item>
+          <Menu.Item onClick={() => setEditing(policy)}>{common("edit")}</Menu.Item>
+          <Menu.Item color="red" onClick={() => setDeleting(policy)}>
+            {common("delete")}
+          </Menu.Item>
+        </RowMenu>
+      ),
+    },
+  ];
+  const add = (
+    <Button leftSection={<Plus size={16} />} onClick={() => setEditing({})}>
+      {t("addPolicy")}
+    </Button>
+  );
+  return (
+    <Section bare title={t("policies")} description={t("policiesHint")} actions={add}>
+      <DataTable
+        label={t("policies")}
+        query={policies}
+        columns={columns}
+        rowKey={({ id }) => id}
+        empty={<EmptyState icon={Flame} title={t("noPolicies")} hint={t("noPoliciesHint")} />}
+      />
+      {editing && <PolicyDialog base={base} policy={editing} onClose={() => setEditing(null)} />}
+      {deleting && (
+        <ConfirmDialog
+          title={t("deletePolicy")}
+          submitLabel={t("deletePolicy")}
+          submit={() => request("DELETE", targetOf(deleting))}
+          onClose={() => setDeleting(null)}
+        >
+          {t("deletePolicyWarning", { name: deleting.name })}
+        </ConfirmDialog>
+      )}
+    </Section>
+  );
+}
+
+function Images({ policy }: { readonly policy: ApiPreheatPolicy }): ReactNode {
+  const { repository, tag, label } = decodePreheatSettings(policy);
+  return (
+    <>
+      <Text span size="sm" ff="monospace" mr="xs" className="wrap-anywhere">
+        {repository}:{tag}
+      </Text>
+      {label !== "" && <Badge color="gray">{label}</Badge>}
+    </>
+  );
+}
