@@ -22,7 +22,14 @@ const projectRoute: RouteObject = {
   children: [
     {
       Component: ProjectTabs,
-      children: [...repositoriesTab, ...peopleTabs, ...securityTabs, ...systemTabs, ...projectTabs, ...preheatTabs],
+      children: [
+        ...repositoriesTab,
+        ...peopleTabs,
+        ...securityTabs,
+        ...systemTabs,
+        ...projectTabs,
+        ...preheatTabs,
+      ],
     },
     ...artifactRoutes,
   ],

@@ -52,7 +52,11 @@ const run = verb<WaitOptions & { wait?: boolean }>({
     const { headers } = await call.server.demand("POST", policy, { name });
     const id = headers.get("location")?.split("/").at(-1) ?? "";
     if (wait === false) {
-      return printDone(call, { text: `started execution ${id}`, json: { id: Number(id) }, name: id });
+      return printDone(call, {
+        text: `started execution ${id}`,
+        json: { id: Number(id) },
+        name: id,
+      });
     }
     const ended = await waitFor<Execution>(call, {
       name: `execution ${id} of ${name}`,

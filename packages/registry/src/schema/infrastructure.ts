@@ -79,7 +79,7 @@ export const p2pNodeSchema = {
 } as const;
 export type ApiP2pNode = XStatic<typeof p2pNodeSchema>;
 
-/** One blob that nodes download or seed. */
+/** One blob or file that nodes download or seed. */
 export const p2pDownloadSchema = {
   type: "object",
   required: [
@@ -94,9 +94,12 @@ export const p2pDownloadSchema = {
     "received_bytes",
   ],
   properties: {
+    /** For a file, this is `file:` and an ID. It is not a hash of the content. */
     digest: text,
-    /** `registry/repository` of the latest request. */
+    /** `registry/repository` of the latest request; empty for a file. */
     repository: text,
+    /** The URL of a file, without its login and query. Absent for a blob. */
+    url: text,
     size: integer,
     start_time: time,
     nodes: integer,

@@ -26,6 +26,7 @@ export function createP2pSource(current: () => RunningSupernode | null): P2pSour
       (current()?.status().swarms ?? []).map((swarm) => ({
         digest: swarm.digest,
         repository: swarm.repository,
+        ...(swarm.url === null ? {} : { url: swarm.url }),
         size: swarm.bytes,
         start_time: new Date(swarm.startedMs).toISOString(),
         nodes: swarm.members,

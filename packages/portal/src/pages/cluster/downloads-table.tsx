@@ -1,4 +1,4 @@
-// The layers that nodes are downloading or seeding.
+// The layers and files that nodes are downloading or seeding.
 
 import { Badge, Progress, Stack, Text } from "@mantine/core";
 import type { ApiP2pDownload } from "@sampan/registry/schema";
@@ -21,23 +21,10 @@ export function DownloadsTable(): ReactNode {
   const common = useCommonText();
   const format = useFormats();
   const list = useListState({ prefix: "downloads_" });
-  const query = { ...list.query, q: contains("repository", list.search) };
+  const query = { ...list.query, q: contains("source", list.search) };
   const downloads = usePage<ApiP2pDownload>("/system/p2p/downloads", { ...live, query });
   const columns: Column<ApiP2pDownload>[] = [
-    {
-      title: t("layer"),
-      sort: "repository",
-      cell: ({ repository, digest }) => (
-        <>
-          <Text size="sm" fw={500} className="wrap-anywhere">
-            {repository.slice(repository.indexOf("/") + 1)}
-          </Text>
-          <Text size="xs" c="dimmed">
-            <ShortDigest digest={digest} /> · {repository.split("/", 1)[0]}
-          </Text>
-        </>
-      ),
-    },
+    { title: t("layer"), sort: "source", cell: (row) => <DownloadName download={row} /> },
     { title: common("status"), width: 150, cell: (row) => <DownloadState download={row} /> },
     {
       title: common("size"),
@@ -78,6 +65,27 @@ export function DownloadsTable(): ReactNode {
         empty={<EmptyState icon={Download} title={t("noDownloads")} hint={t("noDownloadsHint")} />}
       />
     </Section>
+  );
+}
+
+function DownloadName({ download }: { readonly download: ApiP2pDownload }): ReactNode {
+  const t = useText();
+  const { repository, digest, url } = download;
+  return (
+    <div className="wrap-anywhere">
+      <Text size="sm" fw={500}>
+        {url ?? repository.slice(repository.indexOf("/") + 1)}
+      </Text>
+      <Text size="xs" c="dimmed">
+        {url === undefined ? (
+          <>
+            <ShortDigest digest={digest} /> · {repository.split("/", 1)[0]}
+          </>
+        ) : (
+          t("file")
+        )}
+      </Text>
+    </div>
   );
 }
 

@@ -92,7 +92,11 @@ export function PreheatExecutionsPage(): ReactNode {
         empty={<EmptyState icon={History} title={t("noExecutions")} />}
       />
       {openId !== null && (
-        <Dialog title={t("executionNumber", { id: openId })} size="xl" onClose={() => setOpenId(null)}>
+        <Dialog
+          title={t("executionNumber", { id: openId })}
+          size="xl"
+          onClose={() => setOpenId(null)}
+        >
           <Tasks target={`${policy}/executions/${openId}/tasks`} />
         </Dialog>
       )}

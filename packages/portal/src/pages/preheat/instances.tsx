@@ -22,9 +22,12 @@ export function PreheatInstancesPage(): ReactNode {
   const instances = usePage<ApiPreheatInstance>(instancesPath, { query: { page_size: -1 } });
   const [edited, edit] = useState<Partial<ApiPreheatInstance> | null>(null);
   const [doomed, askToDelete] = useState<string | null>(null);
-  const ping = useAction((id: number) => request("POST", `${instancesPath}/ping`, { body: { id } }), {
-    success: t("healthy"),
-  });
+  const ping = useAction(
+    (id: number) => request("POST", `${instancesPath}/ping`, { body: { id } }),
+    {
+      success: t("healthy"),
+    },
+  );
   const columns: Column<ApiPreheatInstance>[] = [
     {
       title: common("name"),

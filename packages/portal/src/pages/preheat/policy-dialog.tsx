@@ -82,9 +82,13 @@ export function PolicyDialog({ base, policy, onClose }: PolicyDialogProps): Reac
       size="lg"
       submitLabel={common(isNew ? "add" : "save")}
       success={common("saved")}
-      validate={() => !form.validate().hasErrors && (!isScheduled || isValidSchedule(values.schedule))}
+      validate={() =>
+        !form.validate().hasErrors && (!isScheduled || isValidSchedule(values.schedule))
+      }
       submit={() =>
-        request(isNew ? "POST" : "PUT", `${base}/policies${isNew ? "" : `/${policy.name}`}`, { body })
+        request(isNew ? "POST" : "PUT", `${base}/policies${isNew ? "" : `/${policy.name}`}`, {
+          body,
+        })
       }
       onClose={onClose}
     >

@@ -114,11 +114,13 @@ const nodeList: ListRules<ApiP2pNode> = {
 const downloadList: ListRules<ApiP2pDownload> = {
   filters: {
     repository: (download) => download.repository,
+    source: (download) => download.url ?? download.repository,
     digest: (download) => download.digest,
   },
   sorts: {
     digest: (download) => download.digest,
     repository: (download) => download.repository,
+    source: (download) => download.url ?? download.repository,
     size: (download) => download.size,
     nodes: (download) => download.nodes,
     active: (download) => Number(download.downloading_nodes > 0),

@@ -43,7 +43,9 @@ export function saveInstance(
     const twin = others.find((each) => each.name === name || each.endpoint === endpoint);
     if (twin !== undefined) {
       const what = twin.name === name ? "exists" : `has the endpoint ${endpoint}`;
-      return err({ code: "conflict", message: `preheat instance ${twin.name} already ${what}` });
+      // Harbor's API has no conflict status for an update.
+      const code = id === null ? "conflict" : "bad-request";
+      return err({ code, message: `preheat instance ${twin.name} already ${what}` });
     }
     if (others.length > instancesMax) {
       const message = `there can be at most ${instancesMax} preheat instances`;

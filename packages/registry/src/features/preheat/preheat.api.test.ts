@@ -35,7 +35,7 @@ test("an instance keeps its credential secret, and only for its own endpoint", a
   await call(`POST ${policies}`, 201, policy("all"));
   await call(`DELETE ${instances}/fly`, 412);
   await call(`PUT ${policies}/all`, 200, { ...policy("all"), provider_id: 1 });
-  match((await call(`POST ${policies}/all`, 412, {})).text, /runs no supernode/);
+  match((await call(`POST ${policies}/all`, 400, {})).text, /runs no supernode/);
   await call(`DELETE ${instances}/fly`, 200);
   await call(`GET ${instances}/fly`, 404);
 });
@@ -146,7 +146,7 @@ test("a scheduled run can be stopped, and deleting the project removes everythin
   await until(() => provider.posts.length > 0);
   const [{ id, trigger }] = await get(`${policies}/p/executions?q=status=Running`);
   equal(trigger, "scheduled");
-  await call(`POST ${policies}/p`, 412, {});
+  await call(`POST ${policies}/p`, 400, {});
   await call(`DELETE ${policies}/p`, 412);
   await call(`PATCH ${policies}/p/executions/${id}`, 200, { status: "Stopped" });
   equal((await ended(`${policies}/p/executions/${id}`)).status, "Stopped");

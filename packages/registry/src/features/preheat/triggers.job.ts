@@ -64,7 +64,7 @@ export async function runPolicy(
 ): Promise<Result<Execution, PreheatFailure | CommitFailure>> {
   const { env, store } = deps;
   const plan = await withSnapshot(store, (reader) => planRun(deps, reader, policy));
-  if (!plan.ok) return err({ code: "precondition", message: plan.error });
+  if (!plan.ok) return err({ code: "bad-request", message: plan.error });
   const request = requestOf(policy, actor === null ? "SCHEDULE" : "MANUAL", plan.value);
   const started = await startExecution(store, { ...request, actor, nowMs: env.clock.now() });
   // The worker sweeps only after it has run a task, and an execution may have none.

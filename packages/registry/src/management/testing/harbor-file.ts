@@ -101,6 +101,9 @@ const alsoAnswered: Readonly<Record<string, readonly number[]>> = {
   CopyArtifact: [412],
   scanArtifact: [409, 412],
   startReplication: [404, 412],
+  PingInstances: [403],
+  DeleteInstance: [412],
+  DeletePolicy: [412],
 };
 
 /** These headers may be absent. */

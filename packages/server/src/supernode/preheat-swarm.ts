@@ -1,0 +1,54 @@
+// Lets the registry's preheat policies use the supernode in the same process.
+
+import { IoError } from "@sampan/env";
+import type { Preheater, PreheatScope, PreheatStatus } from "@sampan/p2p/supernode";
+import type { PreheatOrder, PreheatProgress, PreheatSwarm } from "@sampan/registry";
+
+export interface ColocatedPreheater {
+  readonly preheater: Preheater;
+  /** One of the names under which the supernode knows the local registry. */
+  readonly registry: string;
+}
+
+/** `current` returns null while no supernode runs. It starts after the registry. */
+export function createPreheatSwarm(current: () => ColocatedPreheater | null): PreheatSwarm {
+  return {
+    isRunning: () => current() !== null,
+    async start(order) {
+      const running = current();
+      if (running === null) throw new IoError("closed", "the supernode is not running");
+      const { preheater, registry } = running;
+      const { repository, digest: reference, authorization: credential, timeoutMs } = order;
+      const started = preheater.start({
+        content: { type: "image", registry, repository, reference, credential, platforms: [] },
+        scope: scopeOf(order),
+        timeoutMs,
+      });
+      if (!started.ok) throw new IoError("protocol", started.error.message);
+      const id = started.value;
+      return {
+        id: String(id),
+        progress: async () => progressOf(preheater.status(id)),
+        cancel: () => void preheater.cancel(id),
+      };
+    },
+  };
+}
+
+/** The default is all nodes, because the supernode already has its own registry's blobs. */
+function scopeOf({ scope, zone }: PreheatOrder): PreheatScope {
+  if (zone !== "") return { type: "zone", zone };
+  return { type: scope === "" || scope === "all_peers" ? "all" : "supernode" };
+}
+
+function progressOf(status: PreheatStatus | null): PreheatProgress {
+  if (status === null) return { state: "failed", error: "the job is no longer known", details: [] };
+  const { state, error, nodes } = status;
+  if (state === "pending" || state === "running")
+    return { state: "running", error: "", details: [] };
+  const details = nodes.map(
+    (node) => `${node.name} ${node.state}: ${node.error ?? `${node.bytesDone} bytes`}`,
+  );
+  if (state === "succeeded") return { state, error: "", details };
+  return { state: "failed", error: error ?? "the job was cancelled", details };
+}
