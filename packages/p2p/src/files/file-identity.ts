@@ -54,6 +54,8 @@ export function contentKey(file: FileRequest, info: FileInfo, sample: string): U
   const headers = file.headers
     .map(([name, value]) => [name.toLowerCase(), value] as const)
     .filter(([name]) => !incidentalHeaders.includes(name) || vary.includes(name) || vary === "*")
+    // Most clients send this value, which means the same as no header (RFC 9110, section 12.5.1).
+    .filter(([name, value]) => name !== "accept" || value !== "*/*")
     .sort(([a], [b]) => Number(a > b) - Number(a < b));
   return hashOf([filterUrl(file), headers, info.version, info.bytes, sample]);
 }

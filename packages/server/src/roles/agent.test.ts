@@ -2,7 +2,10 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import { cp, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -10,6 +13,7 @@ import { createNodeEnv } from "@sampan/env/node";
 import { parseDigest, parseRepositoryName } from "@sampan/oci/model";
 import { bytesSource, createRemote } from "@sampan/oci/remote";
 import { buildImage, buildLayer } from "@sampan/oci/testing";
+import { createAgentFileSource, servesFiles } from "@sampan/p2p/files";
 import type { AgentStatus } from "../agent/agent-status.ts";
 import { resolveAgentConfig } from "../config/agent-config.ts";
 import { agentSettings } from "../config/agent-settings.ts";
@@ -294,4 +298,83 @@ test("an evicted node pulls from the registry alone, until it is taken back", as
   deepEqual(await evict(true), { ok: true, value: node });
   await env.clock.sleep(1_500);
   equal(await pullsBySwarm(world, await startAgent(context, world, "a")), true);
+});
+
+/** Serves one file without ranges, and counts the requests that are not a one-byte probe. */
+async function serveFile(context: TestContext, content: Uint8Array) {
+  const origin = { host: "", reads: 0 };
+  const server = createServer((request, response) => {
+    if (request.headers.range !== "bytes=0-0") origin.reads++;
+    response.writeHead(200, { etag: '"1"', "content-length": content.length }).end(content);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  context.after(() => {
+    server.closeAllConnections();
+    server.close();
+  });
+  origin.host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return origin;
+}
+
+/** Returns the file, or the message of the refusal. */
+async function getFile(
+  { ready }: Started<AgentReady>,
+  url: string,
+  disableBackToSource: boolean,
+): Promise<Buffer | string> {
+  const address = `127.0.0.1:${ready.listen.port}`;
+  const source = createAgentFileSource(env, { address, disableBackToSource });
+  const file = { url, headers: [], filteredQueryParams: [] };
+  const { signal } = new AbortController();
+  try {
+    const info = await source.stat(file, signal);
+    if (!info.ok) return info.error.message;
+    const read = await source.read(file, info.value, { start: 0, end: null }, signal);
+    if (!read.ok) return read.error.message;
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of read.value) chunks.push(chunk);
+    return Buffer.concat(chunks);
+  } finally {
+    source.close();
+  }
+}
+
+test("a file stays cached across restarts, and the allowlist applies to it", async (context) => {
+  const content = Buffer.from(env.random.bytes(1_500_000));
+  const origin = await serveFile(context, content);
+  const url = `http://${origin.host}/a.bin`;
+  const before = await createWorld(context);
+  const first = await startAgent(context, before, "a");
+  deepEqual(await getFile(first, url, true), content);
+  await first.stop();
+  await before.stop();
+  const places = { listen: free, supernodeListen: before.supernode.address, sources: origin.host };
+  const world = await startWorld(context, before.directory, places);
+  const agent = await startAgent(context, world, "a", null);
+  deepEqual(await getFile(agent, url, true), content);
+  deepEqual([origin.reads, (await statusOf(agent)).receivedBytes.fromSupernode], [1, 0]);
+
+  const unlisted = `http://${(await serveFile(context, content)).host}/a.bin`;
+  match(String(await getFile(agent, unlisted, true)), /is not in the list of allowed sources/);
+  deepEqual(await getFile(agent, unlisted, false), content);
+
+  const address = `127.0.0.1:${agent.ready.listen.port}`;
+  const { signal } = new AbortController();
+  equal(await servesFiles(env, address, signal), true);
+  equal(await servesFiles(env, origin.host, signal), false);
+  const json = { "content-type": "application/json" };
+  const file = { url, headers: [], filteredQueryParams: [] };
+  const query = JSON.stringify({ file, disableBackToSource: false });
+  for (const [headers, body, expected] of [
+    [json, query, /"bytes":1500000/],
+    [{ ...json, origin: "http://page.example" }, query, /"status":403/],
+    [{ "content-type": "text/plain" }, query, /"status":403/],
+    [json, query.replace("[]", "[1]"), /"status":400/],
+    [json, "{", /"status":400/],
+  ] as const) {
+    const request = { method: "POST", headers, body };
+    match(await (await fetch(`http://${address}/sampan/v1/files/stat`, request)).text(), expected);
+  }
+  await agent.stop();
+  await world.stop();
 });
