@@ -1,6 +1,6 @@
 // How `sampan swarm status` displays a supernode's responses.
 
-import { equal, match } from "node:assert/strict";
+import { equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { main } from "../main.ts";
 import { startScriptedServer } from "../testing/scripted-server.ts";
@@ -29,6 +29,16 @@ test("a line for each blob, with the rate between two answers", () => {
   const text = render({ answer: answer(0), at: 1000 }, { answer: answer(150 * MiB), at: 3000 });
   match(text, /^24 nodes connected, cache 0 B of 1\.0 GiB\n\nBLOB +SIZE +NODES/);
   match(text, /\nsha256:abababababab {3}200\.0 MiB +24 +all +75 % +75\.0 MiB\/s +1\.00 +1\.07x\n$/);
+});
+
+test("a file is shown by its URL, shortened if it is long", () => {
+  const [blob] = answer(0).swarms;
+  ok(blob !== undefined);
+  const urls = ["https://files.example/a.iso", `https://files.example/${"d/".repeat(40)}b.iso`];
+  const sample = { answer: { ...answer(0), swarms: urls.map((url) => ({ ...blob, url })) }, at: 1 };
+  const text = render({ ...sample, at: 0 }, sample);
+  match(text, /\nfiles\.example\/a\.iso +200\.0 MiB/);
+  match(text, /\nfiles\.example\/d\/d\/d\.\.\.[d/]{17}b\.iso +200\.0 MiB/);
 });
 
 test("JSON is passed through, and an unreachable supernode is reported", async (context) => {

@@ -21,6 +21,8 @@ export interface SupernodeStatus {
 
 export interface SwarmStatus {
   readonly digest: string;
+  /** Set for a file. Older supernodes omit it. */
+  readonly url?: string | null;
   readonly bytes: number;
   readonly pieces: number;
   readonly piecesHeld: number;
@@ -55,10 +57,10 @@ export function addSwarm(program: Command, terminal: Terminal): void {
   addEvict(swarm, terminal);
   swarm
     .command("status")
-    .summary("show the blobs that are being distributed")
+    .summary("show the blobs and files that are being distributed")
     .description(
-      "Show the blobs that nodes are sharing. Run this on the supernode's machine, because " +
-        "it uses the admin port.",
+      "Show the blobs and files that nodes are sharing. Run this on the supernode's machine, " +
+        "because it uses the admin port.",
     )
     .addOption(supernodeOption())
     .option("--watch", "refresh every second until Ctrl-C")
@@ -68,11 +70,12 @@ export function addSwarm(program: Command, terminal: Terminal): void {
 }
 
 const notes = `
+BLOB       a blob's digest, or a file's URL without its login and query
 NODES      nodes that are downloading or sharing the blob
 SUPERNODE  pieces that the supernode has
 BY PEERS   share of the received bytes that came from other nodes
 RECEIVED   current download rate of all nodes together
-SOURCE     number of times the blob was read from its upstream registry
+SOURCE     number of times the blob was read from its source
 TO LIMIT   slowest node's time divided by the minimum at the observed speeds
 
 Examples:
@@ -146,6 +149,7 @@ export function render(before: Sample, now: Sample): string {
 const head = ["BLOB", "SIZE", "NODES", "SUPERNODE", "BY PEERS", "RECEIVED", "SOURCE", "TO LIMIT"];
 /** `sha256:` and the first twelve digits, as docker shows an id. */
 const digestColumns = 19;
+const urlColumns = 44;
 
 function row(swarm: SwarmStatus, before: Sample, now: Sample): string[] {
   const { digest, members, pieces, piecesHeld, ratioToLimit, receivedBytes } = swarm;
@@ -154,7 +158,7 @@ function row(swarm: SwarmStatus, before: Sample, now: Sample): string[] {
   const grown = last === undefined ? 0 : Math.max(0, received - sum(last));
   const rate = Math.round((grown * 1000) / (now.at - before.at));
   return [
-    digest.slice(0, digestColumns),
+    swarm.url == null ? digest.slice(0, digestColumns) : shortUrl(swarm.url),
     binarySize(swarm.bytes),
     String(members),
     piecesHeld === pieces ? "all" : `${piecesHeld}/${pieces}`,
@@ -163,6 +167,13 @@ function row(swarm: SwarmStatus, before: Sample, now: Sample): string[] {
     `${swarm.sourceCopies.toFixed(2)}${swarm.sourceFails ? ", fails" : ""}`,
     ratioToLimit === null ? "-" : `${ratioToLimit.toFixed(2)}x`,
   ];
+}
+
+/** Keeps the start of the host and the end of the path. */
+function shortUrl(url: string): string {
+  const name = url.replace(/^\w+:\/\//, "");
+  const half = urlColumns / 2;
+  return name.length <= urlColumns ? name : `${name.slice(0, half - 3)}...${name.slice(-half)}`;
 }
 
 function sum({ fromPeers, fromSource, fromSupernode }: SwarmStatus["receivedBytes"]): number {

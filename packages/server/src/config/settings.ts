@@ -278,8 +278,9 @@ export const settings = {
   sources: setting(orAny(registries), {
     default: "any",
     description:
-      "Registries that nodes may pull from through the supernode. Each pull uses the client's " +
-      "own credentials. Cloud metadata addresses are always blocked.",
+      "Registries and file servers that nodes may read through the supernode. Each read uses the " +
+      "client's own credentials. Cloud metadata addresses are always blocked. Files on loopback " +
+      "addresses are blocked unless such a host is listed or the supernode listens on loopback.",
   }),
   upstreams: setting(upstreams, {
     default: "none",

@@ -22,7 +22,9 @@ export function describeSupernode(supernode: RunningSupernode): readonly DebugSe
       ["swarms", String(swarms.length)],
     ],
   };
-  const rows = swarms.slice(0, swarmsMax).map((swarm) => [swarm.digest, summary(swarm)] as const);
+  const rows = swarms
+    .slice(0, swarmsMax)
+    .map((swarm) => [swarm.url ?? swarm.digest, summary(swarm)] as const);
   return swarms.length === 0 ? [facts] : [facts, { title: "Swarms", rows }];
 }
 
