@@ -90,6 +90,7 @@ const supernodeSettings = {
     absent: "this machine's host name",
   },
   supernodes: settings.supernodes,
+  peerCompression: settings.peerCompression,
   supernodeCache: { ...settings.supernodeCache, description: "Disk space for cached images." },
   sources: settings.sources,
   upstreams: settings.upstreams,

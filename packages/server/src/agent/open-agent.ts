@@ -9,7 +9,7 @@ import { createExchange } from "@sampan/p2p/exchange";
 import type { ClusterMember } from "@sampan/p2p/identity";
 import type { PieceStore } from "@sampan/p2p/pieces";
 import { createOriginLimit, createRegistrySource } from "@sampan/p2p/source";
-import { createDialer, createLinkServer, type Introduction } from "@sampan/p2p/wire";
+import { createDialer, createLinkServer, featuresOf, type Introduction } from "@sampan/p2p/wire";
 import { type NodeCache, openNodeCache } from "../cache/node-cache.ts";
 import type { Closers } from "../closers.ts";
 import type { AgentConfig } from "../config/agent-config.ts";
@@ -82,7 +82,8 @@ export async function openAgent(
   let address = "";
   const identity = () => member.identity();
   const zone = config.zone ?? "";
-  const introduction = (): Introduction => ({ name: hostname(), address, zone });
+  const features = featuresOf(config);
+  const introduction = (): Introduction => ({ name: hostname(), address, zone, features });
   const dialer = createDialer(env, identity, introduction);
   const { node, verifier } = identity();
   const agent = createAgent(

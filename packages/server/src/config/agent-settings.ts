@@ -66,6 +66,12 @@ export const agentSettings = {
       "Disk space for the piece cache. The least recently used blobs are evicted first; a blob " +
       "that does not fit is streamed without caching.",
   }),
+  peerCompression: setting(toggle, {
+    default: "true",
+    description:
+      "Compress pieces between nodes when that makes a transfer faster. A connection uses " +
+      "compression only if both nodes allow it.",
+  }),
   uploadLimit: setting(rate, {
     default: "off",
     description: "Maximum upload rate to other nodes, in bytes per second.",

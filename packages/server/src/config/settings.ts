@@ -268,6 +268,12 @@ export const settings = {
       "Other supernodes of the cluster. One running supernode is enough to discover the rest. " +
       "All need a copy of the same `cluster` directory.",
   }),
+  peerCompression: setting(toggle, {
+    default: "true",
+    description:
+      "Compress pieces between nodes when that makes a transfer faster. A connection uses " +
+      "compression only if both nodes allow it.",
+  }),
   supernodeCache: setting(size({ min: "64MiB", max: "1024TiB" }), {
     default: "32GiB",
     description:

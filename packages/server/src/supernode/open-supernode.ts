@@ -17,7 +17,7 @@ import {
   type SupernodeActivity,
   type SupernodeStatus,
 } from "@sampan/p2p/supernode";
-import { createDialer, createLinkServer, type Introduction } from "@sampan/p2p/wire";
+import { createDialer, createLinkServer, featuresOf, type Introduction } from "@sampan/p2p/wire";
 import { openNodeCache } from "../cache/node-cache.ts";
 import type { Closers } from "../closers.ts";
 import { type Address, type Config, formatAddress } from "../config/config.ts";
@@ -91,7 +91,8 @@ export async function openSupernode(
 
   let address = "";
   const identity = () => cluster.identity();
-  const introduction = (): Introduction => ({ name: hostname(), address, zone: "" });
+  const features = featuresOf(config);
+  const introduction = (): Introduction => ({ name: hostname(), address, zone: "", features });
   const { signer, verifier } = cluster;
   const source = withPublicContent(originLimit.registries(registries), publicContent);
   const outside = { source, pieces };
