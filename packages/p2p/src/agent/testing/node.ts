@@ -5,16 +5,21 @@ import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { createKeys } from "../../exchange/testing/keys.ts";
+import { createMemoryFileSource, type FileSource } from "../../files/index.ts";
 import { createMemoryPieces } from "../../pieces/index.ts";
 import type { Source } from "../../source/index.ts";
 import { createMemoryNetwork } from "../../wire/index.ts";
 import { MiB, runAgent } from "./parts.ts";
 
 /** Starts an agent without a supernode. */
-export async function startAgent(context: TestContext, source: Source): Promise<{ url: string }> {
+export async function startAgent(
+  context: TestContext,
+  source: Source,
+  files: FileSource = createMemoryFileSource(),
+): Promise<{ url: string }> {
   const stream = { write: () => undefined };
   const env = createNodeEnv({ service: "agent", log: { level: "error", format: "json", stream } });
-  const cluster = { network: createMemoryNetwork(env), keys: createKeys(), source };
+  const cluster = { network: createMemoryNetwork(env), keys: createKeys(), files, source };
   const store = createMemoryPieces(env, { bytesMax: 64 * MiB });
   const { agent, stop } = runAgent(env, cluster, { name: "agent", supernodes: [], store });
   const server = createServer(agent.handle);
