@@ -10,6 +10,8 @@ export interface Cursor {
   readonly startedMs: number;
   /** The piece being read. */
   next: PieceIndex;
+  /** True if the read must stop after that piece. */
+  isCut: boolean;
 }
 
 /** A piece that a running read will reach within this time is not worth another request. */
@@ -19,13 +21,21 @@ export class ReadCursors {
   readonly #cursors = new Set<Cursor>();
 
   open(first: PieceIndex, end: PieceIndex, nowMs: number): Cursor {
-    const cursor = { first, end, startedMs: nowMs, next: first };
+    const cursor = { first, end, startedMs: nowMs, next: first, isCut: false };
     this.#cursors.add(cursor);
     return cursor;
   }
 
   close(cursor: Cursor): void {
     this.#cursors.delete(cursor);
+  }
+
+  /** Stops the reads that would run into this one and have read less than it will. */
+  cutBefore({ first, end }: Cursor): void {
+    for (const other of this.#cursors) {
+      const isYoung = other.next - other.first < end - first;
+      if (isYoung && other.next < first && first < other.end) other.isCut = true;
+    }
   }
 
   /** True if a read has this piece ahead of it. */

@@ -34,6 +34,8 @@ const membersMax = 64;
 const wantedMax = 256;
 const wantedReads = { allMax: 4, eachMax: 4 } as const;
 const wantedPollMs = 50;
+/** A wanted run of this size at the end of the blob is a resumed pull. */
+const resumedBytesMin = 1024 * 1024;
 
 /** Ends a read that has reached the pieces of another read. */
 const overtaken = new Error("another read has taken the next piece");
@@ -232,6 +234,9 @@ export class SourceFetch {
     const caller = this.#caller;
     if (caller === null || signal.aborted || first === end) return false;
     const cursor = this.#cursors.open(first, end, this.#env.clock.monotonic());
+    // A read that is stopped wastes its bytes in flight, which are fewest just after it began.
+    const tailBytes = held.bytes - pieceRange(held.bytes, first).start;
+    if (end === held.have.length && tailBytes >= resumedBytesMin) this.#cursors.cutBefore(cursor);
     try {
       if (!held.proved) return await this.#readUpstream(caller, cursor, signal);
       await this.#takeHeld(cursor);
@@ -277,7 +282,8 @@ export class SourceFetch {
     // Pieces from members do not end a read: they are scattered, and each would cost a request.
     const isRead = this.#readHere.has(next) && membership.held.have.has(next);
     this.#readHere.add(cursor.next);
-    if (next < cursor.end && (isRead || this.#cursors.isReading(next))) throw overtaken;
+    const mustStop = isRead || cursor.isCut || this.#cursors.isReading(next);
+    if (next < cursor.end && mustStop) throw overtaken;
     cursor.next = next;
   }
 
