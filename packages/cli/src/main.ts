@@ -39,6 +39,7 @@ import { addCompletion } from "./completion.ts";
 import { CommandFailure } from "./failure.ts";
 import { addGet, defineGet } from "./get/get.ts";
 import { addKv } from "./host/kv.ts";
+import { addPreheat } from "./host/preheat.ts";
 import { addResetPassword } from "./host/reset-password.ts";
 import { addServe } from "./host/serve.ts";
 import { addSupernode } from "./host/supernode.ts";
@@ -126,6 +127,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   addSupernode(program, terminal);
   addAgent(program, terminal);
   addSwarm(program, terminal);
+  addPreheat(program, terminal);
   addKv(program, terminal);
   program.commandsGroup("Connect to a server:");
   addSession(program, terminal);

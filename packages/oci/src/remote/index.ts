@@ -30,7 +30,7 @@ export { createJsonApi } from "./json-api.ts";
 export type { MountCache, MountCandidates } from "./mount-cache.ts";
 export { createMountCache } from "./mount-cache.ts";
 export type { PlatformChoice } from "./platform.ts";
-export { formatPlatform, parsePlatform } from "./platform.ts";
+export { choosePlatform, formatPlatform, parsePlatform, platformsOf } from "./platform.ts";
 export type { PushOptions, PushOutcome, UploadSessionStore } from "./push.ts";
 export { sendFollowing } from "./redirects.ts";
 export { referrersTag } from "./referrers.ts";

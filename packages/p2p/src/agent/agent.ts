@@ -14,6 +14,7 @@ import type { FileSource } from "../files/file-source.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { withProofs } from "../source/outage.ts";
 import { PublicContent } from "../source/public-content.ts";
+import { PreheatWorker } from "../preheat/worker.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { createAccess } from "./access.ts";
@@ -24,6 +25,7 @@ import { createFileRoute } from "./file-route.ts";
 import { createSwarmFiles } from "./files.ts";
 import { createManifests } from "./manifests.ts";
 import { createMirror, type HttpHandler } from "./mirror.ts";
+import { createAgentLoader } from "./preheat-loader.ts";
 import type { SupernodeConnection } from "./supernode-connection.ts";
 import { createSupernodes } from "./supernodes.ts";
 import { guardTokens } from "./token-routes.ts";
@@ -90,7 +92,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const hasSupernode = (): boolean => supernodes.reachable;
   const exchange = deps.exchange({
     others: (link, message) => {
-      if (!supernodes.take(link, message))
+      if (!preheat.take(link, message) && !supernodes.take(link, message))
         link.close(`agents do not accept ${message.type} messages`);
     },
     word: (membership, link, word) => {
@@ -114,6 +116,8 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const files = createSwarmFiles(env, { ...fileDeps, origin: deps.origin ?? null });
   const filesFromSwarm = createSwarmFiles(env, { ...fileDeps, origin: null });
   const mirror = createMirror(env, { access, manifests, downloads, source, hasSupernode }, options);
+  const loader = createAgentLoader({ access, fileAccess, manifests, downloads });
+  const preheat = new PreheatWorker(env, loader);
 
   let grace: Timer | null = null;
   const follow = (): void => {

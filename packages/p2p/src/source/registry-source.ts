@@ -102,6 +102,13 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
   const urlOf = ({ base, repository }: RegistryLocation, path: string): URL =>
     new URL(`/v2/${repository}/${path}`, options.at ?? base);
 
+  const tokenScopeOf = ({ base, repository }: RegistryLocation) => {
+    const registry = new URL(base);
+    // When reached through `at`, the token service may have the same name but no TLS.
+    if (options.at !== undefined) registry.protocol = options.at.protocol;
+    return { registry, repository };
+  };
+
   const ask: Ask = async ({ method, of, path, headers, signal }) => {
     const upstream = upstreamOf(of, options.upstreams ?? []);
     const location = locationOf(upstream, options);
@@ -121,11 +128,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       retryAfter.send(limited, () => sendFollowing(http, request, authorization));
     const login = readLogin(of.credential);
     if (of.credential !== "" && login === null) return ok(await send(of.credential));
-    const { repository } = location;
-    const registry = new URL(location.base);
-    // When reached through `at`, the token service may have the same name but no TLS.
-    if (options.at !== undefined) registry.protocol = options.at.protocol;
-    return await askWithToken(tokens, { registry, repository, login, signal }, send);
+    return await askWithToken(tokens, { ...tokenScopeOf(location), login, signal }, send);
   };
 
   return {
@@ -136,6 +139,13 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       if (location === null) return false;
       const url = urlOf(location, blobPath(wanted));
       return retryAfter.isDelayed({ method: "GET", url, credential: wanted.credential });
+    },
+    pullCredential: async (of, signal) => {
+      const location = locationOf(upstreamOf(of, options.upstreams ?? []), options);
+      const login = readLogin(of.credential);
+      if (location === null || login === null) return null;
+      const token = await tokens.known({ ...tokenScopeOf(location), login, signal });
+      return token?.startsWith("Bearer ") === true ? token : null;
     },
     manifest: (wanted, signal) => readManifest(ask, wanted, signal),
     close: () => http.close(),

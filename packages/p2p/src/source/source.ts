@@ -55,5 +55,10 @@ export interface Source {
   hasProved?(wanted: BlobRequest): boolean;
   /** Reports that the registry was accepted as a source of a blob whose digest is verified. */
   markProved?(wanted: BlobRequest): void;
+  /**
+   * Returns the token for which the source exchanges this client's password, or null if it uses
+   * none. The token can only pull from this repository. It is known after the first request.
+   */
+  pullCredential?(of: Omit<BlobRequest, "digest">, signal: AbortSignal): Promise<string | null>;
   manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<Result<FoundManifest, Refusal>>;
 }

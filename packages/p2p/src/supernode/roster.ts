@@ -4,10 +4,10 @@
 // A supernode announces only those that it has reached itself, so gossip cannot keep a dead one
 // listed.
 
-import { type Env, errorCode, errorMessage } from "@sampan/env";
+import { type Env, errorCode, errorMessage, type Timer } from "@sampan/env";
 import { dialInTime } from "../wire/dial-in-time.ts";
 import type { Dialer, Link } from "../wire/link.ts";
-import type { NodeId } from "../wire/messages.ts";
+import type { Message, NodeId } from "../wire/messages.ts";
 
 /** The most addresses that fit in one message. */
 const othersMax = 64;
@@ -57,10 +57,14 @@ export class Roster {
     return [...this.#reached.keys()];
   }
 
-  /** Handles an inbound link from another supernode: the two exchange their lists. */
-  accept(link: Link): void {
-    this.#limit(link);
+  /**
+   * Handles an inbound link from another supernode: the two exchange their lists. If `take` accepts
+   * a message instead, the link stays open until the other side closes it.
+   */
+  accept(link: Link, take: (message: Message) => boolean = () => false): void {
+    const limit = this.#limit(link);
     link.receive((message) => {
+      if (take(message)) limit.cancel();
       if (message.type !== "supernodes") return;
       link.send({ type: "supernodes", addresses: this.addresses });
       // Dial its advertised address, because agents must be able to reach it there.
@@ -168,10 +172,11 @@ export class Roster {
   }
 
   /** Closes the link after a timeout, since the exchange of lists is short. */
-  #limit(link: Link): void {
+  #limit(link: Link): Timer {
     const timer = this.#env.clock.timer(visitMs, () =>
       link.close("timed out waiting for a response"),
     );
     void link.closed.then(() => timer.cancel());
+    return timer;
   }
 }

@@ -3,6 +3,7 @@
 //
 //   link ─► exchange ─┬─ pieces ───────────► mesh (super-seeding)
 //                     ├─ requests ─────────► agent-requests ─► permissions, manifests ─► source
+//                     ├─ preheat reports ──► preheat-jobs
 //                     └─ tracker messages ─► swarms ─┬─► members, budget
 //                                                    └─► source-fetch ─► source
 //
@@ -18,11 +19,15 @@ import { createExchange } from "../exchange/mesh-exchange.ts";
 import type { FileSource } from "../files/file-source.ts";
 import { type Signer, type Trust, ticketLifeMs, type Verifier } from "../identity/identity.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
+import { PreheatWorker } from "../preheat/worker.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import type { NodeId } from "../wire/messages.ts";
 import { Activity } from "./activity.ts";
 import { AgentRequests } from "./agent-requests.ts";
+import type { Preheater } from "./preheat.ts";
+import { PreheatJobs } from "./preheat-jobs.ts";
+import { createSupernodeLoader } from "./preheat-loader.ts";
 import { Roster } from "./roster.ts";
 import type { LinkedNode, SupernodeActivity, SupernodeStatus } from "./status.ts";
 import { Swarms } from "./swarms.ts";
@@ -38,6 +43,7 @@ export interface Supernode {
   activity(): SupernodeActivity;
   /** Stops sharing a cached item. Returns false if a node is downloading it. */
   release(digest: Digest): boolean;
+  readonly preheat: Preheater;
 }
 
 export interface SupernodeDeps {
@@ -53,6 +59,8 @@ export interface SupernodeDeps {
 }
 
 export interface SupernodeOptions {
+  /** This node's host name, for display. */
+  readonly name?: string;
   /** This node's zone, as in its hello. */
   readonly zone: string;
   /** Bytes per second to all agents together, or null for no limit. */
@@ -89,7 +97,9 @@ export function createSupernode(
         sendingMax,
         neighboursAim: 0,
       }),
-      others: (link, message) => requests.handleMessage(link, message),
+      others: (link, message) => {
+        if (!preheat.take(link, message)) requests.handleMessage(link, message);
+      },
       word: (membership, link, word) => swarms.handleMessage(membership, link, word),
       // source-fetch.ts reads the source in order, so the mesh never gets a grant.
       readSource: async () => undefined,
@@ -118,18 +128,34 @@ export function createSupernode(
   const changed = (): void => links.forEach(tellOthers);
   const roster = new Roster(env, { ...deps, changed }, options.supernodes, ending.signal);
 
+  const loader = createSupernodeLoader(env, { ...deps, swarms, files: requests.files });
+  const worker = new PreheatWorker(env, loader);
+  const preheat = new PreheatJobs(
+    env,
+    {
+      ...deps,
+      name: options.name ?? "supernode",
+      loader,
+      agents: () => links,
+      supernodes: () => roster.addresses,
+    },
+    ending.signal,
+  );
+
   return {
+    preheat,
     accept(link) {
       if (link.role === "supernode") {
-        roster.accept(link);
+        roster.accept(link, (message) => worker.take(link, message));
         return;
       }
       links.add(link);
       activity.connected(link);
-      void link.closed.then(() => {
+      void link.closed.then((reason) => {
         links.delete(link);
         activity.disconnected(link);
         swarms.gone(link);
+        preheat.gone(link, reason);
       });
       exchange.attach(link);
       tellOthers(link);

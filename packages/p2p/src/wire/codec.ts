@@ -42,6 +42,7 @@ import {
   type PeerAddress,
   wireVersion,
 } from "./messages.ts";
+import { preheatForms } from "./preheat-messages.ts";
 
 /** Any message except `data`, whose content is sent without copying. */
 export type ControlMessage = Exclude<Message, { type: "data" }>;
@@ -72,6 +73,7 @@ const zone = text(nameBytesMax);
 
 const forms: Forms<ControlMessage> = {
   ...fileForms,
+  ...preheatForms,
   hello: form(1, { version: u16, name: truncatedText(nameBytesMax), address, zone }),
   bye: form(2, { reason: truncatedText(1024) }),
   ping: form(3, { number: u32 }),

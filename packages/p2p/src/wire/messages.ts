@@ -9,6 +9,7 @@
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 import type { FileMessage } from "./file-messages.ts";
+import type { PreheatMessage } from "./preheat-messages.ts";
 
 /** Sent in the hello. A node closes the link if the peer's version differs. See features.ts. */
 export const wireVersion = 1;
@@ -49,6 +50,7 @@ export interface PeerAddress {
 
 export type Message =
   | FileMessage
+  | PreheatMessage
   /** The first message from each side. */
   | {
       readonly type: "hello";

@@ -10,6 +10,7 @@ import { type ClusterLocation, formatClusterLocation } from "./store-location.ts
 import { environmentNameOf, flagOf } from "./table.ts";
 import { type Origins, readValues } from "./values.ts";
 
+export { readLocalAccess } from "../preheat/local-access.ts";
 export { type BucketLocation, formatBucketLocation } from "./blob-location.ts";
 export { readFileLayer } from "./file.ts";
 export { type Address, formatAddress } from "./kind.ts";
@@ -91,6 +92,13 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
         ? (["tlsCertificate", "tlsKey"] as const)
         : (["tlsKey", "tlsCertificate"] as const);
     return `${originOf(origins, given)}: TLS also requires ${originOf(origins, missing)}`;
+  },
+  ({ preheatListen, preheatToken, preheatTokenFile }, origins) => {
+    if (preheatListen === null || (preheatToken === null) !== (preheatTokenFile === null)) {
+      return null;
+    }
+    const token = `${environmentNameOf("preheatToken")} and ${flagOf("preheatTokenFile")}`;
+    return `${originOf(origins, "preheatListen")}: needs a token; set exactly one of ${token}`;
   },
   ({ s3AccessKey, s3SecretKey }, origins) => {
     if ((s3AccessKey === null) === (s3SecretKey === null)) return null;

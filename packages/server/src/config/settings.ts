@@ -25,6 +25,7 @@ import {
 } from "./kind.ts";
 import { logSettings } from "./log-settings.ts";
 import { originSettings } from "./origin-settings.ts";
+import { preheatToken } from "./preheat-token.ts";
 import { storeLocation } from "./store-location.ts";
 import { type ConfigOf, optional, setting } from "./table.ts";
 import { upstreams } from "./upstreams.ts";
@@ -312,6 +313,22 @@ export const settings = {
     description:
       "Additional host names of this registry, besides its address and `externalUrl`. The " +
       "supernode reads blobs for these names directly from storage.",
+  }),
+  preheatListen: setting(orOff(address), {
+    default: "off",
+    description:
+      "Address for preheat jobs from other machines. It serves Dragonfly's job API for Harbor " +
+      "and `sampan preheat --supernode`, requires `preheatToken` or `preheatTokenFile`, and uses " +
+      "HTTPS if `tlsCertificate` is set.",
+  }),
+  preheatToken: optional(preheatToken, {
+    absent: "none",
+    description: "Bearer token that clients of `preheatListen` must send.",
+    flag: false,
+  }),
+  preheatTokenFile: optional(file, {
+    absent: "none",
+    description: "File that contains the preheat token. It is read at startup.",
   }),
   drainTimeout: setting(duration({ min: "0s", max: "1h" }), {
     default: "30s",

@@ -18,6 +18,7 @@ const supernodeNames: readonly SettingName[] = [
   "offlineTagMaxAge",
   "plainHttp",
   "certsDir",
+  "preheatListen",
 ];
 
 /** Returns a warning for each setting that a registry ignores. */
@@ -28,6 +29,10 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
   if (config.supernodeListen !== null) names.push("supernodeListen");
   return [
     ...unused(hasSupernode ? [] : names, "this process runs no supernode"),
+    ...unused(
+      config.preheatListen === null ? ["preheatToken", "preheatTokenFile"] : [],
+      "preheatListen is off",
+    ),
     ...unused(config.store === null ? [] : ["cacheSize"], "the metadata is in a cluster"),
     ...unused(
       config.advisoryFeed === null ? ["advisoryUpdateInterval"] : [],
@@ -41,10 +46,20 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
 export function unusedBySupernode(config: Config): string[] {
   const common = ["data", "adminListen", "insecureListen", "logLevel", "logFormat"];
   const used = new Set([...common, ...supernodeNames, "supernodeListen"]);
+  const preheatNames = ["preheatToken", "preheatTokenFile", "tlsCertificate", "tlsKey"];
+  if (config.preheatListen !== null) for (const name of preheatNames) used.add(name);
   // With the feed off, the setting already describes a process that reads no feed.
   if (config.advisoryFeed === null) used.add("advisoryFeed");
   const names = settingNames.filter((name) => !used.has(name));
-  return finder(settings, config)(names, "this process runs no registry");
+  const unused = finder(settings, config);
+  const isToken = (name: string): boolean => name.startsWith("preheatToken");
+  return [
+    ...unused(names.filter(isToken), "preheatListen is off"),
+    ...unused(
+      names.filter((name) => !isToken(name)),
+      "this process runs no registry",
+    ),
+  ];
 }
 
 /** Returns a warning for each setting that a store ignores. */

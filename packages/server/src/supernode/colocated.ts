@@ -1,4 +1,4 @@
-// Starts the supernode of `sampan up`, in the registry's process. If its address is `auto` and it
+// Starts the supernode of `sampan up`, in the registry's process. If it has no configured port and
 // cannot start, the registry runs without it.
 
 import { hostname, networkInterfaces } from "node:os";
@@ -34,7 +34,7 @@ export async function openColocatedSupernode(
 ): Promise<Result<RunningSupernode | null, string>> {
   const { config, listen, local } = parts;
   if (config.supernodeListen === null) return ok(null);
-  const isAuto = config.supernodeListen === "auto";
+  const isAuto = config.supernodeListen === "auto" && config.preheatListen === null;
   const own = new Closers(env.log);
   const { directory } = local;
   try {

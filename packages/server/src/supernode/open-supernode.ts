@@ -14,6 +14,7 @@ import {
 import {
   createSupernode,
   type LinkedNode,
+  type Preheater,
   type SupernodeActivity,
   type SupernodeStatus,
 } from "@sampan/p2p/supernode";
@@ -23,6 +24,7 @@ import type { Closers } from "../closers.ts";
 import { type Address, type Config, formatAddress } from "../config/config.ts";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
 import { createLazyOrigin } from "../lazy-origin.ts";
+import { openJobPorts } from "../preheat/job-ports.ts";
 import { advertisedAddress } from "./addresses.ts";
 import { saveAdvertisedAddress } from "./advertised-address.ts";
 import { fileAddressGuard } from "./file-address-guard.ts";
@@ -36,6 +38,7 @@ export interface RunningSupernode {
   status(): SupernodeStatus;
   nodes(): readonly LinkedNode[];
   activity(): SupernodeActivity;
+  readonly preheat: Preheater;
   run(signal: AbortSignal): Promise<void>;
 }
 
@@ -106,7 +109,12 @@ export async function openSupernode(
       dialer: createDialer(env, identity, introduction),
       ...(compose === null ? outside : compose(outside)),
     },
-    { zone: "", uploadRate: null, supernodes: config.supernodes.map(formatAddress) },
+    {
+      name: hostname(),
+      zone: "",
+      uploadRate: null,
+      supernodes: config.supernodes.map(formatAddress),
+    },
   );
   const server = await createLinkServer(
     env,
@@ -121,6 +129,8 @@ export async function openSupernode(
   assert(bound.ok, `the supernode listens on an invalid address: ${server.address}`);
   address = advertisedAddress(config, { ...parts.listen, port: bound.value.port });
   await saveAdvertisedAddress(directory.path, address);
+  const jobs = { config, dataDirectory: directory.path, preheater: supernode.preheat };
+  await openJobPorts(env, jobs, closers);
   return {
     address,
     listen: server.address,
@@ -128,6 +138,7 @@ export async function openSupernode(
     status: () => supernode.status(),
     nodes: () => supernode.nodes(),
     activity: () => supernode.activity(),
+    preheat: supernode.preheat,
     run: async (signal) => {
       const evictions = cluster.followEvictions(() => server.review(), signal);
       await Promise.all([supernode.run(signal), evictions, followRemovals(supernode, signal)]);

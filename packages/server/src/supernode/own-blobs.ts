@@ -38,6 +38,9 @@ export function createOwnSource(deps: OwnBlobsDeps): Source {
     isDelayed: (wanted) => of(wanted).isDelayed?.(wanted) === true,
     hasProved: (wanted) => of(wanted).hasProved?.(wanted) === true,
     markProved: (wanted) => of(wanted).markProved?.(wanted),
+    pullCredential: async (caller, signal) => {
+      return (await of(caller).pullCredential?.(caller, signal)) ?? null;
+    },
     read: async (wanted, range, signal) => {
       const blobFile = isOwn(wanted.registry) ? await locate(deps, wanted.digest) : null;
       if (blobFile === null) return await of(wanted).read(wanted, range, signal);

@@ -3,6 +3,7 @@
 import { parseDigest } from "@sampan/oci/model";
 import { formatFileId } from "../file-id.ts";
 import type { MessageOf, MessageType, NodeId } from "../messages.ts";
+import { preheatSamples } from "./preheat-messages.ts";
 
 const parsed = parseDigest(`sha256:${"0123456789abcdef".repeat(4)}`);
 if (!parsed.ok) throw new Error(parsed.error);
@@ -16,6 +17,7 @@ const authorization = { credential: "Bearer é\u{1f6a3}" };
 const image = { registry: "registry.example:5000", repository: "library/sampan" };
 
 export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> } = {
+  ...preheatSamples,
   hello: { type: "hello", version: 1, name: "node-1", address: ":4005", zone: "eu/rack-3" },
   bye: { type: "bye", reason: "the node is shutting down" },
   ping: { type: "ping", number: 1 },

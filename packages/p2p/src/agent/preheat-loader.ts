@@ -1,0 +1,85 @@
+// Loads preheated content into the agent's cache along the path of a pull. The job's credential
+// authorizes only this load: every later client is still authorized with its own.
+
+import { endianness } from "node:os";
+import { IoError } from "@sampan/env";
+import { pieceCount, pieceRange } from "@sampan/oci/model";
+import type { PlatformChoice } from "@sampan/oci/remote";
+import { granted, type Loader, loadStallMs } from "../preheat/task.ts";
+import type { BlobRequest } from "../wire/messages.ts";
+import type { Access } from "./access.ts";
+import type { Downloads } from "./downloads.ts";
+import type { FileAccess } from "./file-access.ts";
+import type { Manifests } from "./manifests.ts";
+import type { Permission } from "./permissions.ts";
+import { orAborted } from "./signals.ts";
+
+export interface AgentLoaderDeps {
+  readonly access: Pick<Access, "find">;
+  readonly fileAccess: FileAccess;
+  readonly manifests: Pick<Manifests, "find">;
+  readonly downloads: Pick<Downloads, "open" | "close">;
+}
+
+export function createAgentLoader(deps: AgentLoaderDeps): Loader {
+  const { access, downloads, fileAccess, manifests } = deps;
+
+  const load = async (
+    { permission, request }: { readonly permission: Permission; request(): BlobRequest },
+    report: (bytesDone: number) => void,
+    signal: AbortSignal,
+  ): Promise<void> => {
+    if (permission.content !== null || permission.bytes === 0) return;
+    const download = await downloads.open(request(), permission);
+    if (signal.aborted) downloads.close(download);
+    else signal.addEventListener("abort", () => downloads.close(download), { once: true });
+    const buffer = { into: new Uint8Array(1), stallMs: loadStallMs };
+    for (let piece = 0; piece < pieceCount(download.bytes); piece++) {
+      signal.throwIfAborted();
+      // Tickets are renewed with this credential, which may have been replaced.
+      download.wanted = request();
+      // Reading one byte waits for the piece, and repairs it if the stored copy is corrupt.
+      const { start } = pieceRange(download.bytes, piece);
+      await download.read({ start, end: start + 1 }, buffer, signal);
+      report(Math.max(download.bytes - download.missingBytes, 0));
+    }
+    if (!(await orAborted(download.membership.complete, signal))) {
+      throw new IoError("corrupt", `the content of ${request().digest} failed verification`);
+    }
+  };
+
+  return {
+    platform: ownPlatform(),
+    manifest: (request, signal) => manifests.find(request, signal),
+    async blob(request, report, signal) {
+      const permission = granted(await access.find(request(), signal), `blob ${request().digest}`);
+      await load({ permission, request }, report, signal);
+    },
+    async file(file, progress, signal) {
+      const { caller: found } = granted(await fileAccess.ask(file, "", signal), "the file");
+      const grant = granted(await fileAccess.find(file, found.info.version, signal), "the file");
+      const { caller, ticket } = grant;
+      progress.bytesTotal = caller.info.bytes;
+      const permission = { bytes: caller.info.bytes, ticket, content: null };
+      const report = (bytesDone: number): void => {
+        progress.bytesDone = bytesDone;
+      };
+      await load({ permission, request: () => caller }, report, signal);
+      report(caller.info.bytes);
+    },
+  };
+}
+
+/** Node's names for architectures, where they differ from those of the OCI image specification. */
+const architectures: Readonly<Record<string, string>> = {
+  x64: "amd64",
+  ia32: "386",
+  ppc64: endianness() === "LE" ? "ppc64le" : "ppc64",
+};
+
+/** Containers on macOS run in a Linux virtual machine. */
+function ownPlatform(): PlatformChoice {
+  const architecture = architectures[process.arch] ?? process.arch;
+  const os = process.platform === "win32" ? "windows" : "linux";
+  return { os, architecture, variant: architecture === "arm" ? "v7" : null };
+}

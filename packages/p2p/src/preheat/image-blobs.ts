@@ -1,0 +1,73 @@
+// Lists the blobs that a pull of an image needs, following indexes to the chosen platforms.
+
+import { err, IoError, ok, type Result } from "@sampan/env";
+import {
+  type Descriptor,
+  type Digest,
+  type ImageIndex,
+  isForeignLayer,
+  isManifestMediaType,
+  type Manifest,
+  parseManifest,
+} from "@sampan/oci/model";
+import {
+  choosePlatform,
+  formatPlatform,
+  type PlatformChoice,
+  platformsOf,
+} from "@sampan/oci/remote";
+import type { FoundManifest } from "../source/source.ts";
+
+const manifestsMax = 256;
+/** A supernode has 2,048 swarms, and pulls need some of them too. */
+const blobsMax = 1_024;
+
+/**
+ * Returns the size of each blob, or the reason why the image has none of the platforms. Null
+ * platforms selects all. Throws an IoError if a manifest is invalid or a limit is exceeded.
+ */
+export async function listImageBlobs(
+  read: (digest: Digest) => Promise<FoundManifest>,
+  root: Digest,
+  platforms: readonly PlatformChoice[] | null,
+): Promise<Result<ReadonlyMap<Digest, number>, string>> {
+  const blobs = new Map<Digest, number>();
+  const offered = new Set<string>();
+  // Iterating over a set also visits the entries that are added meanwhile.
+  const manifests = new Set([root]);
+  for (const digest of manifests) {
+    const manifest = parse(await read(digest));
+    if (manifest.type === "index") {
+      for (const name of platformsOf(manifest)) offered.add(name);
+      for (const child of chooseChildren(manifest, platforms)) manifests.add(child.digest);
+    } else {
+      const layers = manifest.layers.filter(({ mediaType }) => !isForeignLayer(mediaType));
+      for (const blob of [manifest.config, ...layers]) blobs.set(blob.digest, blob.size);
+    }
+    if (manifests.size > manifestsMax || blobs.size > blobsMax) {
+      const limits = `${manifestsMax} manifests or ${blobsMax} blobs`;
+      throw new IoError("too-large", `the image has more than ${limits}; choose a platform`);
+    }
+  }
+  if (blobs.size > 0) return ok(blobs);
+  const wanted = platforms?.map(formatPlatform).join(" or ") ?? "any platform";
+  return err(`the index has no image for ${wanted}; it has ${[...offered].join(", ") || "none"}`);
+}
+
+function parse({ content, digest, mediaType }: FoundManifest): Manifest {
+  const parsed = parseManifest(content ?? new Uint8Array(), mediaType);
+  if (parsed.ok) return parsed.value;
+  throw new IoError("protocol", `cannot read manifest ${digest}: ${parsed.error.message}`);
+}
+
+/** A child without a platform, such as a nested index or an artifact, suits every node. */
+function chooseChildren(
+  index: ImageIndex,
+  platforms: readonly PlatformChoice[] | null,
+): Descriptor[] {
+  const chosen = platforms?.map((platform) => choosePlatform(index, platform));
+  return index.children.filter((child) => {
+    if (!isManifestMediaType(child.mediaType)) return false;
+    return chosen === undefined || child.platform === null || chosen.includes(child);
+  });
+}

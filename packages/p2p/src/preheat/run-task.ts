@@ -1,0 +1,90 @@
+// Runs a preheat task on this node.
+
+import { errorMessage } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
+import { type Digest, manifestMediaTypes } from "@sampan/oci/model";
+import { parsePlatform } from "@sampan/oci/remote";
+import { follow, orAborted } from "../agent/signals.ts";
+import type { MessageOf } from "../wire/messages.ts";
+import { listImageBlobs } from "./image-blobs.ts";
+import {
+  createWideController,
+  granted,
+  type Loader,
+  type Outcome,
+  type Progress,
+  type TaskMessage,
+} from "./task.ts";
+
+export interface Task {
+  /** Replaced when the supernode sends a new credential. */
+  message: TaskMessage;
+  readonly progress: Progress;
+}
+
+/** Concurrent blobs per task, as in a pull by Docker or containerd. */
+const parallelBlobs = 3;
+const succeeded: Outcome = { state: "succeeded", error: null };
+
+export const manifestAccept = manifestMediaTypes.join(", ");
+
+/** Never rejects. */
+export async function runTask(loader: Loader, task: Task, signal: AbortSignal): Promise<Outcome> {
+  const ended = createWideController();
+  const following = follow(ended, signal);
+  try {
+    const { message, progress } = task;
+    if (message.type === "preheat-image") {
+      return await orAborted(loadImage(loader, task, message, ended.signal), signal);
+    }
+    const headers = message.headers.map(({ name, value }) => [name, value] as const);
+    const file = { url: message.url, headers, filteredQueryParams: message.filteredQueryParams };
+    await orAborted(loader.file(file, progress, ended.signal), signal);
+    return succeeded;
+  } catch (error) {
+    return { state: "failed", error: errorMessage(error) };
+  } finally {
+    following.stop();
+    ended.abort();
+  }
+}
+
+async function loadImage(
+  loader: Loader,
+  task: Task,
+  image: MessageOf<"preheat-image">,
+  signal: AbortSignal,
+): Promise<Outcome> {
+  const { registry, repository } = image;
+  const caller = () => {
+    const { credential } = task.message.type === "preheat-image" ? task.message : image;
+    return { registry, repository, credential };
+  };
+  const readManifest = async (reference: Digest) => {
+    const request = { ...caller(), reference, head: false, accept: manifestAccept };
+    return granted(await loader.manifest(request, signal), `manifest ${reference}`);
+  };
+  const named = image.platforms.map(parsePlatform).flatMap((one) => (one.ok ? [one.value] : []));
+  const own = loader.platform === null ? null : [loader.platform];
+  const platforms = image.platforms.includes("all") ? null : named.length > 0 ? named : own;
+  const blobs = await listImageBlobs(readManifest, image.digest, platforms);
+  if (!blobs.ok) return { state: "skipped", error: blobs.error };
+
+  const { progress } = task;
+  const slots = new Semaphore(parallelBlobs);
+  const loads = [...blobs.value].map(([digest, bytes]) => {
+    progress.bytesTotal += bytes;
+    let counted = 0;
+    const report = (bytesDone: number): void => {
+      progress.bytesDone += Math.min(bytesDone, bytes) - counted;
+      counted = Math.min(bytesDone, bytes);
+    };
+    return slots.run(1, async () => {
+      signal.throwIfAborted();
+      await loader.blob(() => ({ ...caller(), digest }), report, signal);
+      report(bytes);
+    });
+  });
+  await Promise.all(loads);
+  return succeeded;
+}

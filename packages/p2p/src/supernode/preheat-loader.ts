@@ -1,0 +1,88 @@
+// Loads preheated content into the supernode's cache: it opens the swarm as a client's request
+// would, and waits until the back-to-source fetch has stored everything.
+
+import { type Env, IoError } from "@sampan/env";
+import { type Digest, pieceBytes } from "@sampan/oci/model";
+import type { PieceStore } from "../pieces/piece-store.ts";
+import { granted, type Loader, loadStallMs } from "../preheat/task.ts";
+import type { Source } from "../source/source.ts";
+import { inlineBytesMax } from "../wire/messages.ts";
+import type { FileRequests } from "./file-requests.ts";
+import type { Swarms } from "./swarms.ts";
+
+export interface SupernodeLoaderDeps {
+  readonly source: Source;
+  readonly files: Pick<FileRequests, "authorize">;
+  readonly pieces: Pick<PieceStore, "find">;
+  readonly swarms: Pick<Swarms, "admit">;
+}
+
+const pollMs = 100;
+/** A swarm closes unless a client is admitted about once a minute. */
+const admitEveryMs = 10_000;
+
+export function createSupernodeLoader(env: Env, deps: SupernodeLoaderDeps): Loader {
+  const { files, pieces, source, swarms } = deps;
+
+  /** `admit` opens the swarm or keeps it open, and returns its digest. */
+  const load = async (
+    admit: () => Promise<Digest>,
+    report: (bytesDone: number) => void,
+    signal: AbortSignal,
+  ): Promise<void> => {
+    const digest = await admit();
+    const held = await pieces.find(digest);
+    if (held === null) throw new IoError("gone", `${digest} was removed from the cache`);
+    if (signal.aborted) held.release();
+    else signal.addEventListener("abort", () => held.release(), { once: true });
+    let admittedAt = env.clock.monotonic();
+    let last = { count: held.have.count, at: admittedAt };
+    while (!held.proved) {
+      await env.clock.sleep(pollMs, signal);
+      const now = env.clock.monotonic();
+      if (held.have.count > last.count) last = { count: held.have.count, at: now };
+      report(Math.min(last.count * pieceBytes(held.bytes), held.bytes));
+      if (now - last.at > loadStallMs) {
+        const stalled = `the origin sent no data for ${loadStallMs / 1000} s`;
+        throw new IoError("stalled", `${stalled}; see the supernode's log`);
+      }
+      if (now - admittedAt < admitEveryMs) continue;
+      admittedAt = now;
+      if ((await admit()) !== digest)
+        throw new IoError("changed", "the file changed at its origin");
+    }
+  };
+
+  return {
+    platform: null,
+    manifest: (request, signal) => source.manifest(request, signal),
+    async blob(request, report, signal) {
+      const { digest } = request();
+      const subject = `blob ${digest}`;
+      const { bytes } = granted(await source.find(request(), signal), subject);
+      // A supernode relays small blobs from memory and does not store them.
+      if (bytes <= inlineBytesMax) return;
+      const admit = async (): Promise<Digest> => {
+        granted(await swarms.admit(request(), bytes), subject);
+        return digest;
+      };
+      await load(admit, report, signal);
+    },
+    async file(file, progress, signal) {
+      const authorize = async () => granted(await files.authorize(file), "the file");
+      const { bytes } = (await authorize()).info;
+      if (bytes === 0) return;
+      progress.bytesTotal = bytes;
+      const admit = async (): Promise<Digest> => {
+        const caller = await authorize();
+        granted(await swarms.admit(caller, caller.info.bytes), "the file");
+        return caller.digest;
+      };
+      const report = (bytesDone: number): void => {
+        progress.bytesDone = bytesDone;
+      };
+      await load(admit, report, signal);
+      report(bytes);
+    },
+  };
+}

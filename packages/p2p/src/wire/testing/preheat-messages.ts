@@ -1,0 +1,27 @@
+// A sample of each preheat message.
+
+import { computeDigest } from "@sampan/oci/model";
+
+const job = 1_800_000_000_000;
+
+export const preheatSamples = {
+  "preheat-image": {
+    type: "preheat-image",
+    job,
+    registry: "registry.example",
+    repository: "team/app",
+    digest: computeDigest(new Uint8Array()),
+    credential: "Bearer x",
+    platforms: ["linux/arm64"],
+  },
+  "preheat-file": {
+    type: "preheat-file",
+    job,
+    url: "https://files.example/a?b=c",
+    headers: [{ name: "authorization", value: "Bearer x" }],
+    filteredQueryParams: ["b"],
+  },
+  "preheat-cancel": { type: "preheat-cancel", job },
+  "preheat-progress": { type: "preheat-progress", job, bytesDone: 1, bytesTotal: 2 ** 40 },
+  "preheat-done": { type: "preheat-done", job, skipped: false, error: "disk full" },
+} as const;

@@ -1,0 +1,114 @@
+// Dragonfly's job API, which Harbor and `sampan preheat` call:
+//
+//   GET /healthy    POST, GET /oapi/v1/jobs    GET, DELETE /oapi/v1/jobs/ID    Harbor 2.12 and later
+//   GET /_ping      POST, GET /preheats        GET, DELETE /preheats/ID        earlier releases
+
+import { createHash, timingSafeEqual } from "node:crypto";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { err, ok, type Result } from "@sampan/env";
+import type { Preheater } from "@sampan/p2p/supernode";
+import { parseJob, parseLegacyJob } from "./job-request.ts";
+import { formatJob, formatLegacyJob } from "./job-response.ts";
+
+export interface JobApiDeps {
+  readonly preheater: Preheater;
+  readonly token: string;
+}
+
+interface Reply {
+  readonly status: number;
+  readonly body: unknown;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+const bodyBytesMax = 128 * 1024;
+/** A list has only the newest jobs. */
+const listedMax = 100;
+const healthPaths = ["/healthy", "/_ping"];
+const current = { parse: parseJob, format: formatJob };
+const legacy = { parse: parseLegacyJob, format: formatLegacyJob };
+
+/** Rejects if the client disconnects while it sends the body. */
+export async function serveJobApi(
+  deps: JobApiDeps,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const { body, headers, status } = await route(deps, request);
+  const text = JSON.stringify(body);
+  response.writeHead(status, {
+    "content-type": "application/json",
+    "content-length": Buffer.byteLength(text),
+    "cache-control": "no-store",
+    "x-content-type-options": "nosniff",
+    ...headers,
+  });
+  response.end(text);
+}
+
+async function route({ preheater, token }: JobApiDeps, request: IncomingMessage): Promise<Reply> {
+  const { authorization } = request.headers;
+  const path = (request.url ?? "").split("?", 1)[0] ?? "";
+  // A probe needs no token. A wrong one is rejected, so that Harbor's connection test reports it.
+  const isProbe = healthPaths.includes(path) && authorization === undefined;
+  if (!isProbe && !hasToken(authorization, token)) {
+    const message = "the preheat token is missing or wrong; send it as a Bearer token";
+    return { ...failure(401, message), headers: { "www-authenticate": "Bearer" } };
+  }
+  if (healthPaths.includes(path)) return { status: 200, body: "OK" };
+  const [, base, id] = /^\/(oapi\/v1\/jobs|preheats)(?:\/(\d{1,15}))?\/?$/.exec(path) ?? [];
+  if (base === undefined) return failure(404, "not found; jobs are at /oapi/v1/jobs");
+  const { format, parse } = base === "preheats" ? legacy : current;
+  const show = (jobId: number): Reply => {
+    const job = preheater.status(jobId);
+    if (job !== null) return { status: 200, body: format(job) };
+    return failure(404, `job ${jobId} is unknown; a supernode forgets its jobs when it restarts`);
+  };
+
+  if (id !== undefined) {
+    if (request.method === "DELETE") preheater.cancel(Number(id));
+    else if (request.method !== "GET") return wrongMethod("GET, DELETE");
+    return show(Number(id));
+  }
+  if (request.method === "GET") {
+    return { status: 200, body: preheater.list().slice(0, listedMax).map(format) };
+  }
+  if (request.method !== "POST") return wrongMethod("GET, POST");
+  const body = await readJson(request);
+  if (!body.ok) return body.error;
+  const job = parse(body.value);
+  if (!job.ok) return failure(422, job.error);
+  const started = preheater.start(job.value);
+  if (started.ok) return show(started.value);
+  return failure(started.error.type === "busy" ? 429 : 422, started.error.message);
+}
+
+function hasToken(authorization: string | undefined, token: string): boolean {
+  const [, given = ""] = /^Bearer +(.+)$/i.exec(authorization ?? "") ?? [];
+  const hash = (text: string) => createHash("sha256").update(text).digest();
+  return timingSafeEqual(hash(given), hash(token));
+}
+
+async function readJson(request: IncomingMessage): Promise<Result<unknown, Reply>> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  // The rest of a large body is read and dropped, so that the client receives the response.
+  for await (const chunk of request as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes <= bodyBytesMax) chunks.push(chunk);
+  }
+  if (bytes > bodyBytesMax) return err(failure(413, `the body exceeds ${bodyBytesMax} bytes`));
+  try {
+    return ok(JSON.parse(new TextDecoder().decode(Buffer.concat(chunks))));
+  } catch {
+    return err(failure(400, "the body is not valid JSON"));
+  }
+}
+
+function wrongMethod(allow: string): Reply {
+  return { ...failure(405, `this path supports ${allow}`), headers: { allow } };
+}
+
+function failure(status: number, message: string): Reply {
+  return { status, body: { message } };
+}

@@ -1,0 +1,111 @@
+// Opens the ports of the job API: a private one on loopback for `sampan preheat` on this machine,
+// and the one of `preheatListen` if that is set.
+
+import { createServer, type RequestListener, type Server } from "node:http";
+import { createServer as createTlsServer } from "node:https";
+import { type Env, errorMessage, IoError, type Result } from "@sampan/env";
+import type { Preheater } from "@sampan/p2p/supernode";
+import type { Closers } from "../closers.ts";
+import { type Config, formatAddress, isLoopback, localUrl, schemeOf } from "../config/config.ts";
+import { preheatToken } from "../config/preheat-token.ts";
+import { createCertificateReload } from "../http/certificate-reload.ts";
+import { readKeyPair } from "../http/key-pair.ts";
+import { type ListenOptions, listen } from "../http/listener.ts";
+import { readTextFile } from "../text-file.ts";
+import { removeLocalAccess, saveLocalAccess } from "./local-access.ts";
+
+export interface JobPortsDeps {
+  readonly config: Config;
+  readonly dataDirectory: string;
+  readonly preheater: Preheater;
+}
+
+const connectionsMax = 256;
+const timeouts = { requestTimeout: 30_000, headersTimeout: 10_000 };
+/** Requests to these ports are short. */
+const drainMs = 1_000;
+const tokenFileBytesMax = 4_096;
+
+/** Registers its resources with `closers`. Throws an IoError if `preheatListen` cannot be served. */
+export async function openJobPorts(env: Env, deps: JobPortsDeps, closers: Closers): Promise<void> {
+  const { config, dataDirectory, preheater } = deps;
+  const handlerFor = (token: string): RequestListener => {
+    return (request, response) => {
+      import("./job-api.ts")
+        .then(({ serveJobApi }) => serveJobApi({ preheater, token }, request, response))
+        .catch((error: unknown) => {
+          env.log.warn("a request to the job API failed", { reason: errorMessage(error) });
+          response.destroy();
+        });
+    };
+  };
+  const open = async (server: Server, options: ListenOptions) => {
+    server.maxConnections = connectionsMax;
+    const listener = orThrow(await listen(env, server, options));
+    closers.add("preheat port", () => listener.drain(drainMs));
+    return listener.address;
+  };
+
+  const flag = "--preheat-listen";
+  try {
+    const token = Buffer.from(env.random.bytes(32)).toString("base64url");
+    const address = { host: "127.0.0.1", port: 0 };
+    const bound = await open(createServer(timeouts, handlerFor(token)), { address, flag });
+    await saveLocalAccess(dataDirectory, { url: localUrl(bound), token });
+    closers.add("preheat access file", () => removeLocalAccess(dataDirectory));
+  } catch (error) {
+    // The supernode can still serve pulls, for example on a full disk.
+    env.log.warn("sampan preheat will need --supernode", { reason: errorMessage(error) });
+  }
+
+  if (config.preheatListen === null) return;
+  const handler = handlerFor(await readToken(config));
+  const server = await createPublicServer(env, { config, handler }, closers);
+  const bound = await open(server, { address: config.preheatListen, flag });
+  env.log.info("the preheat port is open", { preheat: localUrl(bound, schemeOf(config)) });
+  if (schemeOf(config) === "http" && !isLoopback(bound.host) && !config.insecureListen) {
+    env.log.warn(
+      `${formatAddress(bound)} serves plain HTTP, so the preheat token and registry credentials ` +
+        "are not encrypted; set --tls-certificate and --tls-key, or --insecure-listen",
+    );
+  }
+}
+
+async function createPublicServer(
+  env: Env,
+  { config, handler }: { readonly config: Config; readonly handler: RequestListener },
+  closers: Closers,
+): Promise<Server> {
+  const { tlsCertificate: certificate, tlsKey: key } = config;
+  if (certificate === null || key === null) return createServer(timeouts, handler);
+  const files = { certificate, key };
+  const pair = orThrow(await readKeyPair(files));
+  const server = createTlsServer({ ...timeouts, cert: pair.certificate, key: pair.key }, handler);
+  const reload = createCertificateReload(env, {
+    files,
+    pair,
+    replace: (next) => server.setSecureContext({ cert: next.certificate, key: next.key }),
+  });
+  const stopping = new AbortController();
+  const reloading = reload.run(stopping.signal);
+  closers.add("preheat certificate reload", async () => {
+    stopping.abort();
+    await reloading;
+  });
+  return server;
+}
+
+/** The configuration's rules ensure that exactly one of the two settings is given. */
+async function readToken({ preheatToken: given, preheatTokenFile: path }: Config): Promise<string> {
+  if (given !== null) return given;
+  const options = { noun: "preheat token file", bytesMax: tokenFileBytesMax };
+  const { text } = orThrow(await readTextFile(path ?? "", options));
+  const token = preheatToken.parse(text.trim());
+  if (token.ok) return token.value;
+  throw new IoError("config", `cannot use the preheat token in ${path}: it ${token.error}`);
+}
+
+function orThrow<Value>(result: Result<Value, string>): Value {
+  if (result.ok) return result.value;
+  throw new IoError("listen", result.error);
+}
