@@ -4,6 +4,8 @@ import type { LogStream } from "@sampan/env/node";
 
 export interface Terminal {
   readonly environment: Readonly<Record<string, string | undefined>>;
+  /** The directory that contains /etc, /proc and other system paths. Defaults to `/`. */
+  readonly root?: string;
   /** The command that starts this program, for messages. Defaults to `sampan`. */
   readonly program?: string;
   /** Writes a result to standard output. */

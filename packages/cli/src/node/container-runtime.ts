@@ -14,6 +14,8 @@ export interface SetupRequest {
   /** Configure only the current user, even if that is root. */
   readonly user: boolean;
   readonly environment: Terminal["environment"];
+  /** The directory under which every default path is looked up. It is `/` except in tests. */
+  readonly root: string;
 }
 
 export interface SetupPlan {

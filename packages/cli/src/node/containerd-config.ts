@@ -3,8 +3,10 @@
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { promisify } from "node:util";
 import { CommandFailure } from "../failure.ts";
+import type { SetupRequest } from "./container-runtime.ts";
 import { type ConfigFile, loadWithImports } from "./containerd-imports.ts";
 import {
   generatorOf,
@@ -15,7 +17,7 @@ import {
   type Table,
   tableAt,
 } from "./containerd-toml.ts";
-import { argumentsOfRunning, flagIn } from "./running-program.ts";
+import { argumentsOfRunning, findProgram, flagIn } from "./running-program.ts";
 
 export const defaultHostsFolder = "/etc/containerd/certs.d";
 const dockerHostsFolder = "/etc/docker/certs.d";
@@ -44,9 +46,10 @@ export interface ContainerdConfig extends HostsLocation {
   readonly generator: string | null;
 }
 
-/** If `given` is null, reads the file of the running containerd, or else the default file. */
-export async function readContainerdConfig(given: string | null): Promise<ContainerdConfig> {
-  const file = given ?? (await runningConfig());
+/** Without `config`, reads the file of the running containerd, or else the default file. */
+export async function readContainerdConfig(request: SetupRequest): Promise<ContainerdConfig> {
+  const { config: given, root } = request;
+  const file = given ?? (await runningConfig(root));
   const text = await readTomlText(file);
   if (text === null && given !== null) {
     throw new CommandFailure(`cannot read the containerd configuration ${file}: no such file`);
@@ -54,13 +57,14 @@ export async function readContainerdConfig(given: string | null): Promise<Contai
   const files = await loadWithImports(file, text ?? "");
   const generator = generatorOf(text ?? "");
   // k3s and RKE2 bring their own containerd, so the one on the PATH says nothing about them.
-  const dump = generator === null ? await dumpConfig(file) : null;
+  const dump = generator === null ? await dumpConfig(request, file) : null;
   return { file, generator, ...locateHosts(files, dump) };
 }
 
-async function runningConfig(): Promise<string> {
-  const fallback = [defaultConfig, ...rancherConfigs].find(existsSync) ?? defaultConfig;
-  const running = await argumentsOfRunning("containerd");
+async function runningConfig(root: string): Promise<string> {
+  const known = [defaultConfig, ...rancherConfigs].map((path) => join(root, path));
+  const fallback = known.find(existsSync) ?? join(root, defaultConfig);
+  const running = await argumentsOfRunning(root, "containerd");
   const files = new Set(running.map((words) => flagIn(words, ["--config", "-c"]) ?? fallback));
   const [first = fallback, ...others] = files;
   if (others.length === 0) return first;
@@ -71,9 +75,11 @@ async function runningConfig(): Promise<string> {
 }
 
 /** Returns the configuration with imports and defaults, or null if containerd cannot dump it. */
-async function dumpConfig(file: string): Promise<Table | null> {
+async function dumpConfig(request: SetupRequest, file: string): Promise<Table | null> {
+  const program = await findProgram("containerd", request);
+  if (program === null) return null;
   const words = ["--config", file, "config", "dump"];
-  return await promisify(execFile)("containerd", words, { timeout: dumpTimeoutMs })
+  return await promisify(execFile)(program, words, { timeout: dumpTimeoutMs })
     .then(({ stdout }) => parseTable(file, stdout))
     .catch(() => null);
 }

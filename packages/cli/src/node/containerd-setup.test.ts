@@ -36,6 +36,7 @@ function requestFor(root: string): SetupRequest {
     registries: [],
     user: false,
     environment: {},
+    root,
   };
 }
 

@@ -21,8 +21,9 @@ import type { FilePlan } from "./managed-file.ts";
 
 export const containerd: ContainerRuntime = {
   programs: ["containerd"],
-  async plan({ config, mirror }) {
-    const { advice, folders, generator, hostsFolder } = await readContainerdConfig(config);
+  async plan(request) {
+    const { mirror } = request;
+    const { advice, folders, generator, hostsFolder } = await readContainerdConfig(request);
     if (hostsFolder === null && generator !== null) {
       const remedy = `${generator} generates that file; ${registriesYamlAdvice(generator, mirror)}.`;
       return { file: null, notes: [...advice.slice(0, 1), remedy] };
@@ -41,12 +42,13 @@ export const containerd: ContainerRuntime = {
       ],
     };
   },
-  async managedFiles({ config }) {
-    const found = await readContainerdConfig(config).catch(() => null);
-    return [...new Set([...(found?.folders ?? []), defaultHostsFolder])].map(defaultFile);
+  async managedFiles(request) {
+    const found = await readContainerdConfig(request).catch(() => null);
+    const usual = join(request.root, defaultHostsFolder);
+    return [...new Set([...(found?.folders ?? []), usual])].map(defaultFile);
   },
   checkMirror: async (request) => {
-    const { advice, hostsFolder } = await readContainerdConfig(request.config);
+    const { advice, hostsFolder } = await readContainerdConfig(request);
     return hostsFolder === null ? (advice[0] ?? "") : await checkHostsFolder(hostsFolder, request);
   },
 };

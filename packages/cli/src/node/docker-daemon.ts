@@ -62,8 +62,8 @@ export function isOnContainerd(info: string): boolean {
 }
 
 /** Returns the directory that contains certs.d and, by default, daemon.json. */
-export function configFolder({ environment }: SetupRequest, rootless: boolean): string {
-  if (!rootless) return "/etc/docker";
+export function configFolder({ environment, root }: SetupRequest, rootless: boolean): string {
+  if (!rootless) return join(root, "etc/docker");
   const home = environment["HOME"] || homedir();
   return join(environment["XDG_CONFIG_HOME"] || join(home, ".config"), "docker");
 }
@@ -72,15 +72,18 @@ export function configFolder({ environment }: SetupRequest, rootless: boolean): 
 export async function configFiles(request: SetupRequest, rootless: boolean): Promise<string[]> {
   if (request.config !== null) return [request.config];
   const standard = join(configFolder(request, rootless), "daemon.json");
-  const running = await argumentsOfRunning("dockerd");
+  const running = await argumentsOfRunning(request.root, "dockerd");
   const files = running.map((words) => flagIn(words, ["--config-file"]) ?? standard);
   return files.length === 0 ? [standard] : [...new Set(files)];
 }
 
 /** Rootless dockerd has its own loopback interface, unless RootlessKit leaves it on the host's. */
-export async function isAgentUnreachable(daemon: DockerDaemon, mirror: string): Promise<boolean> {
+export async function isAgentUnreachable(
+  daemon: DockerDaemon,
+  { mirror, root }: SetupRequest,
+): Promise<boolean> {
   if (!daemon.rootless || !/^(127\.|localhost:|\[::1\])/.test(mirror)) return false;
-  const running = await argumentsOfRunning("rootlesskit");
+  const running = await argumentsOfRunning(root, "rootlesskit");
   return !running.some(
     (words) => words.includes("--detach-netns") || flagIn(words, ["--net"]) === "host",
   );

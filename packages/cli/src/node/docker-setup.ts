@@ -108,7 +108,7 @@ async function inspect(request: SetupRequest): Promise<DockerHost> {
     listsAgent: mirrors.some(isAgent),
     otherMirrors,
     conflicts: isAlreadyIgnored ? [] : conflicts,
-    isAgentUnreachable: await isAgentUnreachable(daemon, request.mirror),
+    isAgentUnreachable: await isAgentUnreachable(daemon, request),
   };
 }
 
@@ -144,10 +144,10 @@ async function planHosts(
   };
 }
 
-async function planHubMirror(host: DockerHost, { mirror }: SetupRequest): Promise<SetupPlan> {
+async function planHubMirror(host: DockerHost, { mirror, root }: SetupRequest): Promise<SetupPlan> {
   const file = host.configFile;
   if (host.readsHosts) await refuseReplacedHub(host.hostsFolder);
-  const running = await argumentsOfRunning("dockerd");
+  const running = await argumentsOfRunning(root, "dockerd");
   if (running.some((words) => flagIn(words, ["--registry-mirror"]) !== null)) {
     throw new CommandFailure(
       "dockerd was started with --registry-mirror and would not start with mirrors in " +

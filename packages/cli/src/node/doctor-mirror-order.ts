@@ -9,17 +9,17 @@ import { hostsOf, isAgent } from "./hosts-toml.ts";
 
 /** Reads only containerd's hosts.toml. Returns null if the agent is the first mirror there. */
 export async function findEarlierMirror(
-  { config, mirror }: SetupRequest,
+  request: SetupRequest,
   registry: string,
 ): Promise<string | null> {
-  const { hostsFolder } = await readContainerdConfig(config);
+  const { hostsFolder } = await readContainerdConfig(request);
   if (hostsFolder === null) return null;
   for (const name of [registry.replace(/:(\d+)$/, "_$1_"), registry, "_default"]) {
     const path = join(hostsFolder, name, "hosts.toml");
     const text = await readTomlText(path);
     if (text === null) continue;
     const [first] = hostsOf(parseTable(path, text));
-    return first === undefined || isAgent(first, mirror) ? null : first;
+    return first === undefined || isAgent(first, request.mirror) ? null : first;
   }
   return null;
 }

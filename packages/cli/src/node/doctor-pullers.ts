@@ -95,13 +95,18 @@ function run(
 const defaultSocket = "/run/containerd/containerd.sock";
 
 /** As in containerd, `--address` overrides the configuration file. */
-async function containerdSocket({ config }: SetupRequest): Promise<string> {
-  const { file } = await readContainerdConfig(config);
-  const running = (await argumentsOfRunning("containerd")).find((args) => {
+async function containerdSocket(request: SetupRequest): Promise<string> {
+  const { config, root } = request;
+  const { file } = await readContainerdConfig(request);
+  const running = (await argumentsOfRunning(root, "containerd")).find((args) => {
     return config === null || flagIn(args, ["--config", "-c"]) === file;
   });
   const text = await readFile(file, "utf8").catch(() => "");
-  return flagIn(running ?? [], ["--address", "-a"]) ?? configuredSocket(text) ?? defaultSocket;
+  return (
+    flagIn(running ?? [], ["--address", "-a"]) ??
+    configuredSocket(text) ??
+    join(root, defaultSocket)
+  );
 }
 
 interface SocketSettings {

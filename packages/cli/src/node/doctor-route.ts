@@ -4,6 +4,7 @@
 
 import { randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CommandFailure } from "../failure.ts";
 import { queryAdminPort } from "./admin-port.ts";
@@ -125,7 +126,7 @@ async function podmanRegistries(
   const files = [
     ...(await runtime.managedFiles({ ...request, user: true })),
     // Every user may read the system's file, though setup writes it only for root.
-    "/etc/containers/registries.conf.d/50-sampan.conf",
+    join(request.root, "etc/containers/registries.conf.d/50-sampan.conf"),
   ];
   const texts = await Promise.all(files.map((file) => readFile(file, "utf8").catch(() => "")));
   const [, ...locations] = texts.join("\n").split(`"${request.mirror}/`);

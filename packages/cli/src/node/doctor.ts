@@ -11,7 +11,7 @@ import { parseAdminAddress, queryAdminPort } from "./admin-port.ts";
 import type { ContainerRuntime } from "./container-runtime.ts";
 import type { Route } from "./doctor-route.ts";
 import { mirrorOf } from "./podman-setup.ts";
-import { isInstalled } from "./running-program.ts";
+import { findProgram } from "./running-program.ts";
 import {
   addRuntimeOptions,
   defaultMirror,
@@ -310,9 +310,9 @@ const noRuntime: Finding = {
   next: "if a runtime is installed elsewhere, run: sampan agent doctor containerd --config FILE",
 };
 
-async function isHere({ programs }: ContainerRuntime, { environment }: Terminal): Promise<boolean> {
-  const found = await Promise.all(programs.map((program) => isInstalled(program, environment)));
-  return found.includes(true);
+async function isHere({ programs }: ContainerRuntime, terminal: Terminal): Promise<boolean> {
+  const found = await Promise.all(programs.map((program) => findProgram(program, terminal)));
+  return found.some((path) => path !== null);
 }
 
 async function checkPull(

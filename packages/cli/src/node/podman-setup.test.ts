@@ -18,7 +18,6 @@ async function createHost(context: TestContext) {
   const folder = join(environment.HOME, ".config", "containers");
   await mkdir(join(folder, "registries.conf.d"), { recursive: true });
   const write = (name: string, text: string) => writeFile(join(folder, name), text);
-  // These two replace the machine's own files.
   await write("registries.conf", "");
   await write("policy.json", "{}");
   const request = { mirror: "127.0.0.1:4001", registries: [registry], config: null, user: true };
@@ -26,7 +25,7 @@ async function createHost(context: TestContext) {
     folder,
     write,
     dropIn: join(folder, "registries.conf.d", "50-sampan.conf"),
-    check: () => podman.checkMirror({ ...request, environment }),
+    check: () => podman.checkMirror({ ...request, environment, root: environment.HOME }),
     setup: async (...more: string[]) => {
       const terminal = createTestTerminal({ environment });
       const words = ["agent", "setup", "podman", "--user", "--registry", registry, ...more];

@@ -17,7 +17,6 @@ import {
 import { requiresSignatures } from "./signature-policy.ts";
 
 const fileName = "50-sampan.conf";
-const systemFolder = "/etc/containers";
 
 export const podman: ContainerRuntime = {
   programs: ["podman", "buildah", "skopeo", "crio"],
@@ -92,12 +91,16 @@ function isForUser({ user }: SetupRequest): boolean {
   return user || process.getuid?.() !== 0;
 }
 
+function systemFolder({ root }: SetupRequest): string {
+  return join(root, "etc/containers");
+}
+
 function userFolder({ environment }: SetupRequest): string {
   return join(environment["HOME"] || homedir(), ".config", "containers");
 }
 
 function dropIn(request: SetupRequest): string {
-  const folder = isForUser(request) ? userFolder(request) : systemFolder;
+  const folder = isForUser(request) ? userFolder(request) : systemFolder(request);
   return join(folder, "registries.conf.d", fileName);
 }
 
@@ -112,23 +115,30 @@ async function loadedFiles(request: SetupRequest): Promise<string[]> {
     config || environment["CONTAINERS_REGISTRIES_CONF"] || environment["REGISTRIES_CONFIG_PATH"];
   if (!named) return await defaultFiles(request);
   if (!existsSync(named)) throw new CommandFailure(`cannot use ${named}: it does not exist`);
-  return [named, ...(await dropInsOf(systemFolder)), ...(await dropInsOf(userFolder(request)))];
+  return [
+    named,
+    ...(await dropInsOf(systemFolder(request))),
+    ...(await dropInsOf(userFolder(request))),
+  ];
 }
 
 /** A user's own registries.conf replaces both the system's file and the system's drop-ins. */
 async function defaultFiles(request: SetupRequest): Promise<string[]> {
-  const base = existsSync(userFile(request)) ? [userFile(request)] : await systemFiles();
+  const base = existsSync(userFile(request)) ? [userFile(request)] : await systemFiles(request);
   return [...base, ...(await dropInsOf(userFolder(request)))];
 }
 
-async function systemFiles(): Promise<string[]> {
-  return [join(systemFolder, "registries.conf"), ...(await dropInsOf(systemFolder))];
+async function systemFiles(request: SetupRequest): Promise<string[]> {
+  return [
+    join(systemFolder(request), "registries.conf"),
+    ...(await dropInsOf(systemFolder(request))),
+  ];
 }
 
 /** Returns each known list of files that the drop-in may be loaded with. */
 async function affectedConfigs(request: SetupRequest): Promise<string[][]> {
   const own = [await loadedFiles(request), await defaultFiles(request)];
-  return isForUser(request) ? own : [...own, await systemFiles()];
+  return isForUser(request) ? own : [...own, await systemFiles(request)];
 }
 
 async function readOtherTables(files: readonly string[]): Promise<RegistryTable[]> {
@@ -155,7 +165,7 @@ async function reasonToSkip(
 /** A user's own policy replaces the system's. */
 function policyFiles(request: SetupRequest): string[] {
   const own = join(userFolder(request), "policy.json");
-  const system = join(systemFolder, "policy.json");
+  const system = join(systemFolder(request), "policy.json");
   return isForUser(request) && existsSync(own) ? [own] : [own, system];
 }
 
@@ -199,5 +209,5 @@ function usageNotes(request: SetupRequest, registries: readonly string[]): strin
 }
 
 function ownFileNote(request: SetupRequest): string {
-  return `${userFile(request)} replaces ${systemFolder}, so run setup with --user`;
+  return `${userFile(request)} replaces ${systemFolder(request)}, so run setup with --user`;
 }

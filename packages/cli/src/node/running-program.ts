@@ -5,26 +5,30 @@ import { basename, delimiter, join } from "node:path";
 import type { Terminal } from "../terminal.ts";
 
 /** Also searches system directories, because daemons are often not on an ordinary user's PATH. */
-export async function isInstalled(
+export async function findProgram(
   program: string,
-  { PATH = "" }: Terminal["environment"],
-): Promise<boolean> {
-  for (const folder of [...PATH.split(delimiter), "/usr/sbin", "/usr/bin", "/usr/local/bin"]) {
-    const found = await access(join(folder, program), constants.X_OK).then(
+  { environment: { PATH = "" }, root = "/" }: Pick<Terminal, "environment" | "root">,
+): Promise<string | null> {
+  const system = ["usr/sbin", "usr/bin", "usr/local/bin"].map((folder) => join(root, folder));
+  for (const folder of [...PATH.split(delimiter).filter((entry) => entry !== ""), ...system]) {
+    const path = join(folder, program);
+    const found = await access(path, constants.X_OK).then(
       () => true,
       () => false,
     );
-    if (found) return true;
+    if (found) return path;
   }
-  return false;
+  return null;
 }
 
 /** Returns the arguments of each visible process that runs `program`. */
-export async function argumentsOfRunning(program: string): Promise<string[][]> {
-  const ids = (await readdir("/proc").catch(() => [])).filter((name) => /^\d+$/.test(name));
+export async function argumentsOfRunning(root: string, program: string): Promise<string[][]> {
+  const ids = (await readdir(join(root, "proc")).catch(() => [])).filter((name) =>
+    /^\d+$/.test(name),
+  );
   const found: string[][] = [];
   for (const id of ids) {
-    const line = await readFile(`/proc/${id}/cmdline`, "utf8").catch(() => "");
+    const line = await readFile(join(root, "proc", id, "cmdline"), "utf8").catch(() => "");
     const [command = "", ...words] = line.split("\0");
     if (basename(command) === program) found.push(words.filter((word) => word !== ""));
   }

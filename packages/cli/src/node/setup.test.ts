@@ -27,7 +27,7 @@ async function createWorld(context: TestContext, registryTable?: string): Promis
     folder,
     hosts: join(folder, "certs.d", "_default", "hosts.toml"),
     run: async (...words) => {
-      const terminal = createTestTerminal({ environment: { HOME: folder } });
+      const terminal = createTestTerminal({ environment: { HOME: folder }, root: folder });
       const code = await main(["agent", "setup", ...words], terminal);
       return { code, out: terminal.output(), err: terminal.errors() };
     },
@@ -76,6 +76,20 @@ test("containerd: existing mirrors stay first and are restored byte for byte", a
   match((await world.run(...words, "--undo")).out, /^restored /);
   deepEqual(await readFile(world.hosts), before);
   deepEqual(await readdir(join(world.folder, "certs.d", "_default")), ["hosts.toml"]);
+});
+
+test("containerd: default paths are looked up under the terminal's root", async (context) => {
+  const world = await createWorld(context);
+  const hosts = join(world.folder, "etc/containerd/certs.d");
+  await mkdir(hosts, { recursive: true });
+  const config = join(hosts, "..", "config.toml");
+  await writeFile(config, `[plugins.cri.registry]\nconfig_path = "${hosts}"\n`);
+  const file = join(hosts, "_default", "hosts.toml");
+  // The dry run comes first, so that a wrong path fails the test before anything is changed.
+  equal((await world.run("containerd", "--dry-run")).out.split("\n")[0], `would write ${file}:`);
+  await world.run("containerd");
+  await rm(config);
+  equal((await world.run("containerd", "--undo")).out, `removed ${file}\n`);
 });
 
 test("a file that the user has edited since is not overwritten", async (context) => {

@@ -78,7 +78,8 @@ export function addRuntimeOptions(command: Command): void {
 
 export function setupRequestOf(terminal: Terminal, options: RuntimeOptions): SetupRequest {
   const { config = null, mirror, registry = defaultRegistries, user = false } = options;
-  return { config, mirror, registries: registry, user, environment: terminal.environment };
+  const { environment, root = "/" } = terminal;
+  return { config, mirror, registries: registry, user, environment, root };
 }
 
 /** Throws if an option does not apply to the named container runtime. */

@@ -14,6 +14,8 @@ export interface TestTerminal extends Terminal {
 
 export interface TestTerminalOptions {
   readonly environment?: Readonly<Record<string, string>>;
+  /** The default does not exist, so commands find none of this machine's configuration. */
+  readonly root?: string;
   readonly input?: string;
   /** The user's replies to prompts, in order. If unset, the terminal is not interactive. */
   readonly answers?: readonly string[];
@@ -27,6 +29,7 @@ export function createTestTerminal(options: TestTerminalOptions = {}): TestTermi
   return {
     // This home directory has no Docker or podman logins.
     environment: { HOME: "/nonexistent", XDG_RUNTIME_DIR: "/nonexistent", ...options.environment },
+    root: options.root ?? "/nonexistent",
     out: (text) => {
       said.out += text;
       written.emit("written");
