@@ -20,7 +20,7 @@ import {
 import { defaultUserAgent } from "./user-agent.ts";
 
 export interface HttpRequest {
-  readonly method: "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE";
+  readonly method: "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE" | "OPTIONS";
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: HttpBody;
@@ -31,7 +31,8 @@ export interface HttpRequest {
 
 /** `open` is called once per attempt. */
 export interface HttpBody {
-  readonly bytes: number;
+  /** Null sends the body in chunks. */
+  readonly bytes: number | null;
   open(): AsyncIterable<Uint8Array>;
 }
 
@@ -40,6 +41,8 @@ export interface HttpResponse {
   readonly status: number;
   /** Several headers of one name are joined with commas. */
   header(name: string): string | null;
+  /** Names and values in turn, as received. Absent if the response did not come from a server. */
+  readonly rawHeaders?: readonly string[];
   /**
    * Throws IoError `interrupted` or `stalled` if the transfer fails. Stopping early closes the
    * connection.
@@ -172,7 +175,10 @@ function open(
   stalled?: AbortSignal,
 ): http.ClientRequest {
   const { method, url, signal } = request;
-  const length = request.body === undefined ? {} : { "content-length": `${request.body.bytes}` };
+  const bytes = request.body?.bytes;
+  const framing =
+    bytes === null ? { "transfer-encoding": "chunked" } : { "content-length": `${bytes}` };
+  const length = bytes === undefined ? {} : framing;
   const headers = { "user-agent": defaultUserAgent(), ...request.headers, ...length };
   const given: https.RequestOptions &
     Cancellable & { secureContext?: TlsContext["secureContext"] } = {
@@ -202,7 +208,7 @@ function open(
 }
 
 /** An IP literal bypasses the DNS lookup, so it is checked here. */
-function checkLiteral(url: URL, mayReach: (address: string) => boolean): void {
+export function checkLiteral(url: URL, mayReach: (address: string) => boolean): void {
   const address = hostOf(url);
   if (isIP(address) !== 0 && !mayReach(address)) throw forbidden(url.hostname);
 }
@@ -211,7 +217,7 @@ function checkLiteral(url: URL, mayReach: (address: string) => boolean): void {
  * Checks the addresses at connection time, because a later DNS query could return others (DNS
  * rebinding).
  */
-function guardedLookup(mayReach: (address: string) => boolean): LookupFunction {
+export function guardedLookup(mayReach: (address: string) => boolean): LookupFunction {
   return (name, options, callback) => {
     lookupName(name, options, (error, found, family) => {
       const addresses = typeof found === "string" ? [found] : (found ?? []).map(addressOf);
@@ -297,6 +303,7 @@ function createResponse({ request, incoming, watch, outgoing }: Answered): HttpR
   return {
     status: incoming.statusCode ?? 0,
     header: (name) => readHeader(incoming, name),
+    rawHeaders: incoming.rawHeaders,
     stream,
     bytes: (limit) => readAll(stream(), limit),
     discard: () => {
@@ -342,7 +349,7 @@ function routeName(request: HttpRequest, route: Route): string {
 }
 
 /** If a host has several addresses, the AggregateError has one error for each and no message. */
-function connectionMessage(error: unknown): string {
+export function connectionMessage(error: unknown): string {
   // The message of an OpenSSL error is mostly codes and a source position.
   const isTls = errorCode(error)?.startsWith("ERR_SSL_") === true;
   const reason: unknown = isTls ? Reflect.get(Object(error), "reason") : undefined;

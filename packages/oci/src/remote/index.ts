@@ -29,6 +29,7 @@ export type { JsonApi } from "./json-api.ts";
 export { createJsonApi } from "./json-api.ts";
 export type { MountCache, MountCandidates } from "./mount-cache.ts";
 export { createMountCache } from "./mount-cache.ts";
+export { openConnection } from "./open-connection.ts";
 export type { PlatformChoice } from "./platform.ts";
 export { choosePlatform, formatPlatform, parsePlatform, platformsOf } from "./platform.ts";
 export type { PushOptions, PushOutcome, UploadSessionStore } from "./push.ts";

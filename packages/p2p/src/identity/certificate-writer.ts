@@ -1,5 +1,5 @@
-// Writes X.509 certificates (RFC 5280), which Node can only read. Only supernodes load this module,
-// because the ASN.1 library would waste memory on agents.
+// Writes X.509 certificates (RFC 5280), which Node can only read. It is loaded only where certificates
+// are issued, because the ASN.1 library would waste memory on other agents.
 
 import { createHash, type KeyObject, sign } from "node:crypto";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
@@ -21,10 +21,10 @@ export interface CertificateOptions {
   readonly use: "authority" | "node";
 }
 
-const ecdsaWithSha256 = "1.2.840.10045.4.3.2";
+export const ecdsaWithSha256 = "1.2.840.10045.4.3.2";
 const organisationName = "2.5.4.10";
 const unitName = "2.5.4.11";
-const commonName = "2.5.4.3";
+export const commonName = "2.5.4.3";
 
 /** Returns the certificate as PEM. */
 export function writeCertificate(random: Random, options: CertificateOptions): string {
@@ -45,18 +45,23 @@ export function writeCertificate(random: Random, options: CertificateOptions): s
       ...keyIdentifiers(options),
     ]),
   });
+  return signCertificate(tbsCertificate, options.issuerKeys.privateKey);
+}
+
+/** Signs with SHA-256, and returns the certificate as PEM. */
+export function signCertificate(tbsCertificate: x509.TBSCertificate, key: KeyObject): string {
   const signed = Buffer.from(AsnConvert.serialize(tbsCertificate));
-  const signature = sign("sha256", signed, options.issuerKeys.privateKey);
+  const signature = sign("sha256", signed, key);
   const certificate = new x509.Certificate({
     tbsCertificate,
-    signatureAlgorithm,
+    signatureAlgorithm: tbsCertificate.signature,
     signatureValue: Uint8Array.from(signature).buffer,
   });
   return pem(Buffer.from(AsnConvert.serialize(certificate)));
 }
 
 /** Returns a positive 16-byte random number without a leading zero. */
-function serialNumber(random: Random): ArrayBuffer {
+export function serialNumber(random: Random): ArrayBuffer {
   const number = Uint8Array.from(random.bytes(16));
   number[0] = ((number[0] ?? 0) & 0x7f) | 0x40;
   return number.buffer;
@@ -111,11 +116,11 @@ function keyIdentifier(key: KeyObject): ArrayBuffer {
   return Uint8Array.from(hash.subarray(0, 20)).buffer;
 }
 
-function keyInfo(key: KeyObject): x509.SubjectPublicKeyInfo {
+export function keyInfo(key: KeyObject): x509.SubjectPublicKeyInfo {
   return AsnConvert.parse(publicKeyBytes(key), x509.SubjectPublicKeyInfo);
 }
 
-function extension(
+export function extension(
   extnID: string,
   value: object,
   { critical } = { critical: true },

@@ -4,6 +4,7 @@ import { err, ok, type Result } from "@sampan/env";
 import { type AgentConfig, agentSettings } from "./agent-settings.ts";
 import { formatAddress, isLoopback } from "./config.ts";
 import type { Layer } from "./layer.ts";
+import { checkProxyConfig } from "./proxy-settings.ts";
 import { flagOf } from "./table.ts";
 import { readValues } from "./values.ts";
 
@@ -30,6 +31,8 @@ export function resolveAgentConfig(
         "authentication; use 127.0.0.1 or off, or set --insecure-listen if that network is trusted",
     ]);
   }
+  const problems = checkProxyConfig(config, origins);
+  if (problems.length > 0) return err(problems);
   const warnings = [...read.value.warnings];
   if (!insecureListen && !isLoopback(listen.host)) {
     warnings.push(

@@ -15,6 +15,7 @@ import {
 } from "./kind.ts";
 import { logSettings } from "./log-settings.ts";
 import { originSettings } from "./origin-settings.ts";
+import { proxySettings } from "./proxy-settings.ts";
 import { type ConfigOf, optional, setting } from "./table.ts";
 import { upstreams } from "./upstreams.ts";
 
@@ -122,6 +123,7 @@ export const agentSettings = {
       "immediately. The container runtime fetches interrupted downloads from the upstream " +
       "registry.",
   }),
+  ...proxySettings,
   ...logSettings,
 } as const;
 

@@ -228,6 +228,12 @@ async function openPorts(
   const mirror = await listen(env, server, { address: config.listen, flag: "--listen" });
   if (!mirror.ok) return mirror;
   closers.add("mirror port", () => mirror.value.drain(config.drainTimeout));
+  if (config.proxyListen !== null) {
+    const { openProxyPort } = await import("../agent/proxy-port.ts");
+    const deps = { config, address: config.proxyListen, files: agent.files };
+    const proxy = await openProxyPort(env, deps, closers);
+    if (!proxy.ok) return proxy;
+  }
   return ok({ listen: mirror.value.address, adminListen });
 }
 

@@ -1,0 +1,188 @@
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
+import { once } from "node:events";
+import { type IncomingMessage, type RequestOptions, request } from "node:http";
+import type { Socket } from "node:net";
+import { text } from "node:stream/consumers";
+import { type TestContext, test } from "node:test";
+import { connect } from "node:tls";
+import { IoError } from "@sampan/env";
+import { createMemoryFileSource } from "../files/memory-file-source.ts";
+import { runServer, serveHttp } from "../files/testing/served-files.ts";
+import { env } from "../files/testing/test-origin.ts";
+import { writeCertificate } from "../identity/certificate-writer.ts";
+import { openInterceptor } from "./interceptor.ts";
+import { createProxy, type ProxyDeps, type ProxyOptions } from "./proxy.ts";
+
+/** Starts a proxy with a rule for `/shared/`, and an origin that describes each request. */
+async function start(t: TestContext, given: Partial<ProxyOptions & ProxyDeps> = {}) {
+  const seen: IncomingMessage[] = [];
+  const origin = await serveHttp(t, async (incoming, response) => {
+    seen.push(incoming);
+    response.setHeader("set-cookie", ["a=1", "b=2"]).statusCode = 202;
+    response.end(`${incoming.method} ${incoming.url} ${await text(incoming)}`);
+  });
+  const files = createMemoryFileSource();
+  const rules = [{ protocol: null, host: "*", port: null, path: "/shared/*" }];
+  const lists = { filteredQueryParams: [], interceptHosts: [], clients: [] };
+  const all = { files, interceptor: null, rules, certsDir: null, ...lists, ...given };
+  const { server, close } = createProxy(env, all, all);
+  t.after(close);
+  const proxy = `http://${await runServer(t, server)}`;
+  const send = async (path: string, options: RequestOptions = {}, body = "") => {
+    const agent = options.createConnection === undefined ? { agent: false } : {};
+    const sent = request(proxy, { path, ...agent, ...options });
+    if (body !== "") sent.write(body);
+    const [response] = (await once(sent.end(), "response")) as [IncomingMessage];
+    return { line: `${response.statusCode} ${await text(response)}`, headers: response.headers };
+  };
+  const tunnel = async (path = new URL(origin).host) => {
+    const sent = request(proxy, { method: "CONNECT", path, agent: false }).end();
+    const [response, socket] = (await once(sent, "connect")) as [IncomingMessage, Socket];
+    t.after(() => void socket.destroy());
+    return { status: response.statusCode, socket };
+  };
+  return { origin, seen, files, server, send, tunnel };
+}
+
+test("a GET that matches a rule is read from the file source, with ranges", async (t) => {
+  const { origin, seen, files, send } = await start(t);
+  const url = `${origin}/shared/a`;
+  files.put(url, Buffer.from("0123456789"), { headers: { etag: '"a"' } });
+  const cases = [
+    [{}, "200 0123456789", undefined],
+    [{ range: "bytes=2-4" }, "206 234", "bytes 2-4/10"],
+    [{ range: "bytes=-2", "if-range": '"a"' }, "206 89", "bytes 8-9/10"],
+    [{ range: "bytes=2-", "if-range": '"old"' }, "200 0123456789", undefined],
+    [{ range: "bytes=10-" }, "416 ", "bytes */10"],
+  ] as const;
+  for (const [headers, line, range] of cases) {
+    const got = await send(url, { headers });
+    deepEqual([got.line, got.headers["content-range"]], [line, range]);
+  }
+  equal(seen.length, 0);
+});
+
+test("other requests, and files that are refused or have no version, are forwarded", async (t) => {
+  const { origin, seen, files, send } = await start(t);
+  const content = Buffer.from("shared");
+  for (const path of ["/other", "/shared/a"]) files.put(`${origin}${path}`, content);
+  files.put(`${origin}/shared/new`, content, { version: null });
+  files.put(`${origin}/shared/private`, content, { authorization: "good" });
+  for (const path of ["/other", "/shared/new", "/shared/private"]) {
+    equal((await send(`${origin}${path}`)).line, `202 GET ${path} `);
+  }
+  const url = `${origin}/shared/a`;
+  const line = async (...args: Parameters<typeof send>) => (await send(...args)).line;
+  equal(
+    await line(`${origin}/shared/private`, { headers: { authorization: "good" } }),
+    "200 shared",
+  );
+  equal(await line(url, { headers: { "if-none-match": '"a"' } }), "202 GET /shared/a ");
+  const headers = { "proxy-authorization": "p", connection: "x-hop", "x-hop": "1", "x-end": "1" };
+  const posted = await send(url, { method: "POST", headers }, "body");
+  deepEqual(
+    [posted.line, posted.headers["set-cookie"]],
+    ["202 POST /shared/a body", ["a=1", "b=2"]],
+  );
+  deepEqual(
+    Object.keys(headers).filter((name) => seen.at(-1)?.headers[name] === "1"),
+    ["x-end"],
+  );
+  equal(seen.at(-1)?.headers["proxy-authorization"], undefined);
+  match(await line("/shared/a"), /^400 .*is an HTTP proxy/);
+});
+
+test("a download that fails midway breaks the client's connection", async (t) => {
+  const { origin, files, send } = await start(t);
+  files.put(`${origin}/shared/a`, Buffer.from("0123"));
+  const chunks = async function* (): AsyncGenerator<Uint8Array> {
+    yield Buffer.from("01");
+    throw new IoError("changed", "the file changed");
+  };
+  files.read = async () => ({ ok: true, value: chunks() });
+  await rejects(send(`${origin}/shared/a`), { code: "ECONNRESET" });
+});
+
+test("CONNECT opens a tunnel to which no rule applies", async (t) => {
+  const { origin, files, send, tunnel } = await start(t);
+  files.put(`${origin}/shared/a`, Buffer.from("shared"));
+  const { socket } = await tunnel();
+  equal((await send("/shared/a", { createConnection: () => socket })).line, "202 GET /shared/a ");
+  equal((await tunnel("127.0.0.1")).status, 400);
+});
+
+test("the address guard applies to forwarded requests and to tunnels", async (t) => {
+  const { origin, seen, send, tunnel } = await start(t, { mayReach: () => false });
+  for (const url of [origin, origin.replace("127.0.0.1", "localhost")]) {
+    match((await send(`${url}/a`)).line, /^403 .*not allowed/);
+    equal((await tunnel(new URL(url).host)).status, 403);
+  }
+  equal(seen.length, 0);
+});
+
+test("another machine must be listed, and never reaches this machine's loopback", async (t) => {
+  const clients = [{ address: "192.0.2.0", bits: 24, family: "ipv4" } as const];
+  const { origin, seen, files, server, send, tunnel } = await start(t, { clients });
+  files.put(`${origin}/shared/a`, Buffer.from("shared"));
+  let value = "198.51.100.1";
+  server.on("connection", (socket) => Object.defineProperty(socket, "remoteAddress", { value }));
+  match((await send(`${origin}/shared/a`)).line, /^403 .*--proxy-clients/);
+  equal((await tunnel()).status, 403);
+  value = "::ffff:192.0.2.7";
+  equal((await send(`${origin}/shared/a`)).line, "200 shared");
+  match((await send(`${origin}/a`)).line, /^403 .*not allowed/);
+  equal((await tunnel()).status, 403);
+  equal(seen.length, 0);
+});
+
+function createAuthority(
+  use: "authority" | "node" = "authority",
+  untilMs = Date.now() + 3_600_000,
+) {
+  const issuerKeys = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  const name = ["test", "CA"] as const;
+  const names = { subject: name, issuer: name };
+  const options = {
+    ...names,
+    fromMs: 0,
+    untilMs,
+    issuerKeys,
+    publicKey: issuerKeys.publicKey,
+    use,
+  };
+  const key = String(issuerKeys.privateKey.export({ type: "pkcs8", format: "pem" }));
+  return { certificate: writeCertificate(env.random, options), key };
+}
+
+test("HTTPS to a named host is decrypted, and the host is that of CONNECT", async (t) => {
+  const authority = createAuthority();
+  const opened = await openInterceptor(env, authority);
+  ok(opened.ok);
+  const interceptHosts = [{ host: "localhost", port: null }];
+  const { origin, files, send, tunnel } = await start(t, {
+    interceptor: opened.value,
+    interceptHosts,
+  });
+  const host = `localhost:${new URL(origin).port}`;
+  files.put(`https://${host}/shared/a`, Buffer.from("shared"));
+  const { socket } = await tunnel(host);
+  const secure = connect({ socket, servername: "localhost", ca: authority.certificate });
+  equal((await send("/shared/a", { createConnection: () => secure })).line, "200 shared");
+  const other = await tunnel();
+  equal((await send("/a", { createConnection: () => other.socket })).line, "202 GET /a ");
+});
+
+test("an unusable CA is refused with the reason", async () => {
+  const cases = [
+    [{ ...createAuthority(), certificate: "x" }, /not in PEM/],
+    [{ ...createAuthority(), key: "x" }, /private key/],
+    [{ ...createAuthority(), key: createAuthority().key }, /not the certificate's/],
+    [createAuthority("node"), /not a CA/],
+    [createAuthority("authority", 1_000), /expired/],
+  ] as const;
+  for (const [pem, reason] of cases) {
+    const opened = await openInterceptor(env, pem);
+    match(opened.ok ? "" : opened.error, reason);
+  }
+});

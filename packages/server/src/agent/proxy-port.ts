@@ -1,0 +1,83 @@
+// Opens the port of the agent's HTTP proxy. It is loaded only if the proxy is on.
+
+import { readFile } from "node:fs/promises";
+import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
+import type { FileSource } from "@sampan/p2p/files";
+import { createProxy, type Interceptor, openInterceptor } from "@sampan/p2p/proxy";
+import type { Closers } from "../closers.ts";
+import type { AgentConfig } from "../config/agent-settings.ts";
+import { type Address, formatAddress, isLoopback } from "../config/config.ts";
+import { listen } from "../http/listener.ts";
+
+export interface ProxyPortDeps {
+  readonly config: AgentConfig;
+  readonly address: Address;
+  readonly files: FileSource;
+}
+
+/** The error is one line for the operator. */
+export async function openProxyPort(
+  env: Env,
+  { config, address, files }: ProxyPortDeps,
+  closers: Closers,
+): Promise<Result<Address, string>> {
+  const loop = variableThatNames(address, process.env);
+  if (loop !== undefined) {
+    return err(
+      `${loop} names the agent's own proxy, so requests would loop; unset it for the agent`,
+    );
+  }
+  const interceptor = await readAuthority(env, config);
+  if (!interceptor.ok) return interceptor;
+  const proxy = createProxy(
+    env,
+    { files, interceptor: interceptor.value },
+    {
+      rules: config.proxyRules,
+      filteredQueryParams: config.proxyFilteredQueryParams,
+      interceptHosts: config.proxyInterceptHosts,
+      clients: config.proxyClients,
+      certsDir: config.certsDir,
+    },
+  );
+  const port = await listen(env, proxy.server, { address, flag: "--proxy-listen" });
+  if (!port.ok) return port;
+  closers.add("proxy port", async () => {
+    await port.value.drain(config.drainTimeout);
+    proxy.close();
+  });
+  env.log.info("the HTTP proxy is listening", { address: formatAddress(port.value.address) });
+  return ok(port.value.address);
+}
+
+/** Returns the proxy variable that points to the address, as it does if it is set for a whole host. */
+export function variableThatNames(
+  address: Address,
+  variables: NodeJS.ProcessEnv,
+): string | undefined {
+  return ["http_proxy", "HTTP_PROXY", "https_proxy", "HTTPS_PROXY"].find((name) => {
+    const value = variables[name]?.trim() ?? "";
+    const text = value.includes("://") ? value : `http://${value}`;
+    if (!URL.canParse(text)) return false;
+    const { hostname, port } = new URL(text);
+    const host = hostname.replace(/^\[|\]$/g, "");
+    return Number(port || 80) === address.port && (isLoopback(host) || host === address.host);
+  });
+}
+
+async function readAuthority(
+  env: Env,
+  { proxyCaCert, proxyCaKey }: AgentConfig,
+): Promise<Result<Interceptor | null, string>> {
+  if (proxyCaCert === null || proxyCaKey === null) return ok(null);
+  const failure = (cause: string) =>
+    err(`cannot use the proxy's CA: ${cause}; check --proxy-ca-cert and --proxy-ca-key`);
+  try {
+    const certificate = await readFile(proxyCaCert, "utf8");
+    const key = await readFile(proxyCaKey, "utf8");
+    const opened = await openInterceptor(env, { certificate, key });
+    return opened.ok ? opened : failure(opened.error);
+  } catch (error) {
+    return failure(errorMessage(error));
+  }
+}
