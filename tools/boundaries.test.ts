@@ -110,7 +110,16 @@ test("core imports nothing from Node but the synchronous hash", () => {
 });
 
 test("no file reaches itself through its imports", () => {
-  const edges = new Map(sources.map((file) => [file, valueTargets(file)]));
+  assert.deepEqual(cyclesOf(sources, { withTypes: false }), []);
+});
+
+test("the piece exchange has no cycle of types either", () => {
+  const exchange = sources.filter((file) => file.startsWith("packages/p2p/src/exchange/"));
+  assert.deepEqual(cyclesOf(exchange, { withTypes: true }), []);
+});
+
+function cyclesOf(among: readonly string[], { withTypes }: { withTypes: boolean }): string[] {
+  const edges = new Map(among.map((file) => [file, targetsOf(file, withTypes)]));
   const done = new Set<string>();
   const cycles: string[] = [];
   const visit = (file: string, path: string[]) => {
@@ -120,13 +129,13 @@ test("no file reaches itself through its imports", () => {
     for (const next of edges.get(file) ?? []) visit(next, [...path, file]);
     done.add(file);
   };
-  for (const file of sources) visit(file, []);
-  assert.deepEqual(cycles, []);
-});
+  for (const file of among) visit(file, []);
+  return cycles;
+}
 
-function valueTargets(file: string): string[] {
+function targetsOf(file: string, withTypes: boolean): string[] {
   return importsOf(readTree(file))
-    .filter((entry) => !entry.typesOnly)
+    .filter((entry) => withTypes || !entry.typesOnly)
     .map((entry) => resolveImport(file, entry.specifier, entryPoints))
     .filter((target) => target !== null);
 }

@@ -16,6 +16,68 @@ export interface Area {
 
 const pureNote = "core is pure: pass data in, or move the effect to the caller";
 
+/** A folder of the p2p package. The lists name other folders or single files in that package. */
+function p2pFolder(folder: string, rules: Omit<Area, "path">): Area {
+  const inPackage = (path: string) => `packages/p2p/src/${path}`;
+  return {
+    path: inPackage(folder),
+    values: ["packages/oci", "packages/env", ...rules.values.map(inPackage)],
+    types: (rules.types ?? []).map(inPackage),
+    why: rules.why,
+  };
+}
+
+/** What agents and supernodes are both built from. */
+const p2pParts = ["core", "wire", "identity", "pieces", "source", "files", "exchange", "preheat"];
+
+const p2pFolders: readonly Area[] = [
+  p2pFolder("wire", {
+    values: ["identity/certificate.ts", "source/registry-location.ts", "source/registry-place.ts"],
+    types: ["core", "identity"],
+    why: "a link carries messages without acting on them",
+  }),
+  p2pFolder("identity", { values: ["wire"], why: "keys and tickets do not depend on any swarm" }),
+  p2pFolder("pieces", {
+    values: ["core", "wire/file-id.ts"],
+    why: "the cache does not know where pieces come from",
+  }),
+  p2pFolder("source", {
+    values: ["wire/messages.ts", "exchange/token-bucket.ts"],
+    types: ["core", "pieces", "files/file-source.ts"],
+    why: "a registry is read in the same way with or without a swarm",
+  }),
+  p2pFolder("files", {
+    values: ["source"],
+    types: ["wire"],
+    why: "a file source must work without a swarm",
+  }),
+  p2pFolder("exchange", {
+    values: ["core", "wire", "identity"],
+    types: ["pieces"],
+    why: "its owner decides on authorization and reads the source",
+  }),
+  p2pFolder("preheat", {
+    values: ["agent/signals.ts"],
+    types: ["files", "source", "wire"],
+    why: "agents and supernodes run the same preheat tasks",
+  }),
+  p2pFolder("agent", { values: p2pParts, why: "an agent reaches a supernode only over a link" }),
+  p2pFolder("supernode", {
+    values: [...p2pParts, "agent/signals.ts"],
+    why: "a supernode reaches an agent only over a link",
+  }),
+  p2pFolder("dfget", {
+    values: ["files", "exchange/token-bucket.ts"],
+    types: ["source"],
+    why: "the downloader must work with any file source",
+  }),
+  p2pFolder("proxy", {
+    values: ["files", "identity/certificate-writer.ts", "source/forbidden-addresses.ts"],
+    types: ["source"],
+    why: "the proxy must work with any file source",
+  }),
+];
+
 export const areas: readonly Area[] = [
   { path: "packages/env", values: [], why: "every other package builds on env" },
   { path: "packages/oci/src/model", values: [], why: "the image model is pure and self-contained" },
@@ -44,6 +106,7 @@ export const areas: readonly Area[] = [
     values: ["packages/oci/src/model"],
     why: pureNote,
   },
+  ...p2pFolders,
   {
     path: "packages/p2p",
     values: ["packages/oci", "packages/env"],
