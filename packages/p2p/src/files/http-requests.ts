@@ -15,8 +15,10 @@ const drainedBytesMax = 16 * 1024;
 /** The only caller's headers that go to another origin. Any other may be a credential. */
 const publicHeaders: readonly string[] = ["accept", "accept-language", "user-agent"];
 /** The source chooses the range, the conditions, the encoding and the framing itself. */
-const ignoredHeaders =
-  /^(accept-encoding|connection|content-length|expect|host|if-.*|keep-alive|proxy-.*|range|te|trailer|transfer-encoding|upgrade)$/;
+const ignoredHeaders = /^(accept-encoding|content-length|expect|host|if-.*|range)$/;
+/** Headers that apply to one connection only (RFC 9110, section 7.6.1). */
+export const hopHeaders =
+  /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade)$/;
 
 export interface FileResponse {
   readonly response: HttpResponse;
@@ -85,7 +87,7 @@ function ownHeaders(url: URL, given: FileRequest["headers"]): [string, string][]
   const headers = new Map<string, string>();
   for (const [typed, value] of given) {
     const name = typed.toLowerCase();
-    if (ignoredHeaders.test(name)) continue;
+    if (ignoredHeaders.test(name) || hopHeaders.test(name)) continue;
     const earlier = headers.get(name);
     const separator = name === "cookie" ? "; " : ", ";
     headers.set(name, earlier === undefined ? value : `${earlier}${separator}${value}`);

@@ -2,6 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { HttpClient, HttpRequest } from "@sampan/oci/remote";
+import { hopHeaders } from "../files/http-requests.ts";
 
 export const forwardedMethods: readonly HttpRequest["method"][] = [
   "GET",
@@ -12,9 +13,6 @@ export const forwardedMethods: readonly HttpRequest["method"][] = [
   "DELETE",
   "OPTIONS",
 ];
-
-/** Headers that apply to one connection only (RFC 9110, section 7.6.1). */
-const hopHeaders = /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade)$/;
 
 export interface ProxyExchange {
   readonly request: IncomingMessage;
