@@ -26,13 +26,14 @@ import { goes, runSuite, type Score } from "./suite.ts";
 import { agent } from "./swarm/agent.ts";
 import { dfget } from "./swarm/dfget.ts";
 import { dockerEngine } from "./swarm/docker-engine.ts";
+import { preheat } from "./swarm/preheat.ts";
 import { trust } from "./trust/trust.ts";
 
 const clients: readonly Client[] = [
   ...[skopeo, podman, buildah, ctr, cri, docker],
   ...[crane, oras, helm, regctl],
   ...[goClient, harborCli],
-  ...[agent, dockerEngine, dfget],
+  ...[agent, dockerEngine, dfget, preheat],
   scan,
   trust,
   // Chromium aborts its requests when an interface changes, so it must not follow a container.

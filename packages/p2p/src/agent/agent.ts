@@ -12,9 +12,9 @@ import type {
 } from "../exchange/exchange.ts";
 import type { FileSource } from "../files/file-source.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
+import { PreheatWorker } from "../preheat/worker.ts";
 import { withProofs } from "../source/outage.ts";
 import { PublicContent } from "../source/public-content.ts";
-import { PreheatWorker } from "../preheat/worker.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { createAccess } from "./access.ts";
@@ -116,7 +116,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const files = createSwarmFiles(env, { ...fileDeps, origin: deps.origin ?? null });
   const filesFromSwarm = createSwarmFiles(env, { ...fileDeps, origin: null });
   const mirror = createMirror(env, { access, manifests, downloads, source, hasSupernode }, options);
-  const loader = createAgentLoader({ access, fileAccess, manifests, downloads });
+  const loader = createAgentLoader(env, { access, fileAccess, manifests, downloads });
   const preheat = new PreheatWorker(env, loader);
 
   let grace: Timer | null = null;

@@ -2,7 +2,7 @@
 // authorizes only this load: every later client is still authorized with its own.
 
 import { endianness } from "node:os";
-import { IoError } from "@sampan/env";
+import { type Env, errorCode, IoError } from "@sampan/env";
 import { pieceCount, pieceRange } from "@sampan/oci/model";
 import type { PlatformChoice } from "@sampan/oci/remote";
 import { granted, type Loader, loadStallMs } from "../preheat/task.ts";
@@ -21,7 +21,10 @@ export interface AgentLoaderDeps {
   readonly downloads: Pick<Downloads, "open" | "close">;
 }
 
-export function createAgentLoader(deps: AgentLoaderDeps): Loader {
+const attemptMs = 10_000;
+const retryMs = 1_000;
+
+export function createAgentLoader(env: Env, deps: AgentLoaderDeps): Loader {
   const { access, downloads, fileAccess, manifests } = deps;
 
   const load = async (
@@ -33,15 +36,26 @@ export function createAgentLoader(deps: AgentLoaderDeps): Loader {
     const download = await downloads.open(request(), permission);
     if (signal.aborted) downloads.close(download);
     else signal.addEventListener("abort", () => downloads.close(download), { once: true });
-    const buffer = { into: new Uint8Array(1), stallMs: loadStallMs };
-    for (let piece = 0; piece < pieceCount(download.bytes); piece++) {
+    const buffer = { into: new Uint8Array(1), stallMs: attemptMs };
+    let last = { missing: download.missingBytes, at: env.clock.monotonic() };
+    for (let piece = 0; piece < pieceCount(download.bytes); ) {
       signal.throwIfAborted();
       // Tickets are renewed with this credential, which may have been replaced.
       download.wanted = request();
-      // Reading one byte waits for the piece, and repairs it if the stored copy is corrupt.
-      const { start } = pieceRange(download.bytes, piece);
-      await download.read({ start, end: start + 1 }, buffer, signal);
-      report(Math.max(download.bytes - download.missingBytes, 0));
+      try {
+        // Reading one byte waits for the piece, and repairs it if the stored copy is corrupt.
+        const { start } = pieceRange(download.bytes, piece);
+        await download.read({ start, end: start + 1 }, buffer, signal);
+        piece++;
+      } catch (error) {
+        // Unlike a container runtime, a preheat can wait for the origin to recover.
+        const isLate = env.clock.monotonic() - last.at > loadStallMs;
+        if (errorCode(error) !== "stalled" || isLate) throw error;
+        await env.clock.sleep(retryMs, signal);
+      }
+      const missing = download.missingBytes;
+      if (missing < last.missing) last = { missing, at: env.clock.monotonic() };
+      report(Math.max(download.bytes - missing, 0));
     }
     if (!(await orAborted(download.membership.complete, signal))) {
       throw new IoError("corrupt", `the content of ${request().digest} failed verification`);
