@@ -17,10 +17,11 @@ import {
   until,
 } from "./cluster.ts";
 import { authorization, type Sources, sourceNeeds, startSources } from "./dfget-sources.ts";
+import { proxyChecks, proxyNeeds } from "./http-proxy.ts";
 
 export const dfget: Client = {
   name: "dfget",
-  needs: [...sourceNeeds, { command: "mount", packages: ["mount"] }],
+  needs: [...sourceNeeds, ...proxyNeeds, { command: "mount", packages: ["mount"] }],
   // It mounts a small filesystem to fill.
   needsRoot: true,
   onlyWay: "http",
@@ -101,6 +102,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
     ...[...sources.urls].flatMap(([name, base]) => sourceChecks(world, name, base)),
     ...faultChecks(world),
     ...swarmChecks(world),
+    ...(await proxyChecks(bench, sources, invitation)),
   ];
 }
 

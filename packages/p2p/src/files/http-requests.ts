@@ -17,8 +17,7 @@ const publicHeaders: readonly string[] = ["accept", "accept-language", "user-age
 /** The source chooses the range, the conditions, the encoding and the framing itself. */
 const ignoredHeaders = /^(accept-encoding|content-length|expect|host|if-.*|range)$/;
 /** Headers that apply to one connection only (RFC 9110, section 7.6.1). */
-export const hopHeaders =
-  /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade)$/;
+export const hopHeaders = /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade)$/;
 
 export interface FileResponse {
   readonly response: HttpResponse;
