@@ -27,6 +27,7 @@ import { agent } from "./swarm/agent.ts";
 import { dfget } from "./swarm/dfget.ts";
 import { dockerEngine } from "./swarm/docker-engine.ts";
 import { preheat } from "./swarm/preheat.ts";
+import { upgrade } from "./swarm/upgrade.ts";
 import { trust } from "./trust/trust.ts";
 
 const clients: readonly Client[] = [
@@ -36,6 +37,7 @@ const clients: readonly Client[] = [
   ...[agent, dockerEngine, dfget, preheat],
   scan,
   trust,
+  upgrade,
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
   portal,
   replication,
@@ -52,6 +54,7 @@ By default all of them run. The name kv selects all clients of the key-value sto
 The name dfget downloads files from HTTP, FTP and S3 servers, directly and through the swarm.
 The name scan compares the findings for a Debian image with Trivy's, and tests the pull gate.
 The name trust signs images with cosign and notation-go, and tests the signature gate.
+The name upgrade replaces the P2P nodes of release 0.1.0 one at a time; it needs git history.
 The name portal drives Chromium through the web portal.
 The name replication copies between two Sampans and the CNCF distribution registry, and pulls
 through a proxy cache project.

@@ -35,12 +35,12 @@ export interface AgentNode {
   /** The current process, which `restart` replaces. */
   readonly daemon: Daemon;
   status(): Promise<AgentStatus>;
-  /** Restarts the agent on its existing data. */
-  restart(): Promise<void>;
+  /** Restarts the agent on its existing data, by default with the program that it started with. */
+  restart(program?: string): Promise<void>;
   stop(): Promise<void>;
 }
 
-export interface AgentOptions {
+export interface AgentOptions extends Pick<NodeOptions, "program"> {
   readonly folder: string;
   readonly invitation: Invitation;
   readonly environment: Readonly<Record<string, string>>;
@@ -62,9 +62,9 @@ export function sampan(
  */
 export async function startNode(
   args: readonly string[],
-  { adminListen, environment, logFile }: NodeOptions,
+  { adminListen, environment, logFile, program = sampanProgram() }: NodeOptions,
 ): Promise<Daemon> {
-  const daemon = startDaemon(process.execPath, [sampanProgram(), ...args], {
+  const daemon = startDaemon(process.execPath, [program, ...args], {
     environment: { ...environment, SAMPAN_ADMIN_LISTEN: adminListen },
     logFile,
   });
@@ -83,6 +83,8 @@ export interface NodeOptions {
   readonly adminListen: string;
   readonly environment: Readonly<Record<string, string>>;
   readonly logFile: string;
+  /** The `sampan` program. Defaults to this tree's. */
+  readonly program?: string | undefined;
 }
 
 export async function startAgent(options: AgentOptions): Promise<AgentNode> {
@@ -98,7 +100,10 @@ export async function startAgent(options: AgentOptions): Promise<AgentNode> {
   };
   const nodeOptions = { adminListen, environment, logFile: join(options.folder, "agent.log") };
   const status = async () => (await askAdmin(adminListen, "/status")) as AgentStatus;
-  let daemon = await startNode(["agent", "join", address, "--token", token], nodeOptions);
+  let daemon = await startNode(["agent", "join", address, "--token", token], {
+    ...nodeOptions,
+    program: options.program,
+  });
   await until(async () => (await status()).supernodes.every(({ reachable }) => reachable));
   return {
     folder: options.folder,
@@ -108,9 +113,9 @@ export async function startAgent(options: AgentOptions): Promise<AgentNode> {
     get daemon() {
       return daemon;
     },
-    restart: async () => {
+    restart: async (program = options.program) => {
       await end(daemon);
-      daemon = await startNode(["serve", "agent"], nodeOptions);
+      daemon = await startNode(["serve", "agent"], { ...nodeOptions, program });
       await until(async () => (await status()).supernodes.every(({ reachable }) => reachable));
     },
     stop: () => end(daemon),
