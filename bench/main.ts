@@ -19,6 +19,7 @@ import { benchRocksdb } from "./kv/rocksdb.ts";
 import { benchKvSize } from "./kv/size.ts";
 import { benchKvWire } from "./kv/wire.ts";
 import { benchKvYcsb } from "./kv/ycsb.ts";
+import { benchFiles } from "./p2p/files.ts";
 import { benchIdleAgent } from "./p2p/idle.ts";
 import { benchLinks } from "./p2p/links.ts";
 import { benchOneNode } from "./p2p/one.ts";
@@ -46,6 +47,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   links: benchLinks,
   management: benchManagement,
   p2p: benchSwarm,
+  "p2p-files": benchFiles,
   "p2p-idle": benchIdleAgent,
   "p2p-one": benchOneNode,
   "p2p-simulated": benchSimulatedSwarm,
@@ -74,6 +76,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   kv-ycsb        YCSB workloads A to F on a standalone node, with go-ycsb
   links          P2P connections: throughput, CPU time, and memory of 5,000 idle ones
   p2p            one blob to N nodes at once over shaped links (needs root); peers: aria2, curl
+  p2p-files      one file to 8 nodes, with and without compression (needs root); peers: curl
   p2p-idle       memory and CPU time of an idle agent
   p2p-one        one blob of 1 GB to one node over 1 Gbit/s, compared with curl (needs root)
   p2p-simulated  swarms of 1,000 to 10,000 nodes with faults, compared with the lower bound
@@ -88,8 +91,9 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --peers a,b  also measure these programs, in the same rounds
   --rounds N   number of rounds; the results are medians (3)
   --only TEXT  run only workloads whose names contain TEXT; for registry, kv, kv-cluster,
-               kv-ycsb, management, p2p-simulated, p2p-small, portal, replication and scan
-  --nodes N, --size MB, --rate MBIT  for p2p: number of nodes (16), blob size (100), link rate (50)
+               kv-ycsb, management, p2p-files, p2p-simulated, p2p-small, portal, replication and scan
+  --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
+               blob size (100), link rate (50)
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
   --json FILE  write the results as JSON
   --plot FILE  plot the ratios as SVG`;
@@ -102,7 +106,7 @@ function readArguments() {
         peers: { type: "string", default: "" },
         rounds: { type: "string", default: "3" },
         only: { type: "string", default: "" },
-        nodes: { type: "string", default: "16" },
+        nodes: { type: "string" },
         size: { type: "string", default: "100" },
         rate: { type: "string", default: "50" },
         images: { type: "string", default: "1000" },
@@ -123,7 +127,7 @@ const name = positionals[0] ?? "";
 const bench = benches[name];
 const rounds = Number(values.rounds);
 const swarm = {
-  nodes: Number(values.nodes),
+  nodes: Number(values.nodes ?? (name === "p2p-files" ? 8 : 16)),
   bytes: Number(values.size) * 1e6,
   rate: Number(values.rate) * 1e6,
 };
