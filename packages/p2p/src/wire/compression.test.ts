@@ -156,6 +156,18 @@ test("data that does not shrink, or finds the compressor busy, is left as it is"
   assert.deepEqual(skipped, [...Array(jobsMax).fill(false), true]);
 });
 
+test("a wait for a CPU lowers the compressor's speed for a few seconds", async () => {
+  let nowMs = 0;
+  const compressor = new Compressor({ ...env, clock: { ...env.clock, monotonic: () => nowMs } });
+  const idle = compressor.speed;
+  const job = compressor.compress(text);
+  nowMs += 100;
+  await job;
+  assert.ok(compressor.speed < idle / 5);
+  nowMs += 10_000;
+  assert.ok(compressor.speed > idle * 0.9);
+});
+
 test("compression follows the speed of the link", async () => {
   let nowMs = 0;
   let bytesPerMs = 0;

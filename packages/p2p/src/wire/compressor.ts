@@ -21,11 +21,12 @@ export const jobsMax = 4;
 /** A smaller saving is not worth the receiver's CPU time. */
 const savedShareMin = 1 / 16;
 
-/** The speed in bytes per millisecond that is assumed without a recent measurement. */
-const assumedSpeed = 80_000;
-const speedLifeMs = 10_000;
-/** The speed is the best recent one, because the others include waits for a CPU. */
-const speedDecay = 31 / 32;
+/** The time per byte that is assumed without recent measurements, which is 80 MB/s. */
+const assumedByteMs = 1 / 80_000;
+/** A full frame's weight in the average time, which includes waits for a CPU as the link sees them. */
+const frameWeight = 1 / 16;
+/** The average fades back to the assumption, so that compression is tried again after a busy spell. */
+const halfLifeMs = 1_000;
 
 /** What happened to a frame on a link that supports compression. */
 export type Outcome = "compressed" | "incompressible" | "fast_link" | "busy";
@@ -36,7 +37,7 @@ export class Compressor {
   readonly #input: Counter;
   readonly #saved: Counter;
   #jobs = 0;
-  #speed = assumedSpeed;
+  #byteMs = assumedByteMs;
   #measuredMs = Number.NEGATIVE_INFINITY;
 
   constructor({ clock, metrics }: Env) {
@@ -52,7 +53,8 @@ export class Compressor {
 
   /** Bytes of input per millisecond. */
   get speed(): number {
-    return this.#clock.monotonic() - this.#measuredMs > speedLifeMs ? assumedSpeed : this.#speed;
+    const weight = 2 ** ((this.#measuredMs - this.#clock.monotonic()) / halfLifeMs);
+    return 1 / (this.#byteMs * weight + assumedByteMs * (1 - weight));
   }
 
   /** Returns null if the content should be sent as it is. It must not change during the call. */
@@ -66,15 +68,12 @@ export class Compressor {
     const compressed = await compress(content).finally(() => {
       this.#jobs -= 1;
     });
+    this.#measure(content.length, startMs);
     const saved = content.length - compressed.length;
     if (saved < content.length * savedShareMin) {
       this.count("incompressible", content.length);
       return null;
     }
-    const endMs = this.#clock.monotonic();
-    const speed = content.length / Math.max(endMs - startMs, 0.1);
-    this.#speed = Math.max(speed, this.speed * speedDecay);
-    this.#measuredMs = endMs;
     this.count("compressed", content.length);
     this.#saved.add(saved);
     return compressed;
@@ -82,6 +81,13 @@ export class Compressor {
 
   count(outcome: Outcome, bytes: number): void {
     this.#input.add(bytes, { outcome });
+  }
+
+  #measure(bytes: number, startMs: number): void {
+    const endMs = this.#clock.monotonic();
+    const weight = (frameWeight * bytes) / dataBytesMax;
+    this.#byteMs = (1 - weight) / this.speed + (weight * (endMs - startMs)) / bytes;
+    this.#measuredMs = endMs;
   }
 }
 
