@@ -41,6 +41,7 @@ import { openRecords, type Records } from "../storage/records.ts";
 import type { ColocatedDeps } from "../supernode/colocated.ts";
 import type { RunningSupernode } from "../supernode/open-supernode.ts";
 import { createP2pSource } from "../supernode/p2p-source.ts";
+import { type ColocatedPreheater, createPreheatSwarm } from "../supernode/preheat-swarm.ts";
 import { createBackground, type Life, untilAborted } from "./life.ts";
 import { describeRegistry } from "./registry-debug.ts";
 import { createRegistryLife } from "./registry-life.ts";
@@ -103,7 +104,9 @@ export async function runRegistry(
       p2p: createP2pSource(() => parts.supernode),
       kv: createKvSource(local.value),
     };
-    const deps = { store, blobs, infrastructure };
+    let colocated: ColocatedPreheater | null = null;
+    const swarm = createPreheatSwarm(role.config, () => colocated);
+    const deps = { store, blobs, infrastructure, swarm };
     const registry = createRegistry(env, deps, registryOptions(role, local.value));
     closers.add("registry", () => registry.close());
     await registry.ready();
@@ -140,6 +143,7 @@ export async function runRegistry(
     if (!beside.ok) return beside;
     const supernode = beside.value;
     parts.supernode = supernode;
+    colocated = supernode && { preheater: supernode.preheat, listen };
     if (supernode !== null) background.start("supernode", (until) => supernode.run(until));
     reportReady(env, role, { listen, adminListen, dataDirectory: directory.path, supernode });
     await untilAborted(signal);

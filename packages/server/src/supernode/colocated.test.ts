@@ -7,8 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
-import { computeDigest, type Digest, parseRepositoryName } from "@sampan/oci/model";
+import { computeDigest, type Digest, mediaTypes, parseRepositoryName } from "@sampan/oci/model";
 import { bytesSource, createRemote } from "@sampan/oci/remote";
+import { buildImage, content as contentOf } from "@sampan/oci/testing";
 import { createMesh } from "@sampan/p2p/core";
 import { createExchange, type Exchange } from "@sampan/p2p/exchange";
 import { joinCluster } from "@sampan/p2p/identity";
@@ -21,7 +22,14 @@ import {
   type Message,
   type MessageOf,
 } from "@sampan/p2p/wire";
-import type { ApiKvStatus, ApiP2pDownload, ApiP2pStatus } from "@sampan/registry/schema";
+import {
+  type ApiKvStatus,
+  type ApiP2pDownload,
+  type ApiP2pStatus,
+  type ApiPreheatExecution,
+  decodePreheatSettings,
+  encodePreheatSettings,
+} from "@sampan/registry/schema";
 import { readFlags, resolveConfig, type SettingName } from "../config/config.ts";
 import { makeKeyPair } from "../http/testing/certificate.ts";
 import { type RegistryReady, runRegistry } from "../roles/registry.ts";
@@ -191,6 +199,38 @@ test("a blob of the registry reaches a node that may read it, and is stored once
   deepEqual(await (await api("p2p/nodes?page=2")).json(), []);
   equal((await api("p2p/nodes?q=name")).status, 400);
   equal(((await (await api("kv")).json()) as ApiKvStatus).embedded?.writable, true);
+});
+
+test("a preheat policy loads a private image through the built-in supernode", async (context) => {
+  const world = await start(context);
+  const layer = contentOf(mediaTypes.ociLayer, env.random.bytes(300_000));
+  const { config, manifest } = buildImage([{ ...layer, diffId: layer.digest }]);
+  for (const { bytes } of [layer, config]) await push(world, bytes);
+  const send = (method: string, path: string, body?: object) => {
+    const isManifest = body instanceof Uint8Array;
+    const type = isManifest ? mediaTypes.ociManifest : "application/json";
+    return fetch(new URL(path, world.registry), {
+      method,
+      headers: { authorization: basic, ...(body && { "content-type": type }) },
+      body: isManifest ? body : (JSON.stringify(body) ?? null),
+    });
+  };
+  equal((await send("PUT", "/v2/team/app/manifests/v1", manifest.bytes)).status, 201);
+
+  const policies = "/api/v2.0/projects/team/preheat/policies";
+  async function runWith(scope: string): Promise<ApiPreheatExecution> {
+    const settings = encodePreheatSettings({ ...decodePreheatSettings({}), scope });
+    await send("POST", policies, { ...settings, name: scope, provider_id: 1, enabled: true });
+    const location = (await send("POST", `${policies}/${scope}`)).headers.get("location") ?? "";
+    for (;;) {
+      const execution = (await (await send("GET", location)).json()) as ApiPreheatExecution;
+      if (execution.status !== "Running") return execution;
+      await env.clock.sleep(25, context.signal);
+    }
+  }
+  const { status, status_message, metrics } = await runWith("all_seed_peers");
+  deepEqual([status, status_message, metrics.success_task_count], ["Success", "", 1]);
+  match((await runWith("all_peers")).status_message, /^preheat instance sampan: no /);
 });
 
 test("a registry with TLS of its own is asked for rights all the same", async (context) => {

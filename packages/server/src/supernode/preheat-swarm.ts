@@ -3,21 +3,26 @@
 import { IoError } from "@sampan/env";
 import type { Preheater, PreheatScope, PreheatStatus } from "@sampan/p2p/supernode";
 import type { PreheatOrder, PreheatProgress, PreheatSwarm } from "@sampan/registry";
+import { type Address, type Config, localUrl } from "../config/config.ts";
 
 export interface ColocatedPreheater {
   readonly preheater: Preheater;
-  /** One of the names under which the supernode knows the local registry. */
-  readonly registry: string;
+  /** The registry's bound address. */
+  readonly listen: Address;
 }
 
 /** `current` returns null while no supernode runs. It starts after the registry. */
-export function createPreheatSwarm(current: () => ColocatedPreheater | null): PreheatSwarm {
+export function createPreheatSwarm(
+  config: Config,
+  current: () => ColocatedPreheater | null,
+): PreheatSwarm {
   return {
     isRunning: () => current() !== null,
     async start(order) {
       const running = current();
       if (running === null) throw new IoError("closed", "the supernode is not running");
-      const { preheater, registry } = running;
+      const { preheater, listen } = running;
+      const registry = registryName(config, listen);
       const { repository, digest: reference, authorization: credential, timeoutMs } = order;
       const started = preheater.start({
         content: { type: "image", registry, repository, reference, credential, platforms: [] },
@@ -33,6 +38,12 @@ export function createPreheatSwarm(current: () => ColocatedPreheater | null): Pr
       };
     },
   };
+}
+
+/** Returns one of the names under which the supernode knows the local registry (own-names.ts). */
+function registryName({ externalUrl, registryNames }: Config, listen: Address): string {
+  if (externalUrl !== null) return new URL(externalUrl).host;
+  return registryNames[0] ?? localUrl(listen).slice("http://".length);
 }
 
 /** The default is all nodes, because the supernode already has its own registry's blobs. */
