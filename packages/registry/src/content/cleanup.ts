@@ -6,7 +6,6 @@ import type { Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../core/project-name.ts";
 import { removeImmutableRules } from "../features/immutability/immutable-tags.store.ts";
 import { removeLabelsOf } from "../features/labels/artifact-labels.store.ts";
-import { removePreheatPolicies } from "../features/preheat/policies.store.ts";
 import { removeQuota } from "../features/quotas/quotas.store.ts";
 import { removeSbomOf } from "../features/sbom/sbom-records.store.ts";
 import { removeProjectScanner } from "../features/scanners/registrations.store.ts";
@@ -45,6 +44,4 @@ export const projectCleanups: readonly ProjectCleanup[] = [
   removeVexDocuments,
   // Trusted signers
   removeProjectSigners,
-  // Preheat policies
-  removePreheatPolicies,
 ];

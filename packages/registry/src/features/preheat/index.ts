@@ -9,6 +9,7 @@ import { withDeps } from "../../management/route.ts";
 import { executionRoutes } from "./executions.api.ts";
 import { instanceRoutes } from "./instances.api.ts";
 import { policyRoutes } from "./policies.api.ts";
+import { createProjectCleanup } from "./policies.job.ts";
 import type { PreheatSwarm } from "./provider.job.ts";
 import { createSweepJob } from "./sweep.job.ts";
 import { createPreheatJob } from "./task.job.ts";
@@ -35,6 +36,6 @@ export function createPreheatFeature(
   return {
     routes: [...withDeps(deps, [...instanceRoutes, ...policyRoutes]), ...executionRoutes],
     jobKinds: [createPreheatJob(deps), createScheduleJob(deps), createSweepJob(store)],
-    consumers: [createPreheatConsumers(deps)],
+    consumers: [createPreheatConsumers(deps), createProjectCleanup(env)],
   };
 }

@@ -27,7 +27,7 @@ import {
   parseVendor,
   vendorNames,
 } from "./instance.core.ts";
-import { deleteInstance, saveInstance } from "./instances.store.ts";
+import { deleteInstance, saveInstance } from "./instances.job.ts";
 import { isEnabled, openHeaders, openProvider, type PreheatDeps } from "./open-provider.job.ts";
 import type { Provider } from "./provider.job.ts";
 import { findInstance, listInstances } from "./records.store.ts";

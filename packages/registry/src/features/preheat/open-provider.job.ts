@@ -6,7 +6,7 @@ import { openSecret } from "../registries/sealed-secrets.job.ts";
 import { createExternalProvider } from "./external-provider.job.ts";
 import type { AuthHeaders, Instance } from "./instance.core.ts";
 import type { PreheatSwarm, Provider } from "./provider.job.ts";
-import type { Gate } from "./selection.store.ts";
+import type { Gate } from "./selection.job.ts";
 
 export interface PreheatDeps {
   readonly env: Env;

@@ -18,7 +18,7 @@ import {
 } from "../../schema/index.ts";
 import { type Instance, nameProblem } from "./instance.core.ts";
 import type { PreheatDeps } from "./open-provider.job.ts";
-import { deletePolicy, savePolicy } from "./policies.store.ts";
+import { deletePolicy, savePolicy } from "./policies.job.ts";
 import { type Policy, parseSettings } from "./policy.core.ts";
 import { listInstances, listPolicies } from "./records.store.ts";
 import { listQuery, listReply, replyTo } from "./replies.api.ts";

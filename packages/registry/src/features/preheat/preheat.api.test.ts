@@ -153,8 +153,8 @@ test("a scheduled run can be stopped, and deleting the project removes everythin
 
   await call("DELETE /api/v2.0/projects/team/repositories/app", 200);
   await call("DELETE /api/v2.0/projects/team", 200);
-  deepEqual(await withSnapshot(store, (reader) => listPolicies(reader, null)), []);
-  deepEqual(await schedules(), []);
   const history = () => withSnapshot(store, (at) => listExecutions(at, { type: preheatJob }));
   await until(async () => (await history()).length === 0);
+  deepEqual(await withSnapshot(store, (reader) => listPolicies(reader, null)), []);
+  deepEqual(await schedules(), []);
 });

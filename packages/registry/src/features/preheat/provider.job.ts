@@ -1,7 +1,7 @@
 // The interface of a P2P network that preheats images.
 
 import type { Reach } from "./policy.core.ts";
-import type { Image } from "./selection.store.ts";
+import type { Image } from "./selection.job.ts";
 
 export interface PreheatOrder extends Image, Reach {
   /** An `Authorization` header that allows pulls from this one repository. */

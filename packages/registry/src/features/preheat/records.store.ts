@@ -7,8 +7,6 @@
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
 import type { EventBody } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import type { Actor } from "../../jobs/actor.ts";
-import type { Vendor } from "../../jobs/job-keys.ts";
 import { u32Segment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, under } from "../../meta/keys.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
@@ -23,7 +21,7 @@ export const sweepJob = "EXECUTION_SWEEP";
 
 export type PolicyRef = Pick<Policy, "id" | "projectId">;
 
-export const vendorOf = ({ id }: PolicyRef): Vendor => ({ type: preheatJob, id });
+export const vendorOf = ({ id }: PolicyRef) => ({ type: preheatJob, id });
 export const cursorName = ({ id }: PolicyRef): string => `preheat-${id}`;
 
 const instances = featurePrefix("preheat", 1);
@@ -62,7 +60,7 @@ export interface PreheatFailure {
 
 export function audit(
   transaction: Transaction,
-  { actor, nowMs }: Actor,
+  { actor, nowMs }: { readonly actor: string; readonly nowMs: number },
   what: Omit<EventBody & { readonly type: "managed" }, "type">,
 ): void {
   createOutbox(transaction, { actor, occurredMs: nowMs }).add({ type: "managed", ...what });

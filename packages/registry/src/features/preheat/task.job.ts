@@ -16,7 +16,7 @@ import {
 import type { Policy } from "./policy.core.ts";
 import type { PreheatProgress, ProviderJob } from "./provider.job.ts";
 import { findInstance, findPolicy, type PolicyRef, preheatJob } from "./records.store.ts";
-import { type Image, refusalOf } from "./selection.store.ts";
+import { type Image, refusalOf } from "./selection.job.ts";
 
 export type TaskParameters = {
   readonly policy: PolicyRef;

@@ -34,7 +34,7 @@ import {
   scheduleJob,
   vendorOf,
 } from "./records.store.ts";
-import { filtersOf, type Image, refusalOf, selectImage, selectImages } from "./selection.store.ts";
+import { filtersOf, type Image, refusalOf, selectImage, selectImages } from "./selection.job.ts";
 import { executionsKept, type TaskParameters } from "./task.job.ts";
 
 /** The images of an execution, and a note on those that were left out. */

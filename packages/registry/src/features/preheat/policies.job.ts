@@ -1,8 +1,9 @@
 // Creates, changes and deletes preheat policies, each in one transaction with its schedule or its
 // event cursor.
 
-import { err, ok } from "@sampan/env";
+import { type Env, err, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
+import type { EventConsumer } from "../../events/consumer.ts";
 import { createCursor, deleteCursor } from "../../events/cursors.ts";
 import type { Actor } from "../../jobs/actor.ts";
 import { addExecution, listExecutions } from "../../jobs/executions.ts";
@@ -11,8 +12,9 @@ import { checkCron, deleteSchedule, writeSchedule } from "../../jobs/schedules.t
 import { runTransaction } from "../../meta/outcome.ts";
 import { nextNumber } from "../../meta/settings.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
+import { findProjectById } from "../projects/projects.store.ts";
 import { putRecord } from "../replication/records.store.ts";
-import type { Outcome } from "./instances.store.ts";
+import type { Outcome } from "./instances.job.ts";
 import { followsEvents, type Policy, type PolicyFields } from "./policy.core.ts";
 import {
   audit,
@@ -48,7 +50,7 @@ export function savePolicy(store: Store, change: PolicyChange, by: Actor): Promi
     const namesake = all.find((each) => each.name === name);
     if (attempt.mayBeDone && namesake?.updatedMs === nowMs) return ok(null);
     const before = all.find((each) => each.id === id);
-    if ((await transaction.get(projectKey(project))) === null || (id !== null && !before)) {
+    if ((await findProjectById(transaction, projectId)) === null || (id !== null && !before)) {
       return err({ code: "not-found", message: `preheat policy ${name} not found` });
     }
     if (namesake !== undefined && namesake !== before) {
@@ -116,15 +118,24 @@ export function deletePolicy(store: Store, policy: Policy, by: Actor): Promise<O
   });
 }
 
-/** Runs in the transaction that deletes the project. Running tasks end when they notice. */
-export async function removePreheatPolicies(
-  transaction: Transaction,
-  project: { readonly id: number },
-): Promise<void> {
-  for (const policy of await listPolicies(transaction, project.id)) {
-    // A cleanup has no clock. Any past time makes the sweep due at once.
-    await remove(transaction, policy, policy.updatedMs);
+/** Deletes the policies of deleted projects. Their running tasks end when they notice. */
+export function createProjectCleanup(env: Env): EventConsumer {
+  async function removeOrphans(transaction: Transaction, isSuspect: (policy: Policy) => boolean) {
+    for (const policy of (await listPolicies(transaction, null)).filter(isSuspect)) {
+      // A new project may have taken the name since.
+      const project = await findProjectById(transaction, policy.projectId);
+      if (project === null) await remove(transaction, policy, env.clock.now());
+    }
   }
+  return {
+    name: "preheat-project-cleanup",
+    wants: (event) => event.type === "project.deleted",
+    handle: (transaction, events) =>
+      removeOrphans(transaction, ({ project }) =>
+        events.some((event) => event.type === "project.deleted" && event.project === project),
+      ),
+    resynchronise: (transaction) => removeOrphans(transaction, () => true),
+  };
 }
 
 /** The history may be too large for one transaction, so a job deletes it. */
