@@ -6,7 +6,7 @@ import { LinkSpeed } from "./link-speed.ts";
 import type { MessageOf } from "./messages.ts";
 
 /** The compressor must be this many times as fast as the link, since the receiver has work too. */
-const speedMargin = 2;
+const speedMargin = 1.25;
 
 export interface FrameSink {
   /** Resolves when the frame has been written, with false if the link is closed. */
