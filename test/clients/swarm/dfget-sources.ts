@@ -1,7 +1,7 @@
 // Starts the servers that dfget downloads from: nginx for HTTP and HTTPS, vsftpd for FTP, and
 // SeaweedFS for S3. All of them serve the same files.
 
-import { mkdir, readFile, rename, utimes, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rename, rm, utimes, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { dirname, join } from "node:path";
 import { PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
@@ -29,6 +29,8 @@ export interface Sources {
   readonly storage: Readonly<Record<string, string>>;
   /** Adds or replaces a file on every server. */
   put(path: string, content: Uint8Array): Promise<void>;
+  /** New requests under /slow/ no longer slow to a crawl after their first mebibyte. */
+  speedUp(): Promise<void>;
   /** Returns the body bytes that nginx has sent for a path in finished requests. */
   sentBytes(path: string): Promise<number>;
 }
@@ -52,6 +54,8 @@ export async function startSources({ folder, atEnd }: Bench): Promise<Sources> {
   const ports = { http: await freePort(), https: await freePort(), ftp: await freePort() };
   const issued = await issueCertificate(folder, "localhost");
   const accessLog = join(folder, "access.log");
+  const slowMarker = join(folder, "slow");
+  await writeFile(slowMarker, "");
   const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
   await writeFile(
     join(folder, "nginx.conf"),
@@ -72,6 +76,11 @@ http {
         root ${root};
         autoindex on;
         location /private/ { if ($http_authorization != "${authorization}") { return 401; } }
+        location /slow/ {
+            alias ${root}/;
+            limit_rate_after 1m;
+            if (-f ${slowMarker}) { set $limit_rate 16k; }
+        }
         # A filtered response has no length, validator or ranges.
         location /stream/ { alias ${root}/; ssi on; ssi_types *; }
     }
@@ -118,6 +127,7 @@ anon_root=${root}
       await rename(draft, join(root, path));
       await s3?.put(path, content);
     },
+    speedUp: () => rm(slowMarker),
     sentBytes: async (path) =>
       (await readFile(accessLog, "utf8"))
         .split("\n")

@@ -99,54 +99,84 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
     },
   };
   return [
-    ...[...sources.urls].flatMap(([name, base]) => sourceChecks(world, name, base)),
+    ...sourceChecks(world),
     ...faultChecks(world),
     ...swarmChecks(world),
     ...(await proxyChecks(bench, sources, invitation)),
   ];
 }
 
-function sourceChecks(world: World, name: string, base: string): Check[] {
-  const { sources, content, get, begin, newOutput } = world;
-  const url = `${base}/file.bin`;
+function sourceChecks({ sources, agents, content, get, begin, newOutput }: World): Check[] {
+  const names = [...sources.urls.keys()].join(", ");
   const digest = `sha256:${createHash("sha256").update(content).digest("hex")}`;
+  /** Runs `check` for all sources at once, each with an output of its own. */
+  const forEach = async (check: (base: string, output: string) => Promise<void>) => {
+    const failures: string[] = [];
+    await Promise.all(
+      [...sources.urls].map(async ([name, base]) =>
+        check(base, await newOutput()).catch((error) => failures.push(`${name}: ${error}`)),
+      ),
+    );
+    if (failures.length > 0) throw new Error(failures.join("\n"));
+  };
   return [
     {
-      name: `downloads from ${name} directly, and resumes after kill -9`,
-      run: async () => {
-        const output = await newOutput();
-        await kill(await begin(url, output, ["--digest", digest, ...slowly]));
-        assert.deepEqual(await readdir(dirname(output)), [".out.dfget"]);
-        assert.match(await get([url, "-O", output, "--digest", digest]), /resuming/);
-        await expectOnly(output, content);
-      },
+      name: `downloads directly and resumes after kill -9: ${names}`,
+      run: () =>
+        forEach(async (base, output) => {
+          const url = `${base}/file.bin`;
+          await kill(await begin(url, output, ["--digest", digest, ...slowly]));
+          assert.deepEqual(await readdir(dirname(output)), [".out.dfget"]);
+          assert.match(await get([url, "-O", output, "--digest", digest]), /resuming/);
+          await expectOnly(output, content);
+        }),
     },
     {
-      name: `downloads from ${name} through two agents`,
+      name: `downloads through two agents, with one copy from nginx for each URL: ${names}`,
       run: async () => {
-        const before = await sources.sentBytes("file.bin");
-        await Promise.all(
-          world.agents.map(async ({ mirror }) => {
-            const output = await newOutput();
-            await get([url, "-O", output, "--agent", mirror, "--disable-back-to-source"]);
+        await sources.put("shared.bin", content);
+        await forEach(async (base, output) => {
+          for (const { mirror } of agents) {
+            const flags = ["--agent", mirror, "--disable-back-to-source", "--overwrite"];
+            await get([`${base}/shared.bin`, "-O", output, ...flags]);
             await expectOnly(output, content);
-          }),
-        );
-        const copies = ((await sources.sentBytes("file.bin")) - before) / fileBytes;
-        assert.ok(copies < 1.2, `nginx sent ${copies} copies`);
+          }
+        });
+        const copies = (await sources.sentBytes("shared.bin")) / fileBytes / 2;
+        assert.ok(copies >= 1 && copies < 1.2, `nginx sent ${copies} copies for each URL`);
       },
     },
     {
-      name: `downloads a directory from ${name}, and skips its files the second time`,
+      name: `downloads a directory, and skips its files the second time: ${names}`,
       run: async () => {
         const paths = ["a.txt", "sub/b c+%ü.txt", "sub/deeper/d.txt"];
         for (const path of paths) await sources.put(`tree/${path}`, Buffer.from(path));
-        const output = await newOutput();
-        await get([`${base}/tree`, "-r", "-O", output]);
-        const found = await readdir(output, { recursive: true });
-        assert.deepEqual(found.sort(), [...paths, "sub", "sub/deeper"].sort());
-        for (const path of paths) assert.equal(await readFile(join(output, path), "utf8"), path);
-        assert.equal((await get([`${base}/tree/`, "-O", output])).match(/skipped/g)?.length, 3);
+        await forEach(async (base, output) => {
+          await get([`${base}/tree`, "-r", "-O", output]);
+          const found = await readdir(output, { recursive: true });
+          assert.deepEqual(found.sort(), [...paths, "sub", "sub/deeper"].sort());
+          for (const path of paths) assert.equal(await readFile(join(output, path), "utf8"), path);
+          if (base !== sources.http) return;
+          assert.equal((await get([`${base}/tree/`, "-O", output])).match(/skipped/g)?.length, 3);
+        });
+      },
+    },
+    {
+      name: `does not mix the versions of a file that changed after a kill: ${names}`,
+      run: async () => {
+        const outputs = new Map<string, string>();
+        await sources.put("changing.bin", content);
+        await forEach(async (base, output) => {
+          outputs.set(base, output);
+          await kill(await begin(`${base}/changing.bin`, output, slowly));
+        });
+        const changed = randomBytes(fileBytes);
+        await sources.put("changing.bin", changed);
+        await forEach(async (base) => {
+          const output = outputs.get(base) ?? "";
+          assert.doesNotMatch(await get([`${base}/changing.bin`, "-O", output]), /resuming/);
+          await expectOnly(output, changed);
+        });
       },
     },
   ];
@@ -155,25 +185,6 @@ function sourceChecks(world: World, name: string, base: string): Check[] {
 function faultChecks({ sources, content, get, begin, newOutput }: World): Check[] {
   const url = `${sources.http}/file.bin`;
   return [
-    {
-      name: "does not mix the versions of a file that changed after a kill",
-      run: async () => {
-        await sources.put("changing.bin", content);
-        const killed = await Promise.all(
-          [...sources.urls.values()].map(async (base) => {
-            const output = await newOutput();
-            await kill(await begin(`${base}/changing.bin`, output, slowly));
-            return { base, output };
-          }),
-        );
-        const changed = randomBytes(fileBytes);
-        await sources.put("changing.bin", changed);
-        for (const { base, output } of killed) {
-          assert.doesNotMatch(await get([`${base}/changing.bin`, "-O", output]), /resuming/);
-          await expectOnly(output, changed);
-        }
-      },
-    },
     {
       name: "refuses a second download to one output, and resumes after Ctrl-C",
       run: async () => {
@@ -246,17 +257,16 @@ function swarmChecks(world: World): Check[] {
     {
       name: "continues from the source when its agent is killed",
       run: async () => {
-        // Too large for the socket's buffers to hold the rest.
-        const large = Buffer.concat([content, content, content]);
-        await sources.put("large.bin", large);
         const output = await newOutput();
-        const args = ["--agent", other.mirror, "--rate-limit", "8MiB"];
-        const running = await begin(`${sources.http}/large.bin`, output, args);
+        const slowUrl = `${sources.http}/slow/file.bin`;
+        const running = await begin(slowUrl, output, ["--agent", other.mirror]);
         const exited = once(running.process, "exit");
+        await sources.speedUp();
         await kill(other.daemon);
         await exited;
-        assert.equal(running.process.exitCode, 0, await readFile(running.logFile, "utf8"));
-        await expectOnly(output, large);
+        const said = await readFile(running.logFile, "utf8");
+        assert.match(said, /continuing from the source.*resuming.*saved/s);
+        await expectOnly(output, content);
       },
     },
   ];

@@ -30,7 +30,9 @@ interface Active {
 
 const frameMs = 100;
 const barsMax = 8;
-const nameColumns = 19;
+/** The widest bar with its sizes and rate. The name gets the rest of the line. */
+const barColumns = 71;
+const nameColumnsMax = 40;
 
 export function createReport(terminal: Terminal, options: ReportOptions): Report {
   const { clock } = options;
@@ -47,13 +49,15 @@ export function createReport(terminal: Terminal, options: ReportOptions): Report
   const draw = (): void => {
     // A terminal that does not know its width reports 0.
     const width = terminal.errorColumns() || 80;
+    const nameColumns = Math.min(Math.max(width - barColumns, 0), nameColumnsMax);
     const lines = [...active].slice(0, barsMax).map(([output, { bytes, of, resumed, since }]) => {
       // Only ASCII has a known width, and a line that wraps cannot be erased.
       const name = basename(output)
         .replace(/[^ -~]/gu, "?")
         .slice(0, nameColumns);
       if (of === null) return `${name}  ${formatBytes(bytes)}`;
-      return barLine(name, { bytes, of, ms: clock.monotonic() - since, still: resumed });
+      const bar = barLine("", { bytes, of, ms: clock.monotonic() - since, still: resumed });
+      return `${name.padEnd(nameColumns)}  ${bar.trimStart()}`;
     });
     erase();
     raw.err(lines.map((line) => `${line.slice(0, width - 1)}\n`).join(""));

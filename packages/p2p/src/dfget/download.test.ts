@@ -193,6 +193,7 @@ test("neither a file that appears meanwhile nor a link is replaced", async (t) =
   await assert.rejects(run({ throttle: () => writeFile(output, "mine") }), { code: "exists" });
   await symlink(output, join(folder, "link"));
   await assert.rejects(run({ output: join(folder, "link"), overwrite: true }), /not a regular/);
+  await assert.rejects(run({ output: join(output, "below") }), /cannot write .*: not a directory/);
   assert.equal(await readFile(output, "utf8"), "mine");
 });
 

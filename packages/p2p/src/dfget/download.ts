@@ -8,7 +8,7 @@ import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@samp
 import type { FileInfo, FileRequest, FileSource } from "../files/file-source.ts";
 import { computeDigest, type FileDigest } from "./digest.ts";
 import { accepted, isNetworkFailure, isTransient, withRetries } from "./failures.ts";
-import { checkOutput } from "./output.ts";
+import { checkOutput, explainDiskError, freeSpace } from "./output.ts";
 import { PartialFile } from "./partial-file.ts";
 import { bytesIn } from "./ranges.ts";
 import { type AcquireLock, openStaging } from "./staging.ts";
@@ -211,19 +211,4 @@ async function checkSpace(output: string, neededBytes: number): Promise<void> {
   if (freeBytes >= neededBytes) return;
   const cause = `it needs ${neededBytes} more bytes, and ${freeBytes} are free`;
   throw new IoError("disk-full", `not enough space for ${output}: ${cause}; ${freeSpace}`);
-}
-
-const freeSpace = "free some space, or choose another output";
-
-function explainDiskError(error: unknown, output: string): unknown {
-  const code = errorCode(error) ?? "";
-  if (code === "ENOSPC" || code === "EDQUOT") {
-    return new IoError("disk-full", `the disk of ${output} is full; ${freeSpace}`, error);
-  }
-  if (["EACCES", "EPERM", "EROFS", "ENOTDIR", "ENAMETOOLONG"].includes(code)) {
-    // Node's message continues with the system call and a path in the staging directory.
-    const cause = /^\w+: ([^,]+)/.exec(errorMessage(error))?.[1] ?? code;
-    return new IoError("output", `cannot write ${output}: ${cause}; choose another output`, error);
-  }
-  return error;
 }

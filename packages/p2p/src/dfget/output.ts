@@ -2,13 +2,13 @@
 
 import { link, lstat, open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
-import { errorCode, IoError } from "@sampan/env";
+import { errorCode, errorMessage, IoError } from "@sampan/env";
 
 /** Throws IoError `exists` for a file that may not be replaced, and `output` for a non-file. */
 export async function checkOutput(output: string, overwrite: boolean): Promise<void> {
   const found = await lstat(output).catch((error: unknown) => {
     if (errorCode(error) === "ENOENT") return null;
-    throw error;
+    throw explainDiskError(error, output);
   });
   if (found === null) return;
   if (!found.isFile()) {
@@ -36,4 +36,20 @@ export async function publish(file: string, output: string, overwrite: boolean):
   const directory = await open(dirname(output)).catch(() => null);
   await directory?.sync().catch(() => {});
   await directory?.close();
+}
+
+export const freeSpace = "free some space, or choose another output";
+
+/** Returns any other error unchanged. */
+export function explainDiskError(error: unknown, output: string): unknown {
+  const code = errorCode(error) ?? "";
+  if (code === "ENOSPC" || code === "EDQUOT") {
+    return new IoError("disk-full", `the disk of ${output} is full; ${freeSpace}`, error);
+  }
+  if (["EACCES", "EPERM", "EROFS", "ENOTDIR", "ENAMETOOLONG"].includes(code)) {
+    // Node's message continues with the system call and a path in the staging directory.
+    const cause = /^\w+: ([^,]+)/.exec(errorMessage(error))?.[1] ?? code;
+    return new IoError("output", `cannot write ${output}: ${cause}; choose another output`, error);
+  }
+  return error;
 }
