@@ -1,6 +1,7 @@
 // Decides who may use the proxy, and which addresses each client may reach through it.
 
 import { BlockList, isIP, type Socket } from "node:net";
+import os from "node:os";
 import type { Env } from "@sampan/env";
 import { createHttpClient, type HttpClient } from "@sampan/oci/remote";
 import { isForbiddenAddress } from "../source/forbidden-addresses.ts";
@@ -22,6 +23,8 @@ export interface AccessOptions {
 }
 
 export interface Outbound {
+  /** True if the client is on this machine. */
+  readonly isLocal: boolean;
   readonly mayReach: (address: string) => boolean;
   /** Applies `mayReach`. */
   readonly http: HttpClient;
@@ -42,17 +45,26 @@ function contains(list: BlockList, address: string): boolean {
   return isIP(address) !== 0 && list.check(address, isIP(address) === 6 ? "ipv6" : "ipv4");
 }
 
+/** The interfaces are listed each time, because their addresses can change. */
+function isOwnAddress(target: string): boolean {
+  const own = new BlockList();
+  for (const { address } of Object.values(os.networkInterfaces()).flatMap((each) => each ?? [])) {
+    own.addAddress(address, isIP(address) === 6 ? "ipv6" : "ipv4");
+  }
+  return contains(thisMachine, target) || contains(own, target);
+}
+
 export function createAccess(env: Env, options: AccessOptions): Access {
   const clients = new BlockList();
   for (const { address, bits, family } of options.clients) clients.addSubnet(address, bits, family);
-  const outbound = (mayReach: Outbound["mayReach"]): Outbound => {
+  const outbound = (isLocal: boolean, mayReach: Outbound["mayReach"]): Outbound => {
     const certs = options.certsDir === null ? {} : { certsDirs: [options.certsDir] };
     const http = createHttpClient(env, { stallMs: idleMs, connectionsMax, mayReach, ...certs });
-    return { mayReach, http };
+    return { isLocal, mayReach, http };
   };
-  const local = outbound(options.mayReach ?? ((address) => !isForbiddenAddress(address)));
-  // Services on loopback, such as the admin port, trust their callers to be on this machine.
-  const remote = outbound((address) => local.mayReach(address) && !contains(thisMachine, address));
+  const local = outbound(true, options.mayReach ?? ((address) => !isForbiddenAddress(address)));
+  // The admin port and the agent's file route trust connections that come from this machine.
+  const remote = outbound(false, (address) => local.mayReach(address) && !isOwnAddress(address));
   return {
     outboundFor: ({ remoteAddress = "" }) => {
       if (contains(thisMachine, remoteAddress)) return local;

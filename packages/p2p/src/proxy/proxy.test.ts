@@ -3,6 +3,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { type IncomingMessage, type RequestOptions, request } from "node:http";
 import type { Socket } from "node:net";
+import os from "node:os";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { connect } from "node:tls";
@@ -11,6 +12,7 @@ import { createMemoryFileSource } from "../files/memory-file-source.ts";
 import { runServer, serveHttp } from "../files/testing/served-files.ts";
 import { env } from "../files/testing/test-origin.ts";
 import { writeCertificate } from "../identity/certificate-writer.ts";
+import { createAccess } from "./access.ts";
 import { openInterceptor } from "./interceptor.ts";
 import { createProxy, type ProxyDeps, type ProxyOptions } from "./proxy.ts";
 
@@ -25,7 +27,15 @@ async function start(t: TestContext, given: Partial<ProxyOptions & ProxyDeps> = 
   const files = createMemoryFileSource();
   const rules = [{ protocol: null, host: "*", port: null, path: "/shared/*" }];
   const lists = { filteredQueryParams: [], interceptHosts: [], clients: [] };
-  const all = { files, interceptor: null, rules, certsDir: null, ...lists, ...given };
+  const all = {
+    files,
+    filesFromSwarm: files,
+    interceptor: null,
+    rules,
+    certsDir: null,
+    ...lists,
+    ...given,
+  };
   const { server, close } = createProxy(env, all, all);
   t.after(close);
   const proxy = `http://${await runServer(t, server)}`;
@@ -119,6 +129,30 @@ test("the address guard applies to forwarded requests and to tunnels", async (t)
     equal((await tunnel(new URL(url).host)).status, 403);
   }
   equal(seen.length, 0);
+});
+
+test("another machine's download never uses the agent's own access to the origin", async (t) => {
+  const clients = [{ address: "192.0.2.0", bits: 24, family: "ipv4" } as const];
+  const filesFromSwarm = createMemoryFileSource();
+  const { origin, files, server, send } = await start(t, { clients, filesFromSwarm });
+  files.put(`${origin}/shared/a`, Buffer.from("only on loopback"));
+  const value = "192.0.2.7";
+  server.on("connection", (socket) => Object.defineProperty(socket, "remoteAddress", { value }));
+  match((await send(`${origin}/shared/a`)).line, /^403 .*not allowed/);
+});
+
+test("another machine may not reach the addresses of this machine's interfaces", (t) => {
+  t.mock.method(os, "networkInterfaces", () => ({
+    eth0: [{ address: "192.0.2.1" }, { address: "2001:db8::1" }],
+  }));
+  const clients = [{ address: "192.0.2.0", bits: 24, family: "ipv4" } as const];
+  const access = createAccess(env, { clients, certsDir: null });
+  t.after(access.close);
+  const targets = ["192.0.2.1", "::ffff:192.0.2.1", "2001:db8::1", "192.0.2.2"];
+  const allowedFor = (remoteAddress: string) =>
+    targets.filter((target) => access.outboundFor({ remoteAddress } as Socket)?.mayReach(target));
+  deepEqual(allowedFor("192.0.2.7"), ["192.0.2.2"]);
+  deepEqual(allowedFor("127.0.0.1"), targets);
 });
 
 test("another machine must be listed, and never reaches this machine's loopback", async (t) => {

@@ -27,6 +27,8 @@ const notAllowed = "this client may not use the proxy; add its network to --prox
 
 export interface ProxyDeps {
   readonly files: FileSource;
+  /** For clients on other machines, because `files` may read from this machine's loopback. */
+  readonly filesFromSwarm: FileSource;
   readonly interceptor: Interceptor | null;
 }
 
@@ -52,10 +54,13 @@ export function createProxy(env: Env, deps: ProxyDeps, options: ProxyOptions): H
   const origins = new WeakMap<Socket, string>();
   const tunnels = new Set<Socket>();
 
-  const shared = async (exchange: ProxyExchange): Promise<AsyncIterable<Uint8Array> | null> => {
+  const shared = async (
+    files: FileSource,
+    exchange: ProxyExchange,
+  ): Promise<AsyncIterable<Uint8Array> | null> => {
     const { url, signal } = exchange;
     if (!isPlainGet(exchange) || !options.rules.some((rule) => matchesRule(rule, url))) return null;
-    const body = await download(deps.files, options.filteredQueryParams, exchange).catch(
+    const body = await download(files, options.filteredQueryParams, exchange).catch(
       (error: unknown) => ({ ok: false, error: errorMessage(error) }) as const,
     );
     if (body.ok) return body.value;
@@ -88,7 +93,7 @@ export function createProxy(env: Env, deps: ProxyDeps, options: ProxyOptions): H
     response.once("close", () => response.writableFinished || closed.abort());
     const exchange = { request, response, method, url, signal };
     try {
-      const fromSwarm = await shared(exchange);
+      const fromSwarm = await shared(way.isLocal ? deps.files : deps.filesFromSwarm, exchange);
       const route = fromSwarm === null ? "forward" : "swarm";
       const body = fromSwarm ?? (await forward(way.http, exchange));
       count(route, response.statusCode);

@@ -13,12 +13,13 @@ export interface ProxyPortDeps {
   readonly config: AgentConfig;
   readonly address: Address;
   readonly files: FileSource;
+  readonly filesFromSwarm: FileSource;
 }
 
 /** The error is one line for the operator. */
 export async function openProxyPort(
   env: Env,
-  { config, address, files }: ProxyPortDeps,
+  { config, address, files, filesFromSwarm }: ProxyPortDeps,
   closers: Closers,
 ): Promise<Result<Address, string>> {
   const loop = variableThatNames(address, process.env);
@@ -31,7 +32,7 @@ export async function openProxyPort(
   if (!interceptor.ok) return interceptor;
   const proxy = createProxy(
     env,
-    { files, interceptor: interceptor.value },
+    { files, filesFromSwarm, interceptor: interceptor.value },
     {
       rules: config.proxyRules,
       filteredQueryParams: config.proxyFilteredQueryParams,

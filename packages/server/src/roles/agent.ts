@@ -230,7 +230,8 @@ async function openPorts(
   closers.add("mirror port", () => mirror.value.drain(config.drainTimeout));
   if (config.proxyListen !== null) {
     const { openProxyPort } = await import("../agent/proxy-port.ts");
-    const deps = { config, address: config.proxyListen, files: agent.files };
+    const { files, filesFromSwarm } = agent;
+    const deps = { config, address: config.proxyListen, files, filesFromSwarm };
     const proxy = await openProxyPort(env, deps, closers);
     if (!proxy.ok) return proxy;
   }
