@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
+import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 import { IoError } from "@sampan/env";
 import type { FileRequest, FileSource } from "../files/index.ts";
@@ -129,6 +130,46 @@ for (const isCut of [true, false]) {
     });
   });
 }
+
+const large = Buffer.concat([content, content, content]);
+
+async function readTail(source: FileSource): Promise<Buffer> {
+  const info = await source.stat(fileOf(), signal);
+  assert.ok(info.ok);
+  const range = { start: large.length - 100, end: large.length };
+  const read = await source.read(fileOf(), info.value, range, signal);
+  assert.ok(read.ok);
+  return await buffer(read.value);
+}
+
+test("a small range of a large file neither waits for the rest nor downloads it", async () => {
+  await play(async (cluster, clock) => {
+    cluster.files.put(url, large);
+    interceptReads(cluster.files, () => clock.sleep(50));
+    cluster.supernode();
+    const { agent } = cluster.agent("a");
+    assertContent(await readTail(agent.filesFromSwarm), large.subarray(-100));
+    assert.ok(cluster.files.counts.bytes < large.length / 2);
+    await clock.sleep(10_000);
+    assert.ok(agent.received().supernode < large.length / 4);
+    assertContent(await download(agent.filesFromSwarm), large);
+  });
+});
+
+test("a file that changes after its end was read out of order is not mixed", async () => {
+  await play(async (cluster, clock) => {
+    const onDisk = Buffer.from(large);
+    cluster.files.put(url, onDisk);
+    interceptReads(cluster.files, async (at) => {
+      await clock.sleep(50);
+      if (at === 6 * MiB) cluster.files.put(url, onDisk.fill(0));
+    });
+    cluster.supernode();
+    const { filesFromSwarm } = cluster.agent("a").agent;
+    await readTail(filesFromSwarm);
+    await assert.rejects(download(filesFromSwarm), { code: "changed" });
+  });
+});
 
 test("a cached file goes only to callers whom the source accepts now", async () => {
   await play(async (cluster) => {

@@ -11,6 +11,7 @@ import type { Refusal } from "../source/source.ts";
 import type { ReadRange } from "./download.ts";
 import type { Downloads } from "./downloads.ts";
 import type { FileAccess, FileGrant } from "./file-access.ts";
+import { verifyCached } from "./range-reads.ts";
 
 export interface SwarmFilesDeps {
   readonly access: FileAccess;
@@ -36,12 +37,13 @@ export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): FileSource {
     range: ReadRange,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
-    const download = await downloads.open(caller, {
-      bytes: caller.info.bytes,
-      ticket,
-      content: null,
-    });
+    const { bytes, ranges } = caller.info;
+    // If the origin supports no ranges, the supernode can read the file only in order.
+    const part = ranges ? { range } : undefined;
+    const download = await downloads.open(caller, { bytes, ticket, content: null }, part);
     try {
+      const cached = { range, timeoutMs: supernodeStallMs };
+      await verifyCached(env.clock, download.membership, cached, signal);
       for (let start = range.start; start < range.end; ) {
         signal.throwIfAborted();
         const into = Buffer.allocUnsafe(Math.min(chunkBytes, range.end - start));

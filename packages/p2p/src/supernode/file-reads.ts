@@ -15,25 +15,33 @@ export function createFileReads(files: FileSource, onChanged: () => void): Sourc
     throw error;
   };
 
+  /** The offsets at which a read may end: at most one for each piece of the file. */
+  const stops = new Set<number>();
+  const hasStop = (after: number, upTo: number): boolean => {
+    for (const stop of stops) if (after < stop && stop <= upTo) return true;
+    return false;
+  };
+
   // A file that is overwritten in place changes in the middle of a response, and nothing in the
   // response shows it. The last chunk is therefore held back until the version is checked again.
+  // A read also ends where another one began, so the same applies there.
   async function* checked(
     chunks: AsyncIterable<Uint8Array>,
-    length: number,
+    start: number,
     { file, info }: FileCaller,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
-    let left = length;
+    let at = start;
     try {
       for await (const chunk of chunks) {
-        left -= chunk.length;
-        if (left <= 0) {
+        if (hasStop(at, at + chunk.length)) {
           // A refusal says nothing about the content: a signed URL may expire during the read.
           const now = await files.stat(file, signal);
           if (now.ok && (now.value.version !== info.version || now.value.bytes !== info.bytes)) {
             throw changedError(file.url);
           }
         }
+        at += chunk.length;
         yield chunk;
       }
     } catch (error) {
@@ -46,12 +54,13 @@ export function createFileReads(files: FileSource, onChanged: () => void): Sourc
     if (!isFileCaller(caller) || caller.credential === "") {
       return err(refusal(401, "the source no longer accepts any caller's credentials"));
     }
+    stops.add(range.start).add(range.end);
     const read = await readAnyRange(files, caller, range, signal).catch(rethrow);
     // A refusal would drop the caller, so a temporary one is thrown and the read is retried.
     if (!read.ok && (read.error.status >= 500 || read.error.status === 429)) {
       throw new IoError("unreachable", read.error.message);
     }
-    return read.ok ? ok(checked(read.value, range.end - range.start, caller, signal)) : read;
+    return read.ok ? ok(checked(read.value, range.start, caller, signal)) : read;
   };
 
   return {
