@@ -1140,6 +1140,375 @@ paths:
                 $ref: "#/components/schemas/Errors"
           description: Error.
       security: []
+  /api/v2.0/p2p/preheat/instances:
+    get:
+      description: Requires system permission `preheat-instance:list`.
+      operationId: ListInstances
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: q
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: sort
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    auth_mode:
+                      type: string
+                    default:
+                      type: boolean
+                    description:
+                      type: string
+                    enabled:
+                      type: boolean
+                    endpoint:
+                      type: string
+                    id:
+                      type: integer
+                    insecure:
+                      type: boolean
+                    name:
+                      type: string
+                    setup_timestamp:
+                      type: integer
+                    status:
+                      type: string
+                    vendor:
+                      type: string
+                  required:
+                    - id
+                    - name
+                    - description
+                    - vendor
+                    - endpoint
+                    - auth_mode
+                    - enabled
+                    - default
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires system permission `preheat-instance:create`.
+      operationId: CreateInstance
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                auth_info:
+                  additionalProperties:
+                    maxLength: 4096
+                    type: string
+                  maxProperties: 4
+                  type:
+                    - object
+                    - "null"
+                auth_mode:
+                  maxLength: 255
+                  type: string
+                default:
+                  type:
+                    - boolean
+                    - "null"
+                description:
+                  maxLength: 4096
+                  type: string
+                enabled:
+                  type:
+                    - boolean
+                    - "null"
+                endpoint:
+                  maxLength: 1024
+                  type: string
+                id:
+                  type: integer
+                insecure:
+                  type:
+                    - boolean
+                    - "null"
+                name:
+                  maxLength: 255
+                  type: string
+                vendor:
+                  maxLength: 255
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/p2p/preheat/instances/ping:
+    post:
+      description: Requires system permission `preheat-instance:read`.
+      operationId: PingInstances
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                auth_info:
+                  additionalProperties:
+                    maxLength: 4096
+                    type: string
+                  maxProperties: 4
+                  type:
+                    - object
+                    - "null"
+                auth_mode:
+                  maxLength: 255
+                  type: string
+                default:
+                  type:
+                    - boolean
+                    - "null"
+                description:
+                  maxLength: 4096
+                  type: string
+                enabled:
+                  type:
+                    - boolean
+                    - "null"
+                endpoint:
+                  maxLength: 1024
+                  type: string
+                id:
+                  type: integer
+                insecure:
+                  type:
+                    - boolean
+                    - "null"
+                name:
+                  maxLength: 255
+                  type: string
+                vendor:
+                  maxLength: 255
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/p2p/preheat/instances/{instance}:
+    delete:
+      description: Requires system permission `preheat-instance:delete`.
+      operationId: DeleteInstance
+      parameters:
+        - in: path
+          name: instance
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    get:
+      description: Requires system permission `preheat-instance:read`.
+      operationId: GetInstance
+      parameters:
+        - in: path
+          name: instance
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  auth_mode:
+                    type: string
+                  default:
+                    type: boolean
+                  description:
+                    type: string
+                  enabled:
+                    type: boolean
+                  endpoint:
+                    type: string
+                  id:
+                    type: integer
+                  insecure:
+                    type: boolean
+                  name:
+                    type: string
+                  setup_timestamp:
+                    type: integer
+                  status:
+                    type: string
+                  vendor:
+                    type: string
+                required:
+                  - id
+                  - name
+                  - description
+                  - vendor
+                  - endpoint
+                  - auth_mode
+                  - enabled
+                  - default
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `preheat-instance:update`.
+      operationId: UpdateInstance
+      parameters:
+        - in: path
+          name: instance
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                auth_info:
+                  additionalProperties:
+                    maxLength: 4096
+                    type: string
+                  maxProperties: 4
+                  type:
+                    - object
+                    - "null"
+                auth_mode:
+                  maxLength: 255
+                  type: string
+                default:
+                  type:
+                    - boolean
+                    - "null"
+                description:
+                  maxLength: 4096
+                  type: string
+                enabled:
+                  type:
+                    - boolean
+                    - "null"
+                endpoint:
+                  maxLength: 1024
+                  type: string
+                id:
+                  type: integer
+                insecure:
+                  type:
+                    - boolean
+                    - "null"
+                name:
+                  maxLength: 255
+                  type: string
+                vendor:
+                  maxLength: 255
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/p2p/preheat/providers:
+    get:
+      description: Requires system permission `preheat-instance:list`.
+      operationId: ListProviders
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    id:
+                      type: string
+                    name:
+                      type: string
+                  required:
+                    - id
+                    - name
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/permissions:
     get:
       description: Requires a login.
@@ -3035,6 +3404,749 @@ paths:
         required: true
       responses:
         2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/preheat/policies:
+    get:
+      description: Requires project permission `preheat-policy:list`.
+      operationId: ListPolicies
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: q
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: sort
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    creation_time:
+                      format: date-time
+                      type: string
+                    description:
+                      maxLength: 4096
+                      type: string
+                    enabled:
+                      type: boolean
+                    extra_attrs:
+                      maxLength: 4096
+                      type: string
+                    filters:
+                      maxLength: 4096
+                      type: string
+                    id:
+                      type: integer
+                    name:
+                      maxLength: 255
+                      type: string
+                    project_id:
+                      type: integer
+                    provider_id:
+                      type: integer
+                    provider_name:
+                      type: string
+                    trigger:
+                      maxLength: 4096
+                      type: string
+                    update_time:
+                      format: date-time
+                      type: string
+                  required:
+                    - id
+                    - name
+                    - provider_id
+                    - provider_name
+                    - filters
+                    - trigger
+                    - enabled
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires project permission `preheat-policy:create`.
+      operationId: CreatePolicy
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                description:
+                  maxLength: 4096
+                  type: string
+                enabled:
+                  type:
+                    - boolean
+                    - "null"
+                extra_attrs:
+                  maxLength: 4096
+                  type: string
+                filters:
+                  maxLength: 4096
+                  type: string
+                name:
+                  maxLength: 255
+                  type: string
+                provider_id:
+                  type: integer
+                trigger:
+                  maxLength: 4096
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/preheat/policies/{policy}:
+    delete:
+      description: Requires project permission `preheat-policy:delete`.
+      operationId: DeletePolicy
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    get:
+      description: Requires project permission `preheat-policy:read`.
+      operationId: GetPolicy
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  creation_time:
+                    format: date-time
+                    type: string
+                  description:
+                    maxLength: 4096
+                    type: string
+                  enabled:
+                    type: boolean
+                  extra_attrs:
+                    maxLength: 4096
+                    type: string
+                  filters:
+                    maxLength: 4096
+                    type: string
+                  id:
+                    type: integer
+                  name:
+                    maxLength: 255
+                    type: string
+                  project_id:
+                    type: integer
+                  provider_id:
+                    type: integer
+                  provider_name:
+                    type: string
+                  trigger:
+                    maxLength: 4096
+                    type: string
+                  update_time:
+                    format: date-time
+                    type: string
+                required:
+                  - id
+                  - name
+                  - provider_id
+                  - provider_name
+                  - filters
+                  - trigger
+                  - enabled
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires project permission `preheat-policy:read`.
+      operationId: ManualPreheat
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires project permission `preheat-policy:update`.
+      operationId: UpdatePolicy
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                description:
+                  maxLength: 4096
+                  type: string
+                enabled:
+                  type:
+                    - boolean
+                    - "null"
+                extra_attrs:
+                  maxLength: 4096
+                  type: string
+                filters:
+                  maxLength: 4096
+                  type: string
+                name:
+                  maxLength: 255
+                  type: string
+                provider_id:
+                  type: integer
+                trigger:
+                  maxLength: 4096
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/preheat/policies/{policy}/executions:
+    get:
+      description: Requires project permission `preheat-policy:list`.
+      operationId: ListExecutions
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: q
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: sort
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    end_time:
+                      format: date-time
+                      type: string
+                    id:
+                      type: integer
+                    metrics:
+                      properties:
+                        error_task_count:
+                          type: integer
+                        pending_task_count:
+                          type: integer
+                        running_task_count:
+                          type: integer
+                        stopped_task_count:
+                          type: integer
+                        success_task_count:
+                          type: integer
+                        task_count:
+                          type: integer
+                      required:
+                        - task_count
+                        - success_task_count
+                        - error_task_count
+                      type: object
+                    start_time:
+                      format: date-time
+                      type: string
+                    status:
+                      type: string
+                    status_message:
+                      type: string
+                    trigger:
+                      enum:
+                        - manual
+                        - scheduled
+                        - event_based
+                      type: string
+                    vendor_id:
+                      type: integer
+                    vendor_type:
+                      type: string
+                  required:
+                    - id
+                    - status
+                    - status_message
+                    - trigger
+                    - metrics
+                    - start_time
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/preheat/policies/{policy}/executions/{execution}:
+    get:
+      description: Requires project permission `preheat-policy:read`.
+      operationId: GetExecution
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  end_time:
+                    format: date-time
+                    type: string
+                  id:
+                    type: integer
+                  metrics:
+                    properties:
+                      error_task_count:
+                        type: integer
+                      pending_task_count:
+                        type: integer
+                      running_task_count:
+                        type: integer
+                      stopped_task_count:
+                        type: integer
+                      success_task_count:
+                        type: integer
+                      task_count:
+                        type: integer
+                    required:
+                      - task_count
+                      - success_task_count
+                      - error_task_count
+                    type: object
+                  start_time:
+                    format: date-time
+                    type: string
+                  status:
+                    type: string
+                  status_message:
+                    type: string
+                  trigger:
+                    enum:
+                      - manual
+                      - scheduled
+                      - event_based
+                    type: string
+                  vendor_id:
+                    type: integer
+                  vendor_type:
+                    type: string
+                required:
+                  - id
+                  - status
+                  - status_message
+                  - trigger
+                  - metrics
+                  - start_time
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    patch:
+      description: Requires project permission `preheat-policy:update`.
+      operationId: StopExecution
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                status:
+                  maxLength: 255
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/preheat/policies/{policy}/executions/{execution}/tasks:
+    get:
+      description: Requires project permission `preheat-policy:list`.
+      operationId: ListTasks
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: q
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: sort
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    creation_time:
+                      format: date-time
+                      type: string
+                    end_time:
+                      format: date-time
+                      type: string
+                    execution_id:
+                      type: integer
+                    extra_attrs:
+                      properties:
+                        artifact:
+                          type: string
+                        digest:
+                          type: string
+                        kind:
+                          type: string
+                      required:
+                        - artifact
+                        - digest
+                      type: object
+                    id:
+                      type: integer
+                    run_count:
+                      type: integer
+                    start_time:
+                      format: date-time
+                      type: string
+                    status:
+                      type: string
+                    status_message:
+                      type: string
+                    update_time:
+                      format: date-time
+                      type: string
+                  required:
+                    - id
+                    - status
+                    - status_message
+                    - extra_attrs
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/preheat/policies/{policy}/executions/{execution}/tasks/{task}/logs:
+    get:
+      description: Requires project permission `preheat-policy:read`.
+      operationId: GetPreheatLog
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: task
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/preheat/providers:
+    get:
+      description: Requires project permission `preheat-policy:list`.
+      operationId: ListProvidersUnderProject
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    default:
+                      type: boolean
+                    enabled:
+                      type: boolean
+                    id:
+                      type: integer
+                    provider:
+                      type: string
+                  required:
+                    - id
+                    - provider
+                    - enabled
+                    - default
+                  type: object
+                type: array
           description: Success.
         default:
           content:
@@ -11019,6 +12131,8 @@ paths:
                       type: boolean
                     start_time:
                       format: date-time
+                      type: string
+                    url:
                       type: string
                   required:
                     - digest
