@@ -6,11 +6,25 @@ import { type BlobRequest, inlineBytesMax } from "../wire/messages.ts";
 import type { PublicContent } from "./public-content.ts";
 import type { FoundManifest, ManifestRequest, Refusal, Source } from "./source.ts";
 
-/** Agents match on this text in a supernode's response, so it must not change. */
-export const notAllowedText = "is not in the list of allowed registries";
+/**
+ * With these texts, a 5xx status comes from the supernode itself, and the registry may well be up.
+ * Agents match on them, so they must not change.
+ */
+export const declinedText = {
+  notAllowed: "is not in the list of allowed registries",
+  elsewhere: "pull from it directly",
+  busy: "too many requests: this node already has",
+  tooLarge: "the manifest is too large to relay",
+} as const;
 
-/** With these texts, a 502 means that the supernode will not ask a registry that may well be up. */
-const declinedTexts: readonly string[] = [notAllowedText, "pull from it directly"];
+const declinedTexts: readonly string[] = [
+  ...Object.values(declinedText),
+  // The same in release 0.1.0.
+  "is not among the registries that are read here",
+  "the node has to ask it itself",
+  "questions open already",
+  "ask the registry itself",
+];
 
 /** Returns the answer, or the result of `recall` if the registry is down and that is not null. */
 export async function orDuringOutage<Value>(

@@ -354,3 +354,20 @@ test("a mapping covers Docker Hub's aliases and official images, but no other po
   equal(mapped("R.example"), "m.example/alpine");
   equal(mapped("r.example:5000"), "r.example:5000/alpine");
 });
+
+test("a failing token service is not taken for a registry that needs the password", async (context) => {
+  const credential = `Basic ${Buffer.from("me:secret").toString("base64")}`;
+  const pullCredentialWith = async (scheme: string) => {
+    const registry = await serve(context, (request, response) => {
+      const challenge = `${scheme} realm="http://${request.headers.host}/token"`;
+      if (request.url?.startsWith("/token")) response.writeHead(404).end();
+      else response.writeHead(401, { "www-authenticate": challenge }).end();
+    });
+    const source = open(context);
+    const wanted = { ...wantedAt(registry, Buffer.from("content")), credential };
+    await source.find(wanted, signal);
+    return await source.pullCredential?.(wanted, signal);
+  };
+  equal(await pullCredentialWith("Basic"), null);
+  await rejects(pullCredentialWith("Bearer"), /cannot get a pull token/);
+});

@@ -21,7 +21,7 @@ import {
 import type { BlobRequest } from "../wire/messages.ts";
 import { withCircuitBreaker } from "./circuit-breaker.ts";
 import { isForbiddenAddress } from "./forbidden-addresses.ts";
-import { notAllowedText } from "./outage.ts";
+import { declinedText } from "./outage.ts";
 import {
   isListed,
   type LocationOptions,
@@ -116,7 +116,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       return err(refusal(400, `invalid repository name: ${of.registry}/${of.repository}`));
     for (const name of [of.registry, upstream.registry]) {
       if (options.registries !== null && !isListed(name, options.registries)) {
-        return err(refusal(502, `${name} ${notAllowedText}`));
+        return err(refusal(502, `${name} ${declinedText.notAllowed}`));
       }
     }
     const url = urlOf(location, path);
@@ -145,7 +145,8 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       const login = readLogin(of.credential);
       if (location === null || login === null) return null;
       const token = await tokens.known({ ...tokenScopeOf(location), login, signal });
-      return token?.startsWith("Bearer ") === true ? token : null;
+      if (token !== null) return token.startsWith("Bearer ") ? token : null;
+      throw new IoError("unreachable", `cannot get a pull token from ${of.registry}; try again`);
     },
     manifest: (wanted, signal) => readManifest(ask, wanted, signal),
     close: () => http.close(),

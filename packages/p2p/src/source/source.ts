@@ -58,6 +58,7 @@ export interface Source {
   /**
    * Returns the token for which the source exchanges this client's password, or null if it uses
    * none. The token can only pull from this repository. It is known after the first request.
+   * Throws an IoError if the token service fails.
    */
   pullCredential?(of: Omit<BlobRequest, "digest">, signal: AbortSignal): Promise<string | null>;
   manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<Result<FoundManifest, Refusal>>;

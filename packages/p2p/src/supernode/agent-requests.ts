@@ -5,6 +5,7 @@ import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from
 import { type Digest, parseDigest, verifyDigest } from "@sampan/oci/model";
 import { redactUrl } from "../files/file-request.ts";
 import type { Trust } from "../identity/identity.ts";
+import { declinedText } from "../source/outage.ts";
 import { isLoopbackName } from "../source/registry-location.ts";
 import type { FoundBlob, Refusal, Source } from "../source/source.ts";
 import type { Link } from "../wire/link.ts";
@@ -81,7 +82,7 @@ export class AgentRequests {
       return;
     const open = this.#open.get(link.node) ?? 0;
     if (open >= requestsMax) {
-      const busy = `too many requests: this node already has ${requestsMax} in flight`;
+      const busy = `${declinedText.busy} ${requestsMax} in flight`;
       this.#refuse(link, message, { status: 503, challenge: null, message: busy });
       return;
     }
@@ -197,7 +198,7 @@ export class AgentRequests {
     if (!digest.ok)
       throw new IoError("protocol", `${query.registry} returned no valid manifest digest`);
     if ((content?.length ?? 0) > manifestBytesMax) {
-      const large = `the manifest is too large to relay (${bytes} bytes); pull it from the upstream registry`;
+      const large = `${declinedText.tooLarge} (${bytes} bytes); pull it from the upstream registry`;
       return err({ status: 502, challenge: null, message: large });
     }
     return ok({
@@ -235,6 +236,6 @@ function hostOf(url: string): string {
 }
 
 function elsewhere(registry: string): Refusal {
-  const message = `the supernode cannot reach ${registry} on the agent's machine; pull from it directly`;
+  const message = `the supernode cannot reach ${registry} on the agent's machine; ${declinedText.elsewhere}`;
   return { status: 502, challenge: null, message };
 }

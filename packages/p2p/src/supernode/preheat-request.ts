@@ -96,7 +96,7 @@ export async function prepareTask(
   const isPublic = content.credential === "" || (await source.manifest(anonymous, signal)).ok;
   let credential = isPublic ? "" : content.credential;
   return async () => {
-    // If the token service fails later, the last token stays in use, not the password.
+    // Only a registry without a token service makes nodes receive the password.
     if (!isPublic) credential = (await source.pullCredential?.(content, signal)) ?? credential;
     if (!isCredential(credential)) {
       throw new IoError("protocol", `${registry} issued a token that is too long or not ASCII`);
