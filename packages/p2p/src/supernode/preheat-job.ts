@@ -193,7 +193,7 @@ export class PreheatJob {
       link.send(task);
     } else {
       status.state = "skipped";
-      status.error = "its release cannot preheat; upgrade the node";
+      status.error = "it is a temporary peer of dfget, or its release is too old to preheat";
     }
   }
 

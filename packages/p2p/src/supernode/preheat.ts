@@ -47,7 +47,7 @@ export interface PreheatNodeStatus {
   readonly node: string;
   readonly name: string;
   readonly zone: string;
-  /** A node is skipped if its release cannot preheat or the image lacks its platform. */
+  /** A node is skipped if it is temporary or too old, or if the image lacks its platform. */
   readonly state: Exclude<PreheatState, "pending"> | "skipped";
   readonly bytesDone: number;
   readonly bytesTotal: number;

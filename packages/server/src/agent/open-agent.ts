@@ -37,6 +37,7 @@ export interface AgentDeps {
   readonly keepSupernodes: ((addresses: readonly string[]) => void) | null;
   /** The piece cache's directory, created if it is missing. */
   readonly directory: string;
+  readonly acceptsPreheat: boolean;
 }
 
 /**
@@ -82,7 +83,7 @@ export async function openAgent(
   let address = "";
   const identity = () => member.identity();
   const zone = config.zone ?? "";
-  const features = featuresOf(config);
+  const features = featuresOf(config).filter((name) => name !== "preheat" || parts.acceptsPreheat);
   const introduction = (): Introduction => ({ name: hostname(), address, zone, features });
   const dialer = createDialer(env, identity, introduction);
   const { node, verifier } = identity();

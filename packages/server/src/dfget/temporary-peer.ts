@@ -65,6 +65,8 @@ export async function startTemporaryPeer(
             data: { path: join(directory, "agent"), create: "directory" },
             version,
             join: { addresses: supernodes, token },
+            // Its cache is about to be deleted, and its exit would fail the job.
+            acceptsPreheat: false,
             showReady: ({ listen }) => resolve(formatAddress(listen)),
           },
           until,

@@ -39,6 +39,8 @@ export interface AgentRole {
   readonly version: string;
   /** The supernodes to try in order. Null rejoins the cluster recorded in the data directory. */
   readonly join: { readonly addresses: readonly string[]; readonly token: string | null } | null;
+  /** Defaults to true. */
+  readonly acceptsPreheat?: boolean;
   readonly showReady: (ready: AgentReady) => void;
 }
 
@@ -56,7 +58,7 @@ export async function runAgent(
   role: AgentRole,
   signal: AbortSignal,
 ): Promise<Result<null, string>> {
-  const { config, version } = role;
+  const { acceptsPreheat = true, config, version } = role;
   const closers = new Closers(env.log);
   try {
     const joined = await joinHere(env, role, closers, signal);
@@ -66,7 +68,7 @@ export async function runAgent(
     const keepSupernodes =
       config.supernodes === null ? supernodeListSaver(env, directory.path) : null;
     const parts = { config, member, supernodes, keepSupernodes, directory: directory.pieces };
-    const running = await openAgent(env, parts, closers);
+    const running = await openAgent(env, { ...parts, acceptsPreheat }, closers);
 
     const life = createLife({ stats: () => ({ hasFailed: false }) });
     const background = createBackground(env, life);
