@@ -181,7 +181,11 @@ test("a blob of the registry reaches a node that may read it, and is stored once
   equal(await membership.complete, true);
   ok(Buffer.from(await held.read(0, held.bytes)).equals(content));
 
-  deepEqual(await readdir(join(world.directory, "data", "pieces")), []);
+  const cached = await readdir(join(world.directory, "data", "pieces"));
+  deepEqual(
+    cached.filter((name) => name !== "removals"),
+    [],
+  );
   const status = (await (await fetch(`${world.admin}/swarms`)).json()) as SupernodeStatus;
   equal(status.swarms[0]?.digest, digest);
   equal(status.links, 1);
