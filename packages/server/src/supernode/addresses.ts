@@ -20,6 +20,11 @@ export function listenAddress(config: Config, registry: Address = everywhere): A
 /** Returns the `host:port` for other nodes. `bound` has the actual port. */
 export function advertisedAddress({ supernodeAddress }: Config, bound: Address): string {
   if (supernodeAddress !== null) return formatAddress(supernodeAddress);
+  return addressForOthers(bound);
+}
+
+/** Returns a listener's `host:port`, with this machine's name if it is on all interfaces. */
+export function addressForOthers(bound: Address): string {
   const isEverywhere = ["", "0.0.0.0", "::"].includes(bound.host);
   return formatAddress(isEverywhere ? { host: hostname(), port: bound.port } : bound);
 }

@@ -3,7 +3,8 @@
 import { IoError } from "@sampan/env";
 import type { Preheater, PreheatScope, PreheatStatus } from "@sampan/p2p/supernode";
 import type { PreheatOrder, PreheatProgress, PreheatSwarm } from "@sampan/registry";
-import { type Address, type Config, localUrl } from "../config/config.ts";
+import type { Address, Config } from "../config/config.ts";
+import { addressForOthers } from "./addresses.ts";
 
 export interface ColocatedPreheater {
   readonly preheater: Preheater;
@@ -40,10 +41,13 @@ export function createPreheatSwarm(
   };
 }
 
-/** Returns one of the names under which the supernode knows the local registry (own-names.ts). */
+/**
+ * Returns one of the names under which the supernode knows the local registry (own-names.ts). The
+ * supernode refuses a loopback name from agents on other machines, so that is the last choice.
+ */
 function registryName({ externalUrl, registryNames }: Config, listen: Address): string {
   if (externalUrl !== null) return new URL(externalUrl).host;
-  return registryNames[0] ?? localUrl(listen).slice("http://".length);
+  return registryNames[0] ?? addressForOthers(listen).toLowerCase();
 }
 
 /** The default is all nodes, because the supernode already has its own registry's blobs. */
