@@ -58,9 +58,8 @@ export function addBriefSettings(command: Command, table: SettingsTable): Comman
   command.option("--config <FILE>", "YAML configuration file");
   for (const [name, setting] of Object.entries(table)) {
     const [what = ""] = setting.description.replace(/\.$/, "").split(/; |: |\. (?=[A-Z`])/);
-    const brief = `${what.charAt(0).toLowerCase()}${what.slice(1)}`;
     const usual = `[default: ${defaultOf(setting)}]`;
-    const description = `${brief} ${usual}`.replaceAll("`", "");
+    const description = `${uncapitalize(what)} ${usual}`.replaceAll("`", "");
     command.addOption(new Option(syntaxOf(name, setting), description));
   }
   return command.addHelpText("after", whereToSet);
@@ -152,9 +151,14 @@ function syntaxOf(name: string, { kind }: SettingsTable[string]): string {
 /** Formats a description in the style of the help: lowercase clauses without a final period. */
 function descriptionOf(name: string, setting: SettingsTable[string]): string {
   const clauses = setting.description.replace(/\.$/, "").split(/\. (?=[A-Z`])/);
-  const text = clauses.map((clause) => clause.charAt(0).toLowerCase() + clause.slice(1)).join("; ");
+  const text = clauses.map(uncapitalize).join("; ");
   const otherwise = `[${environmentNameOf(name)}, default: ${defaultOf(setting)}]`;
   return `${text} ${otherwise}`.replaceAll("`", "");
+}
+
+/** Leaves abbreviations such as HTTPS and S3 as they are. */
+function uncapitalize(clause: string): string {
+  return clause.replace(/^[A-Z](?![A-Z\d])/, (letter) => letter.toLowerCase());
 }
 
 function defaultOf(setting: SettingsTable[string]): string | null {
