@@ -38,7 +38,7 @@ export async function jobArgs(
     timeout: timeout * 1e6,
     headers,
   };
-  const name = target.trim().replace(/^docker:\/\//, "");
+  const name = withoutImageScheme(target.trim());
   if (name.includes("://")) {
     rejectUnused({ "--platform": platform }, "for a file");
     const filtered = filteredQueryParam?.join("&");
@@ -62,6 +62,14 @@ export async function jobArgs(
   const wanted = reference?.type === "digest" ? reference.digest : (tag ?? "latest");
   const url = `https://${host}/v2/${repository}/manifests/${wanted}`;
   return { ...common, ...login, type: "image", url, platform: platform?.join(",") };
+}
+
+/** Dragonfly names an image by its manifest's URL. As a file, that would load none of the layers. */
+function withoutImageScheme(target: string): string {
+  const manifestUrl = /^https?:\/\/([^/@]+)\/v2\/([^?#]+)\/manifests\/([^/?#]+)$/;
+  const [, host, repository, reference] = manifestUrl.exec(target) ?? [];
+  if (reference === undefined) return target.replace(/^docker:\/\//, "");
+  return `${host}/${repository}${reference.includes(":") ? "@" : ":"}${reference}`;
 }
 
 function parseHeader(text: string): [name: string, value: string] {
