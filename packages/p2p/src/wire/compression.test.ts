@@ -168,6 +168,19 @@ test("a wait for a CPU lowers the compressor's speed for a few seconds", async (
   assert.ok(compressor.speed > idle * 0.9);
 });
 
+test("a node that waits for a CPU compresses only while it sends little", async () => {
+  let nowMs = 0;
+  const compressor = new Compressor({ ...env, clock: { ...env.clock, monotonic: () => nowMs } });
+  const job = compressor.compress(text);
+  nowMs += 100;
+  await job;
+  assert.notEqual(await compressor.compress(text), null);
+  compressor.count("incompressible", 4_000_000);
+  assert.equal(await compressor.compress(text), null);
+  nowMs += 10_000;
+  assert.notEqual(await compressor.compress(text), null);
+});
+
 test("compression follows the speed of the link", async () => {
   let nowMs = 0;
   let bytesPerMs = 0;

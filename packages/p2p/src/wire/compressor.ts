@@ -28,6 +28,14 @@ const frameWeight = 1 / 16;
 /** The average fades back to the assumption, so that compression is tried again after a busy spell. */
 const halfLifeMs = 1_000;
 
+/** A compressor that is this many times slower than assumed is waiting for a CPU. */
+const starvedFactor = 3;
+/**
+ * On a machine without spare CPU time, compression takes that time from the transfers. It then pays
+ * only if the node sends less than this share of what the compressor can handle.
+ */
+const starvedShareMax = 1 / 16;
+
 /** What happened to a frame on a link that supports compression. */
 export type Outcome = "compressed" | "incompressible" | "fast_link" | "busy";
 
@@ -39,6 +47,8 @@ export class Compressor {
   #jobs = 0;
   #byteMs = assumedByteMs;
   #measuredMs = Number.NEGATIVE_INFINITY;
+  /** Bytes sent on all links, which fade with `halfLifeMs`. */
+  #recent = { bytes: 0, atMs: Number.NEGATIVE_INFINITY };
 
   constructor({ clock, metrics }: Env) {
     this.#clock = clock;
@@ -59,7 +69,7 @@ export class Compressor {
 
   /** Returns null if the content should be sent as it is. It must not change during the call. */
   async compress(content: Uint8Array): Promise<Uint8Array | null> {
-    if (this.#jobs === jobsMax) {
+    if (this.#jobs === jobsMax || this.#isStarved) {
       this.count("busy", content.length);
       return null;
     }
@@ -81,6 +91,18 @@ export class Compressor {
 
   count(outcome: Outcome, bytes: number): void {
     this.#input.add(bytes, { outcome });
+    this.#recent = { bytes: this.#recentBytes + bytes, atMs: this.#clock.monotonic() };
+  }
+
+  get #recentBytes(): number {
+    const { atMs, bytes } = this.#recent;
+    return bytes * 2 ** ((atMs - this.#clock.monotonic()) / halfLifeMs);
+  }
+
+  get #isStarved(): boolean {
+    const { speed } = this;
+    const sentPerMs = (this.#recentBytes * Math.LN2) / halfLifeMs;
+    return speed * starvedFactor < 1 / assumedByteMs && sentPerMs > speed * starvedShareMax;
   }
 
   #measure(bytes: number, startMs: number): void {
