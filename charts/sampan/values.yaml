@@ -48,7 +48,7 @@ registry:
   enabled: true
   # Number of pods. More than one needs `blobs.type: s3` and a store that is not embedded.
   replicas: 1
-  # URL that clients use, such as `https://registry.example.com`; by default from `expose.host`.
+  # URL that clients use, such as `https://registry.example.com`; by default `https://` and `expose.host` behind a route or an Ingress with TLS, else taken from each request.
   externalUrl: ""
   # Networks whose `X-Forwarded-*` headers are trusted; by default the private networks behind an Ingress or route, else none.
   trustedProxies: []
@@ -187,6 +187,17 @@ metrics:
     labels: {}
     # Time between scrapes.
     interval: 30s
+  prometheusRule:
+    # Create a PrometheusRule with Sampan's alerts.
+    enabled: false
+    # Labels by which your Prometheus selects it.
+    labels: {}
+  dashboard:
+    # Create a ConfigMap with the Grafana dashboard.
+    enabled: false
+    # Labels by which Grafana's sidecar finds it.
+    labels:
+      grafana_dashboard: "1"
 
 p2p:
   # Run supernodes, and an agent on every node.

@@ -206,3 +206,12 @@ nodeSelector: {{- include "sampan.stringMap" . | nindent 2 }}
     items: [{key: {{ quote $bundle.key }}, path: ca.crt}]
 {{- end }}
 {{- end }}
+
+{{/* A user's items of `env`, with every value as a string. */}}
+{{- define "sampan.extraEnv" -}}
+{{- range . }}
+{{- $item := deepCopy . }}
+{{- if not (or (kindIs "invalid" .value) (kindIs "string" .value)) }}{{ $_ := set $item "value" (toJson .value) }}{{ end }}
+{{ toYaml (list $item) }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,121 @@
+{{/* The templates that answer a question return "true" or nothing. */}}
+
+{{/* Whether a pod's data directory holds metadata or blobs, and so needs a volume. */}}
+{{- define "sampan.registry.hasVolume" -}}
+{{- if or (eq .Values.store.type "embedded") (eq .Values.blobs.type "filesystem") }}true{{ end }}
+{{- end }}
+
+{{- define "sampan.registry.isProxied" -}}
+{{- if has .Values.expose.type (list "ingress" "route") }}true{{ end }}
+{{- end }}
+
+{{/* The Secret with the certificate for expose.host, or nothing. */}}
+{{- define "sampan.registry.tlsSecret" -}}
+{{- if .Values.expose.tls.certManager.issuer }}{{ include "sampan.name" (list . "registry-tls") }}
+{{- else }}{{ .Values.expose.tls.existingSecret }}
+{{- end }}
+{{- end }}
+
+{{/* The scheme of the pods and the Service. */}}
+{{- define "sampan.registry.scheme" -}}
+{{- if and (include "sampan.registry.tlsSecret" .) (not (include "sampan.registry.isProxied" .)) }}https{{ else }}http{{ end }}
+{{- end }}
+
+{{- define "sampan.registry.port" -}}
+{{- .Values.expose.service.port | default (eq (include "sampan.registry.scheme" .) "https" | ternary 443 80) | int }}
+{{- end }}
+
+{{/* (list SCHEME HOST PORT): a URL, without the port if it is the scheme's default. */}}
+{{- define "sampan.url" -}}
+{{- $port := toString (last .) -}}
+{{ first . }}://{{ index . 1 }}{{ if ne $port (eq (first .) "https" | ternary "443" "80") }}:{{ $port }}{{ end }}
+{{- end }}
+
+{{/* The URL inside the cluster. */}}
+{{- define "sampan.registry.serviceUrl" -}}
+{{- $host := printf "%s.%s.svc" (include "sampan.name" (list . "registry")) .Release.Namespace -}}
+{{- include "sampan.url" (list (include "sampan.registry.scheme" .) $host (include "sampan.registry.port" .)) }}
+{{- end }}
+
+{{/*
+The `externalUrl` setting, or nothing if each request tells the URL. An Ingress without a certificate
+may still be behind a load balancer with one, so only its headers know the scheme.
+*/}}
+{{- define "sampan.registry.externalUrl" -}}
+{{- $expose := .Values.expose -}}
+{{- if .Values.registry.externalUrl }}{{ trimSuffix "/" .Values.registry.externalUrl }}
+{{- else if or (eq $expose.type "route") (and (eq $expose.type "ingress") (include "sampan.registry.tlsSecret" .)) }}https://{{ $expose.host }}
+{{- end }}
+{{- end }}
+
+{{/* The URL outside the cluster, or nothing if the values do not tell it. */}}
+{{- define "sampan.registry.url" -}}
+{{- $expose := .Values.expose -}}
+{{- $port := eq $expose.type "nodePort" | ternary $expose.service.nodePort (include "sampan.registry.port" .) -}}
+{{- if include "sampan.registry.externalUrl" . }}{{ include "sampan.registry.externalUrl" . }}
+{{- else if eq $expose.type "ingress" }}http://{{ $expose.host }}
+{{- else if and $expose.host $port }}{{ include "sampan.url" (list (include "sampan.registry.scheme" .) $expose.host (int $port)) }}
+{{- end }}
+{{- end }}
+
+{{/* The `blobs` setting. */}}
+{{- define "sampan.registry.blobs" -}}
+{{- if eq .Values.blobs.type "s3" }}s3://{{ include "sampan.text" .Values.blobs.s3.bucket }}
+{{- with include "sampan.text" .Values.blobs.s3.prefix | trimAll "/" }}/{{ . }}{{ end }}
+{{- else }}filesystem
+{{- end }}
+{{- end }}
+
+{{/* Where the data is. An upgrade must not change this. */}}
+{{- define "sampan.registry.storage" -}}
+store={{ .Values.store.type }} blobs={{ include "sampan.registry.blobs" . }}
+{{- end }}
+
+{{/* The Secrets for TLS to the store, as YAML with the keys `ca` and `client`. */}}
+{{- define "sampan.registry.storeSecrets" -}}
+{{- if eq .Values.store.type "kv" }}
+{{- $secret := include "sampan.kv.clientSecret" . }}
+{{- toYaml (dict "ca" $secret "client" $secret) }}
+{{- else if eq .Values.store.type "external" }}
+{{- toYaml (dict "ca" .Values.store.external.caSecret "client" .Values.store.external.clientSecret) }}
+{{- end }}
+{{- end }}
+
+{{/* All settings but the secrets, as YAML. */}}
+{{- define "sampan.registry.settings" -}}
+{{- $registry := .Values.registry -}}
+{{- $private := list "10.0.0.0/8" "172.16.0.0/12" "192.168.0.0/16" "100.64.0.0/10" "127.0.0.0/8" "fc00::/7" -}}
+{{- $storeSecrets := include "sampan.registry.storeSecrets" . | fromYaml -}}
+{{- /* Sampan creates the subdirectory with mode 0700, apart from the volume's lost+found. */ -}}
+data: /var/lib/sampan/data
+listen: ":8080"
+adminListen: ":8081"
+insecureListen: true
+logLevel: {{ .Values.logLevel }}
+drainTimeout: {{ int $registry.drainSeconds }}s
+externalUrl: {{ include "sampan.registry.externalUrl" . | quote }}
+trustedProxies: {{ $registry.trustedProxies | default (empty (include "sampan.registry.isProxied" .) | ternary "none" $private) | toJson }}
+{{- if eq (include "sampan.registry.scheme" .) "https" }}
+tlsCertificate: /etc/sampan/tls/tls.crt
+tlsKey: /etc/sampan/tls/tls.key
+{{- end }}
+{{- if eq .Values.store.type "kv" }}
+store: {{ include "sampan.kv.endpoints" . | printf "tikv://%s" | quote }}
+{{- else if eq .Values.store.type "external" }}
+store: {{ quote .Values.store.external.url }}
+{{- else }}
+store: embedded
+{{- end }}
+{{- if $storeSecrets.ca }}
+storeCa: /etc/sampan/store-ca/ca.crt
+{{- end }}
+{{- if $storeSecrets.client }}
+storeCertificate: /etc/sampan/store-client/tls.crt
+storeKey: /etc/sampan/store-client/tls.key
+{{- end }}
+blobs: {{ include "sampan.registry.blobs" . | quote }}
+{{- if eq .Values.blobs.type "s3" }}
+s3Region: {{ quote .Values.blobs.s3.region }}
+s3Endpoint: {{ quote .Values.blobs.s3.endpoint }}
+{{- end }}
+{{- end }}
