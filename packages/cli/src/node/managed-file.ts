@@ -1,6 +1,7 @@
 // Edits another program's configuration file reversibly. Two files are stored next to it: the
 // original (`.before-sampan`) and a copy of what was written (`.sampan-wrote`). If the file no
-// longer matches either, the user has edited it and it is not overwritten.
+// longer matches either, the user has edited it and it is not overwritten. If there was no
+// original, `.sampan-created` has the number of directories that were created for the file.
 
 import {
   chmod,
@@ -14,7 +15,7 @@ import {
   stat,
   writeFile,
 } from "node:fs/promises";
-import { dirname } from "node:path";
+import { dirname, relative, resolve, sep } from "node:path";
 import { errorCode, errorMessage } from "@sampan/env";
 import { CommandFailure } from "../failure.ts";
 
@@ -43,7 +44,13 @@ export async function writeManagedFile({ path, compose }: FilePlan): Promise<boo
     const text = compose(original);
     if (text === found.current && text === found.wrote) return false;
     refuseChanged(path, found);
-    await mkdir(dirname(target), { recursive: true, mode: 0o755 });
+    const first = await mkdir(dirname(resolve(target)), { recursive: true, mode: 0o755 });
+    if (original === null && found.wrote === null) {
+      const levels = first === undefined ? 0 : relative(first, target).split(sep).length;
+      // An interrupted call may have created the directories and recorded them already.
+      const isRecorded = (await readIfThere(createdPath(target))) !== null;
+      if (!isRecorded) await replace(createdPath(target), `${levels}\n`, target);
+    }
     if (original === null) await rm(originalPath(target), { force: true });
     else await replace(originalPath(target), original, target);
     await replace(notePath(target), text, target);
@@ -71,12 +78,28 @@ export async function restoreFile(path: string): Promise<"restored" | "removed" 
     else await replace(target, found.original, target);
     await rm(notePath(target), { force: true });
     await rm(originalPath(target), { force: true });
-    // Container runtimes treat a missing directory like an empty one.
-    if (found.original === null) await rmdir(dirname(target)).catch(() => undefined);
+    if (found.original === null) await removeCreatedDirectories(target);
     return found.original === null ? "removed" : "restored";
   });
 }
 
+/** Removes the directories that were created for the file, as far as they are empty. */
+async function removeCreatedDirectories(path: string): Promise<void> {
+  // Version 0.1.0 left no record. Container runtimes treat a missing directory like an empty one.
+  const levels = Number((await readIfThere(createdPath(path))) ?? 1);
+  await rm(createdPath(path), { force: true });
+  let directory = dirname(resolve(path));
+  try {
+    for (let level = 0; level < levels; level += 1) {
+      await rmdir(directory);
+      directory = dirname(directory);
+    }
+  } catch {
+    // The directory has other files now, so it and its parents stay.
+  }
+}
+
+const createdPath = (path: string): string => `${path}.sampan-created`;
 const notePath = (path: string): string => `${path}.sampan-wrote`;
 const originalPath = (path: string): string => `${path}.before-sampan`;
 

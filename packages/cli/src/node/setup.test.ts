@@ -54,8 +54,35 @@ test("containerd: written once, and gone with --undo", async (context) => {
   equal(await readFile(world.hosts, "utf8"), written);
 
   match((await world.run(...words, "--undo")).out, /^removed /);
-  deepEqual(await readdir(join(world.folder, "certs.d")), []);
+  deepEqual(await readdir(world.folder), ["config.toml"]);
   match((await world.run(...words, "--undo")).out, /^nothing to undo: /);
+});
+
+test("--undo removes only the directories that setup created", async (context) => {
+  for (const existing of ["certs.d", "certs.d/_default"]) {
+    const world = await createWorld(context);
+    await mkdir(join(world.folder, existing), { recursive: true });
+    const before = await readdir(world.folder, { recursive: true });
+    const words = ["containerd", ...configOf(world)];
+    await world.run(...words);
+    await world.run(...words, "--mirror", "127.0.0.1:9");
+    await world.run(...words, "--undo");
+    deepEqual(await readdir(world.folder, { recursive: true }), before);
+  }
+});
+
+test("--until-stopped undoes the change, also that of a killed process", async (context) => {
+  const world = await createWorld(context);
+  const words = ["containerd", ...configOf(world)];
+  await world.run(...words);
+  const terminal = createTestTerminal({ environment: {}, root: world.folder });
+  const ended = main(["agent", "setup", ...words, "--until-stopped"], terminal);
+  await terminal.printed("undone when this process stops");
+  match(await readFile(world.hosts, "utf8"), /127\.0\.0\.1:4001/);
+  terminal.stop();
+  equal(await ended, 0);
+  deepEqual(await readdir(world.folder), ["config.toml"]);
+  match((await world.run(...words, "--until-stopped", "--undo")).err, /--undo.*--until-stopped/);
 });
 
 test("containerd: existing mirrors stay first and are restored byte for byte", async (context) => {

@@ -1,5 +1,6 @@
 // `sampan agent setup ENGINE`: configures a container runtime to use the agent, or undoes that.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { Argument, type Command, InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { parseHostPort, rejectUnused } from "../input.ts";
@@ -31,6 +32,7 @@ export interface RuntimeOptions {
 interface SetupOptions extends RuntimeOptions {
   readonly undo?: boolean;
   readonly dryRun?: boolean;
+  readonly untilStopped?: boolean;
 }
 
 export function addSetup(agent: Command, terminal: Terminal): void {
@@ -50,6 +52,7 @@ export function addSetup(agent: Command, terminal: Terminal): void {
     )
     .option("--undo", "restore the original configuration")
     .option("--dry-run", "show the new file without writing it")
+    .option("--until-stopped", "keep running, and undo the change at Ctrl-C or SIGTERM")
     .addHelpText("after", examples)
     .action(async (name: string, options: SetupOptions) => {
       rejectUnusedOptions(name, options);
@@ -106,12 +109,17 @@ async function setUp(
   options: SetupOptions,
 ): Promise<void> {
   const request = setupRequestOf(terminal, options);
+  if (options.untilStopped === true) {
+    rejectUnused({ "--undo": options.undo, "--dry-run": options.dryRun }, "with --until-stopped");
+  }
   if (options.undo === true) {
     const flags = { "--dry-run": options.dryRun, "--registry": options.registry };
     rejectUnused(flags, "with --undo, which restores the whole file");
     await undo(terminal, await runtime.managedFiles(request));
     return;
   }
+  // The handlers are installed before the write, so that an early signal is undone too.
+  const stop = options.untilStopped === true ? terminal.stopSignal() : null;
   const { file, notes } = await runtime.plan(request);
   if (file !== null && options.dryRun === true) {
     const text = Buffer.from(await composeFile(file), "latin1").toString();
@@ -122,7 +130,14 @@ async function setUp(
   }
   terminal.out(`${notes.join("\n")}\n`);
   if (file === null) throw new CommandFailure("nothing was written");
+  if (stop === null) return;
+  terminal.out("\nThe change is undone when this process stops.\n");
+  // Signal handlers alone do not keep a process running, but a timer does.
+  while (!stop.aborted) await sleep(dayMs, null, { signal: stop }).catch(() => undefined);
+  await undo(terminal, [file.path]);
 }
+
+const dayMs = 86_400_000;
 
 async function undo(terminal: Terminal, places: readonly string[]): Promise<void> {
   let found = false;
