@@ -1,5 +1,6 @@
-// `sampan supernode token`: creates a join token for new nodes.
+// `sampan supernode`: creates join tokens for new nodes, and the keys of a new cluster.
 
+import { errorMessage } from "@sampan/env";
 import { type SettingsTable, settings } from "@sampan/server/config";
 import type { Command } from "commander";
 import { parseWholeUnits } from "../admin/client/times.ts";
@@ -33,6 +34,17 @@ export function addSupernode(program: Command, terminal: Terminal): void {
     .action((options: TokenOptions) => printToken(terminal, options));
   addBriefSettings(token, tokenSettings);
   token.addHelpText("after", examples);
+  supernode
+    .command("keys")
+    .summary("create the keys of a new P2P cluster")
+    .description(
+      "Create the keys of a new P2P cluster. Give the directory to every supernode with " +
+        "--cluster-keys. Nodes that have its authority.crt and join.key can join at any time " +
+        "with --join-keys.",
+    )
+    .argument("<DIR>", "a new or empty directory")
+    .addHelpText("after", "\nExamples:\n  sampan supernode keys ./p2p-keys")
+    .action((directory: string) => createKeys(terminal, directory));
   addCache(supernode, terminal, "supernode");
 }
 
@@ -46,6 +58,7 @@ For production setups and multiple supernodes, see docs/guides/peers.md.`;
 
 const tokenSettings = {
   data: { ...settings.data, description: "The supernode's data directory." },
+  clusterKeys: settings.clusterKeys,
   supernodeAddress: {
     ...settings.supernodeAddress,
     description: "Address at which nodes reach the supernode.",
@@ -61,6 +74,19 @@ Examples:
   sampan supernode token --hours 1 --supernode-address s1.example.com:8002`;
 
 type TokenOptions = SettingsOptions & { readonly hours: string; readonly json?: boolean };
+
+async function createKeys(terminal: Terminal, directory: string): Promise<void> {
+  const { createNodeEnv } = await import("@sampan/env/node");
+  const { createClusterKeys } = await import("@sampan/server/roles/join-token");
+  const env = createNodeEnv({ service: "supernode", log: { level: "error", format: "pretty" } });
+  const isCreated = await createClusterKeys(env, directory).catch((error: unknown) => {
+    throw new CommandFailure(errorMessage(error));
+  });
+  if (!isCreated) {
+    throw new CommandFailure(`cannot create keys in ${directory}: it is not empty; choose another`);
+  }
+  terminal.out(`created the keys of a new P2P cluster in ${directory}; keep them secret\n`);
+}
 
 async function printToken(terminal: Terminal, options: TokenOptions): Promise<void> {
   const hours = Number(options.hours) || parseWholeUnits(options.hours, "h");

@@ -15,6 +15,8 @@ export interface Joining {
   readonly addresses: readonly string[];
   /** Null if the node has already joined. */
   readonly token: string | null;
+  /** A directory of join keys, which replace the token. */
+  readonly joinKeys?: string | undefined;
 }
 
 export interface AgentProcessOptions {

@@ -4,12 +4,16 @@ import { localUrl } from "@sampan/server/config";
 import type { AgentReady } from "@sampan/server/roles/agent";
 import type { Command } from "commander";
 import { type AgentSettingsOptions, addAgentSettings } from "../host/settings-options.ts";
-import { parseHostPort } from "../input.ts";
+import { parseHostPort, rejectUnused } from "../input.ts";
 import { programName } from "../program-name.ts";
 import type { Terminal } from "../terminal.ts";
 import { runAgentProcess } from "./agent-process.ts";
 
-type JoinOptions = AgentSettingsOptions & { readonly token?: string; readonly joinOnly?: boolean };
+type JoinOptions = AgentSettingsOptions & {
+  readonly token?: string;
+  readonly joinKeys?: string;
+  readonly joinOnly?: boolean;
+};
 
 export function addJoin(agent: Command, terminal: Terminal): void {
   const join = agent
@@ -26,14 +30,21 @@ export function addJoin(agent: Command, terminal: Terminal): void {
         "complete command.",
     )
     .option("--token <TOKEN>", "join token; needed only the first time")
+    .option(
+      "--join-keys <DIR>",
+      "join with the cluster's authority.crt and join.key, which never expire, instead of a " +
+        "token; waits for a supernode",
+    )
     .option("--join-only", "exit after joining; start the agent later with sampan serve agent")
     .addHelpText("after", examples)
     .action((addresses: readonly string[], options: JoinOptions) => {
       const program = programName(terminal);
+      const { joinKeys } = options;
+      if (joinKeys !== undefined) rejectUnused({ "--token": options.token }, "with --join-keys");
       const token =
         options.token?.trim() ?? (terminal.environment["SAMPAN_JOIN_TOKEN"]?.trim() || null);
       return runAgentProcess(terminal, options, {
-        join: { addresses, token },
+        join: { addresses, token, joinKeys },
         joinOnly: options.joinOnly === true,
         showJoined: ({ dataDirectory, node }) => {
           const next = `start the agent with: ${program} serve agent --data ${dataDirectory}`;

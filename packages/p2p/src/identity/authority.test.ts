@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { chmod, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -6,8 +7,8 @@ import { type TestContext, test } from "node:test";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { computeDigest } from "@sampan/oci/model";
-import { certificateLifeMs, openCluster } from "./authority.ts";
-import { nodeIdOf, publicKeyBytes, readCertificate } from "./certificate.ts";
+import { certificateLifeMs, openCluster, openExistingCluster } from "./authority.ts";
+import { isIssuedBy, nodeIdOf, publicKeyBytes, readCertificate } from "./certificate.ts";
 import { createNodeKey, type KeyPair, writeJoin } from "./node-key.ts";
 import { createTestCluster, type TestClusterOptions } from "./testing/test-cluster.ts";
 
@@ -83,6 +84,20 @@ test("a cluster with a missing or invalid file is rejected, not recreated", asyn
   await writeFile(path, sound);
   await chmod(path, 0o400);
   await openCluster(env, directory);
+});
+
+test("a CA with another tool's name and key identifier issues valid certificates", async (context) => {
+  const { directory } = await clusterFor(context);
+  const openWithCa = (constraints: string) => {
+    const request =
+      "req -x509 -config /dev/null -subj /CN=other -key authority.key -out authority.crt";
+    const extensions = `-addext subjectKeyIdentifier=hash -addext basicConstraints=${constraints}`;
+    execFileSync("openssl", `${request} ${extensions}`.split(" "), { cwd: directory });
+    return openExistingCluster(env, directory, join(dirname(directory), "evictions"));
+  };
+  const { authority, certificate } = (await openWithCa("CA:TRUE")).identity();
+  assert.ok(isIssuedBy(new X509Certificate(certificate), new X509Certificate(authority)));
+  await assert.rejects(openWithCa("CA:FALSE"), /authority.crt is not a self-signed CA/);
 });
 
 test("a joining node always gets an agent certificate", async (context) => {

@@ -3,13 +3,14 @@
 // eviction list ever changes.
 
 import { generateKeyPair, type KeyObject, X509Certificate } from "node:crypto";
+import { mkdir } from "node:fs/promises";
 import { promisify } from "node:util";
 import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import type { MessageOf, NodeId } from "../wire/messages.ts";
-import { fingerprintOf, nodeIdOf, publicKeyBytes } from "./certificate.ts";
+import { fingerprintOf, isIssuedBy, nodeIdOf, publicKeyBytes } from "./certificate.ts";
 import { evictionReason, readEvicted } from "./evictions.ts";
 import type { NodeIdentity, Registrar, Signer, Verifier } from "./identity.ts";
-import { type JoinToken, tokenFault, writeJoinToken } from "./join-token.ts";
+import { type JoinToken, joinKeyBytes, tokenFault, writeJoinToken } from "./join-token.ts";
 import { createDirectory, type Files, readFiles } from "./key-files.ts";
 import {
   createNodeKey,
@@ -28,7 +29,6 @@ export const renewalShare = 2 / 3;
 const backdatedMs = 3_600_000;
 /** Poll interval of the eviction list. */
 const evictionPollMs = 1_000;
-const joinKeyBytes = 32;
 const authorityLifeMs = 10 * 365 * 24 * 3_600_000;
 
 export interface Cluster extends Registrar {
@@ -53,17 +53,44 @@ type ClusterFiles = Files<(typeof fileNames)[number]>;
  * `incomplete` or `corrupt`, without changing anything, if its files are invalid.
  */
 export async function openCluster(env: Env, directory: string): Promise<Cluster> {
-  const { writeCertificate } = await import("./certificate-writer.ts");
   let files = await readCluster(directory);
   if (files === null) {
-    const drawn = await drawCluster(env, writeCertificate);
+    const drawn = await drawCluster(env);
     const made = await createDirectory(env, directory, drawn);
     if (made) env.log.info("created a new P2P cluster", { directory });
     files = made ? drawn : await readCluster(directory);
   }
   if (files === null)
     throw new IoError("incomplete", `cannot create a cluster in ${directory}: it is not empty`);
-  const keys = readClusterKeys(directory, files);
+  return await openWith(env, readClusterKeys(directory, files), directory);
+}
+
+/**
+ * Opens the cluster whose keys are in `keys`, which may be read-only, and never creates one. The
+ * eviction list is in `directory`. Throws IoError `incomplete`, `corrupt` or `io`.
+ */
+export async function openExistingCluster(
+  env: Env,
+  keys: string,
+  directory: string,
+): Promise<Cluster> {
+  const files = await readFiles(keys, fileNames);
+  if (files === null) {
+    const next = "correct --cluster-keys, or create them with `sampan supernode keys DIR`";
+    throw new IoError("incomplete", `${keys} has no cluster keys: ${next}`);
+  }
+  const read = readClusterKeys(keys, files);
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  return await openWith(env, read, directory);
+}
+
+/** Writes the keys of a new cluster. Returns false, and writes nothing, if `directory` has files. */
+export async function createClusterKeys(env: Env, directory: string): Promise<boolean> {
+  return await createDirectory(env, directory, await drawCluster(env));
+}
+
+async function openWith(env: Env, keys: ClusterKeys, directory: string): Promise<Cluster> {
+  const { writeCertificate } = await import("./certificate-writer.ts");
   const evicted = await readEvicted(directory);
   const ownKey = await createNodeKey();
   return new OpenCluster(env, { ...keys, writeCertificate, ownKey, directory, evicted });
@@ -81,7 +108,8 @@ async function readCluster(directory: string): Promise<ClusterFiles | null> {
 
 type WriteCertificate = typeof import("./certificate-writer.ts").writeCertificate;
 
-async function drawCluster(env: Env, writeCertificate: WriteCertificate): Promise<ClusterFiles> {
+async function drawCluster(env: Env): Promise<ClusterFiles> {
+  const { writeCertificate } = await import("./certificate-writer.ts");
   const authority = await createNodeKey();
   const signing = await promisify(generateKeyPair)("ed25519");
   const now = env.clock.now();
@@ -131,6 +159,10 @@ function keyFault(keys: Omit<ClusterKeys, "authorityPem">): string | null {
   const { authority, certificate, signingKey, joinKey } = keys;
   if (!certificate.checkPrivateKey(authority.privateKey)) {
     return "authority.key does not match authority.crt";
+  }
+  if (authority.publicKey.asymmetricKeyType !== "ec") return "authority.key is not an ECDSA key";
+  if (!certificate.ca || !isIssuedBy(certificate, certificate)) {
+    return "authority.crt is not a self-signed CA certificate";
   }
   const isSigningKey = signingKey.publicKey.asymmetricKeyType === "ed25519";
   if (!isSigningKey) return "signing.key is not an Ed25519 key";
@@ -253,11 +285,11 @@ class OpenCluster implements Cluster {
   }
 
   #certify(publicKey: KeyObject, role: NodeIdentity["role"]): string {
-    const { authority, writeCertificate } = this.#deps;
+    const { authority, certificate, writeCertificate } = this.#deps;
     const now = this.#env.clock.now();
     return writeCertificate(this.#env.random, {
       subject: [role, nodeIdOf(publicKeyBytes(publicKey))],
-      issuer: ["authority", nodeIdOf(publicKeyBytes(authority.publicKey))],
+      issuer: certificate,
       fromMs: now - backdatedMs,
       untilMs: now + certificateLifeMs,
       publicKey,

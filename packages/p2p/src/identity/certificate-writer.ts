@@ -1,7 +1,7 @@
 // Writes X.509 certificates (RFC 5280), which Node can only read. It is loaded only where certificates
 // are issued, because the ASN.1 library would waste memory on other agents.
 
-import { createHash, type KeyObject, sign } from "node:crypto";
+import { createHash, type KeyObject, sign, X509Certificate } from "node:crypto";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import * as x509 from "@peculiar/asn1-x509";
 import type { Random } from "@sampan/env";
@@ -10,7 +10,8 @@ import { organisation, publicKeyBytes } from "./certificate.ts";
 export interface CertificateOptions {
   /** Organisational unit and common name. The organisation is fixed. */
   readonly subject: readonly [unit: string, name: string];
-  readonly issuer: readonly [unit: string, name: string];
+  /** The issuer's name, or its certificate, which another tool may have made. */
+  readonly issuer: readonly [unit: string, name: string] | X509Certificate;
   /** Start and end of validity, in milliseconds since the epoch. */
   readonly fromMs: number;
   readonly untilMs: number;
@@ -29,11 +30,12 @@ export const commonName = "2.5.4.3";
 /** Returns the certificate as PEM. */
 export function writeCertificate(random: Random, options: CertificateOptions): string {
   const signatureAlgorithm = new x509.AlgorithmIdentifier({ algorithm: ecdsaWithSha256 });
+  const issuer = issuerOf(options);
   const tbsCertificate = new x509.TBSCertificate({
     version: x509.Version.v3,
     serialNumber: serialNumber(random),
     signature: signatureAlgorithm,
-    issuer: nameOf(options.issuer),
+    issuer: issuer.name,
     validity: new x509.Validity({
       notBefore: new Date(options.fromMs),
       notAfter: new Date(options.untilMs),
@@ -42,7 +44,7 @@ export function writeCertificate(random: Random, options: CertificateOptions): s
     subjectPublicKeyInfo: keyInfo(options.publicKey),
     extensions: new x509.Extensions([
       ...(options.use === "authority" ? authorityUse() : nodeUse()),
-      ...keyIdentifiers(options),
+      ...keyIdentifiers(options.publicKey, issuer.keyId),
     ]),
   });
   return signCertificate(tbsCertificate, options.issuerKeys.privateKey);
@@ -65,6 +67,22 @@ export function serialNumber(random: Random): ArrayBuffer {
   const number = Uint8Array.from(random.bytes(16));
   number[0] = ((number[0] ?? 0) & 0x7f) | 0x40;
   return number.buffer;
+}
+
+interface Issuer {
+  readonly name: x509.Name;
+  readonly keyId: ArrayBuffer;
+}
+
+/** OpenSSL finds an issuer only if the name and the key identifier match its certificate. */
+function issuerOf({ issuer, issuerKeys }: CertificateOptions): Issuer {
+  const keyId = keyIdentifier(issuerKeys.publicKey);
+  if (!(issuer instanceof X509Certificate)) return { name: nameOf(issuer), keyId };
+  const { extensions, subject } = AsnConvert.parse(issuer.raw, x509.Certificate).tbsCertificate;
+  const stated = extensions?.find(({ extnID }) => extnID === x509.id_ce_subjectKeyIdentifier);
+  if (stated === undefined) return { name: subject, keyId };
+  const { buffer } = AsnConvert.parse(stated.extnValue, x509.SubjectKeyIdentifier);
+  return { name: subject, keyId: buffer };
 }
 
 function nameOf([unit, name]: CertificateOptions["subject"]): x509.Name {
@@ -100,10 +118,10 @@ function nodeUse(): x509.Extension[] {
 }
 
 /** TLS does not need these, but strict certificate validators do. */
-function keyIdentifiers({ publicKey, issuerKeys }: CertificateOptions): x509.Extension[] {
+function keyIdentifiers(publicKey: KeyObject, issuerKeyId: ArrayBuffer): x509.Extension[] {
   const own = new x509.SubjectKeyIdentifier(keyIdentifier(publicKey));
   const issuer = new x509.AuthorityKeyIdentifier({
-    keyIdentifier: new x509.KeyIdentifier(keyIdentifier(issuerKeys.publicKey)),
+    keyIdentifier: new x509.KeyIdentifier(issuerKeyId),
   });
   return [
     extension(x509.id_ce_subjectKeyIdentifier, own, { critical: false }),

@@ -1,6 +1,6 @@
 // Public API for cluster identities, tickets and signatures.
 
-export { type Cluster, openCluster } from "./authority.ts";
+export { type Cluster, createClusterKeys, openCluster, openExistingCluster } from "./authority.ts";
 export { nodeIdOf } from "./certificate.ts";
 export { evictNode, isNodeId, readEvicted, readmitNode } from "./evictions.ts";
 export * from "./identity.ts";

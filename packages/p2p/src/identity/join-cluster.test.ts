@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readdir, rm, stat } from "node:fs/promises";
+import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { Env } from "@sampan/env";
@@ -102,6 +102,46 @@ test("a node with a token of another cluster moves there, with the same key", as
   const moved = await joinAt(second);
   assert.equal(moved.node, before.node);
   assert.equal(moved.authority, second.cluster.identity().authority);
+});
+
+test("join keys admit a node after its certificate expired, and to a new cluster", async (context) => {
+  let byMs = -100 * 24 * hourMs;
+  const world = { ...env, clock: { ...env.clock, now: () => env.clock.now() + byMs } };
+  const first = await homeFor(context, world);
+  const directory = first.agentDirectory;
+  const options = { token: null, joinKeys: first.directory, directory };
+  const old = await joinCluster(world, { ...options, address: first.server.address });
+  const expired = old.identity();
+
+  byMs = 0;
+  const { cluster } = first;
+  const server = await serveLinks(env, { identity: () => cluster.identity(), registrar: cluster });
+  context.after(() => server.close());
+  const restarted = await joinCluster(env, { ...options, address: server.address });
+  assert.equal(restarted.identity().node, expired.node);
+  assert.ok(restarted.identity().expiresMs > env.clock.now());
+
+  // A process that kept running through the outage joins again too.
+  const abort = new AbortController();
+  const running = old.run(() => [server.address], abort.signal);
+  while (old.identity() === expired) await env.clock.sleep(1);
+  abort.abort();
+  await running;
+  assert.ok(old.identity().expiresMs > env.clock.now());
+
+  const second = await homeFor(context);
+  const there = { ...options, joinKeys: second.directory, address: second.server.address };
+  const moved = await joinCluster(env, there);
+  assert.equal(moved.identity().authority, second.cluster.identity().authority);
+});
+
+test("missing and damaged join keys are reported", async (context) => {
+  const home = await homeFor(context);
+  const options = { address: home.server.address, token: null, directory: home.agentDirectory };
+  const joinWith = (joinKeys: string) => joinCluster(env, { ...options, joinKeys });
+  await assert.rejects(joinWith(join(home.directory, "none")), /has no join keys: copy/);
+  await writeFile(join(home.directory, "join.key"), "short");
+  await assert.rejects(joinWith(home.directory), /invalid join keys .* must contain 32 bytes/);
 });
 
 test("a node renews its certificate in time, at another supernode if its own is gone", async (context) => {

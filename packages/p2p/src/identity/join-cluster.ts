@@ -17,6 +17,7 @@ import { createDialer } from "../wire/tls-link.ts";
 import { certificateLifeMs, renewalShare } from "./authority.ts";
 import { fingerprintOf, isIssuedBy, publicKeyBytes, readCertificate } from "./certificate.ts";
 import type { NodeIdentity } from "./identity.ts";
+import { tokenFromJoinKeys } from "./join-keys.ts";
 import { type ReadToken, readJoinToken } from "./join-token.ts";
 import { readFiles, replaceFiles } from "./key-files.ts";
 import {
@@ -33,6 +34,8 @@ export interface JoinOptions {
   readonly address: string;
   /** Required for the first join, and again if the certificate has expired. */
   readonly token: string | null;
+  /** A directory of join keys (join-keys.ts), which replace the token. */
+  readonly joinKeys?: string | undefined;
   readonly directory: string;
 }
 
@@ -62,7 +65,9 @@ export async function joinCluster(
 ): Promise<ClusterMember> {
   const key = await openKey(options.directory);
   const saved = await readSavedIdentity(options.directory, key);
-  const token = options.token === null || options.token === "" ? null : options.token;
+  const { joinKeys } = options;
+  const token =
+    joinKeys === undefined ? options.token || null : await tokenFromJoinKeys(env, joinKeys);
   const identity =
     usable(env, saved, token) ?? (await join(env, { ...options, token, key }, signal));
   return new Member(env, { ...options, key, identity });
@@ -158,7 +163,7 @@ export function identityOf(key: KeyPair, joined: MessageOf<"joined">): NodeIdent
   };
 }
 
-interface MemberDeps {
+interface MemberDeps extends Pick<JoinOptions, "joinKeys"> {
   readonly directory: string;
   readonly key: KeyPair;
   readonly identity: NodeIdentity;
@@ -218,7 +223,12 @@ class Member implements ClusterMember {
   }
 
   async #renew(address: string, signal: AbortSignal): Promise<NodeIdentity> {
-    const { directory, key } = this.#deps;
+    const { directory, joinKeys, key } = this.#deps;
+    // An expired certificate cannot open a link, so the node has to join again.
+    if (joinKeys !== undefined && this.#identity.expiresMs < this.#env.clock.now()) {
+      const token = await tokenFromJoinKeys(this.#env, joinKeys);
+      return await join(this.#env, { address, directory, key, token }, signal);
+    }
     const introduction = { name: hostname(), address: "", zone: "" };
     const dialer = createDialer(
       this.#env,

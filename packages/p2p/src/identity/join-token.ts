@@ -14,6 +14,9 @@ import { clockSkewMs } from "./identity.ts";
 
 export type JoinToken = string;
 
+/** The size of join.key, which has no other use than the MAC of tokens. */
+export const joinKeyBytes = 32;
+
 const prefix = "join_";
 const expiresBytes = 6;
 const nonceBytes = 8;

@@ -269,6 +269,12 @@ export const settings = {
       "Other supernodes of the cluster. One running supernode is enough to discover the rest. " +
       "All need a copy of the same `cluster` directory.",
   }),
+  clusterKeys: optional(directory, {
+    absent: "`cluster` in the data directory, created at the first start",
+    description:
+      "Directory with the P2P cluster's keys. It can be read-only, such as a mounted secret. " +
+      "`sampan supernode keys` creates one.",
+  }),
   peerCompression: setting(toggle, {
     default: "true",
     description:

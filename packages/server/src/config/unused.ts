@@ -9,6 +9,7 @@ import type { ConfigOf, SettingsTable } from "./table.ts";
 const supernodeNames: readonly SettingName[] = [
   "supernodeAddress",
   "supernodes",
+  "clusterKeys",
   "peerCompression",
   "supernodeCache",
   "sources",

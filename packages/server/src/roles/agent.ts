@@ -38,7 +38,9 @@ export interface AgentRole {
   /** The version of Sampan. */
   readonly version: string;
   /** The supernodes to try in order. Null rejoins the cluster recorded in the data directory. */
-  readonly join: { readonly addresses: readonly string[]; readonly token: string | null } | null;
+  readonly join:
+    | (Pick<JoinOptions, "token" | "joinKeys"> & { readonly addresses: readonly string[] })
+    | null;
   /** Defaults to true. */
   readonly acceptsPreheat?: boolean;
   readonly showReady: (ready: AgentReady) => void;
@@ -148,8 +150,10 @@ async function joinHere(
         "`sampan supernode token` prints on the supernode's machine",
     );
   }
-  const options = { token: asked?.token ?? null, directory: directory.cluster };
-  const member = await joinAtFirst(env, asked?.addresses ?? known, options, signal);
+  const joinKeys = asked?.joinKeys;
+  const options = { token: asked?.token ?? null, joinKeys, directory: directory.cluster };
+  const join = joinKeys === undefined ? joinAtFirst : joinWhenReachable;
+  const member = await join(env, asked?.addresses ?? known, options, signal);
   if (asked !== null) await saveSupernodeList(directory.path, supernodes);
   return ok({ directory, member, supernodes });
 }
@@ -172,6 +176,35 @@ async function joinAtFirst(
       reason: errorMessage(error),
     });
     return await joinAtFirst(env, others, options, signal);
+  }
+}
+
+const joinRetryMs = 2_000;
+
+/**
+ * Retries until a supernode of the cluster responds. A node with join keys starts unattended, often
+ * before its supernodes, or while those of an earlier installation still run.
+ */
+async function joinWhenReachable(
+  env: NodeEnv,
+  addresses: readonly string[],
+  options: Omit<JoinOptions, "address">,
+  signal: AbortSignal,
+): Promise<ClusterMember> {
+  const logged = new Map<string, string>();
+  for (;;) {
+    for (const address of addresses) {
+      try {
+        return await joinCluster(env, { ...options, address }, signal);
+      } catch (error) {
+        const code = errorCode(error);
+        if (signal.aborted || (code !== "unreachable" && code !== "untrusted")) throw error;
+        const reason = errorMessage(error);
+        if (logged.get(address) !== reason) env.log.warn("cannot join yet; will retry", { reason });
+        logged.set(address, reason);
+      }
+    }
+    await env.clock.sleep(joinRetryMs, signal);
   }
 }
 

@@ -2,10 +2,12 @@
 // supernode may be running.
 
 import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
-import { openCluster } from "@sampan/p2p/identity";
+import { openExistingCluster } from "@sampan/p2p/identity";
 import { type Config, formatAddress } from "../config/config.ts";
 import { readAdvertisedAddress } from "../supernode/advertised-address.ts";
 import { findClusterKeys } from "../supernode/cluster-keys.ts";
+
+export { createClusterKeys } from "@sampan/p2p/identity";
 
 export interface JoinTokenOptions {
   readonly config: Config;
@@ -29,7 +31,8 @@ export async function createJoinToken(
   try {
     const directory = await findClusterKeys(dataDirectory);
     if (!directory.ok) return directory;
-    const cluster = await openCluster(env, directory.value);
+    const keys = config.clusterKeys ?? directory.value;
+    const cluster = await openExistingCluster(env, keys, directory.value);
     const { supernodeAddress: given } = config;
     const address =
       given === null ? await readAdvertisedAddress(dataDirectory) : formatAddress(given);

@@ -3,7 +3,7 @@
 import { hostname } from "node:os";
 import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { parseAddress } from "@sampan/env/parse";
-import { openCluster } from "@sampan/p2p/identity";
+import { openCluster, openExistingCluster } from "@sampan/p2p/identity";
 import type { PieceStore } from "@sampan/p2p/pieces";
 import {
   createOriginLimit,
@@ -69,7 +69,10 @@ export async function openSupernode(
   closers: Closers,
 ): Promise<RunningSupernode> {
   const { compose, config, directory } = parts;
-  const cluster = await openCluster(env, directory.cluster);
+  const cluster =
+    config.clusterKeys === null
+      ? await openCluster(env, directory.cluster)
+      : await openExistingCluster(env, config.clusterKeys, directory.cluster);
   const cacheOptions = { config, directory: directory.pieces, bytesMax: config.supernodeCache };
   const { followRemovals, pieces, publicContent } = await openNodeCache(env, cacheOptions, closers);
   const originLimit = createOriginLimit(env.clock, config.originLimit);
