@@ -85,7 +85,7 @@ export async function prepare(need: PreparedNeed): Promise<void> {
   console.log(`prepared ${need.command} in ${Math.round((Date.now() - start) / 1000)} s`);
 }
 
-function cacheFolder(): string {
+export function cacheFolder(): string {
   const cache = process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache");
   return join(cache, "sampan", "clients");
 }
