@@ -96,7 +96,7 @@ test("a password on the command line is refused with the place where it goes", a
     match(err, expected);
     ok(!err.includes("hunter2"), "the password is shown");
   };
-  const places = /in SAMPAN_ADMIN_PASSWORD, or as adminPassword in the --config file\n$/;
+  const places = /in SAMPAN_ADMIN_PASSWORD, or in a file with --admin-password-file\n$/;
   await check("up --admin-password hunter2-hunter2", places);
   await check("up --admin-password=hunter2", places);
   await check("up --admin-password", places);

@@ -21,6 +21,7 @@ repeated below:
 - \`--url URL\` (\`SAMPAN_URL\`) selects the server. The default is the server of the last login, or
   \`http://127.0.0.1:8080\`.
 - \`--user NAME\` (\`SAMPAN_USER\`) with \`--password-stdin\` or \`SAMPAN_PASSWORD\` sets the credentials.
+  \`SAMPAN_PASSWORD_FILE\` names a file that contains the password.
   Without a password, the login saved by \`sampan login\`, docker or podman is used.
 
 The exit code is 0 on success, 1 on failure and 2 for invalid usage. \`up\` and \`serve\` accept every

@@ -96,7 +96,7 @@ async function askCredentials(
   }
   const typed = named ?? (await terminal.ask(`User at ${url} [admin]: `, "text"));
   const user = typed === null ? null : typed.trim() || "admin";
-  const given = environmentPassword(terminal) ?? {
+  const given = (await environmentPassword(terminal)) ?? {
     password: (await terminal.ask("Password: ", "secret")) ?? "",
   };
   if (user !== null && given.password !== "") return { user, ...given };

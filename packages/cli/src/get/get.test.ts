@@ -87,9 +87,9 @@ test("invalid usage names the flag or variable, and not a secret", async (t) => 
   }
 });
 
-test("a flag overrides its variable, and only a named agent is required", () => {
+test("a flag overrides its variable, and only a named agent is required", async () => {
   const variables = { DFGET_TIMEOUT: "1m", DFGET_RATE_LIMIT: "2M/s", DFGET_STORAGE_REGION: "eu" };
-  const request = readRequest("s3://bucket/key", { timeout: "0" }, variables);
+  const request = await readRequest("s3://bucket/key", { timeout: "0" }, variables);
   assert.deepEqual([request.timeoutMs, request.rate, request.s3.region], [null, 2 ** 21, "eu"]);
   assert.deepEqual(request.agent, { address: "127.0.0.1:4001", required: false });
 });

@@ -42,6 +42,7 @@ export function defineGet(command: Command, terminal: Terminal, name: string): C
       .option("--agent <ADDRESS>", "HOST:PORT of the agent, or off (default: 127.0.0.1:4001)")
       .option("--supernode <ADDRESS>", "HOST:PORT to join if there is no agent; repeatable", append)
       .option("--token <TOKEN>", "join token for --supernode [SAMPAN_JOIN_TOKEN]")
+      .option("--join-token-file <FILE>", "file with the join token [SAMPAN_JOIN_TOKEN_FILE]")
       .option("--disable-back-to-source", "fail if the swarm cannot supply the file")
       .optionsGroup("S3:")
       .option("--storage-endpoint <URL>", "endpoint of an S3-compatible service")

@@ -7,6 +7,7 @@ import { type Dfget, parseFileDigest } from "@sampan/server/dfget";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { cleanSecret, expectParsed, parseHostPort, rejectUnused } from "../input.ts";
+import { readJoinToken } from "../secret-source.ts";
 import type { Terminal } from "../terminal.ts";
 import { readVersion } from "../version.ts";
 import { signatureParams } from "./signature-params.ts";
@@ -26,7 +27,7 @@ type TextFlag =
 
 export type GetFlags = Readonly<
   Partial<
-    Record<TextFlag | "url" | "output" | "o" | "digest" | "token", string> &
+    Record<TextFlag | "url" | "output" | "o" | "digest" | "token" | "joinTokenFile", string> &
       Record<"header" | "filteredQueryParam" | "supernode", readonly string[]> &
       Record<"overwrite" | "recursive" | "disableBackToSource" | "progress", boolean>
   >
@@ -47,11 +48,11 @@ const clockSkewMsMax = 15 * 60_000;
 /** Node's timers overflow after 24.8 days. */
 const timeoutMsMax = 24 * 86_400_000;
 
-export function readRequest(
+export async function readRequest(
   argument: string | undefined,
   flags: GetFlags,
   environment: Terminal["environment"],
-): GetRequest {
+): Promise<GetRequest> {
   const text = (name: TextFlag) => flags[name] ?? cleanSecret(environment[variableOf(name)]);
   const read = <Value>(name: TextFlag, fallback: string, parse: (text: string) => Value): Value => {
     const origin = flags[name] === undefined ? variableOf(name) : flagOf(name);
@@ -102,7 +103,7 @@ export function readRequest(
         }
       : null,
     agent: agent === null ? null : { address: agent, required: text("agent") !== undefined },
-    peer: readPeer(flags, environment),
+    peer: await readPeer(flags, environment),
     disableBackToSource: flags.disableBackToSource ?? isSet("disableBackToSource"),
     s3: {
       endpoint: text("storageEndpoint"),
@@ -185,17 +186,18 @@ function decodeOrKeep(text: string): string {
   }
 }
 
-function readPeer(flags: GetFlags, environment: Terminal["environment"]): Dfget["peer"] {
+async function readPeer(flags: GetFlags, environment: Terminal["environment"]): Promise<Dfget["peer"]> {
   const named = flags.supernode ?? [environment["DFGET_SUPERNODE"] ?? ""];
   const addresses = named.flatMap((list) => list.split(/[\s,]+/)).filter((each) => each !== "");
   if (addresses.length === 0) {
-    rejectUnused({ "--token": flags.token }, "without --supernode");
+    rejectUnused({ "--token": flags.token, "--join-token-file": flags.joinTokenFile }, "without --supernode");
     return null;
   }
   const supernodes = naming(flags.supernode ? "--supernode" : "DFGET_SUPERNODE", () =>
     addresses.map((address) => parseHostPort(address, "s1.example.com:8002", [])),
   );
-  const token = cleanSecret(flags.token ?? environment["SAMPAN_JOIN_TOKEN"])?.trim();
+  const path = flags.joinTokenFile ?? environment["SAMPAN_JOIN_TOKEN_FILE"];
+  const token = await readJoinToken(environment, { token: flags.token, path });
   if (token !== undefined) return { supernodes, token, version: readVersion() };
   throw new CommandFailure("--supernode needs a join token, in --token or SAMPAN_JOIN_TOKEN", 2);
 }

@@ -1,12 +1,13 @@
 // `sampan preheat`: its options, and the choice between a local and a remote supernode.
 
-import { decodeText, parseDuration } from "@sampan/env/parse";
+import { parseDuration } from "@sampan/env/parse";
 import { readLocalAccess, type SettingsTable, settings } from "@sampan/server/config";
 import { type Command, Option } from "commander";
 import type { PreheatOptions, SupernodeAccess } from "../artifact/preheat.ts";
 import { CommandFailure } from "../failure.ts";
-import { expectParsed, invalidValue, readSmallFile, rejectUnused } from "../input.ts";
+import { expectParsed, invalidValue, rejectUnused } from "../input.ts";
 import { rejectSecretFlag } from "../secret-flag.ts";
+import { readSecret } from "../secret-source.ts";
 import type { Terminal } from "../terminal.ts";
 import { dataPath } from "./data-path.ts";
 import { addBriefSettings, resolveSettings, type SettingsOptions } from "./settings-options.ts";
@@ -87,16 +88,16 @@ async function findSupernode(terminal: Terminal, options: Options): Promise<Supe
     return { ...local.value, isLocal: true };
   }
   rejectUnused({ "--data": data, "--config": config }, "with --supernode");
-  const path = tokenFile ?? terminal.environment["SAMPAN_PREHEAT_TOKEN_FILE"];
-  const given = path ? await readToken(path) : terminal.environment["SAMPAN_PREHEAT_TOKEN"];
+  const { environment } = terminal;
+  const given = await readSecret({
+    noun: "preheat token",
+    // The flag takes precedence over both variables.
+    text: tokenFile === undefined ? environment["SAMPAN_PREHEAT_TOKEN"] : undefined,
+    origin: "SAMPAN_PREHEAT_TOKEN",
+    path: tokenFile ?? environment["SAMPAN_PREHEAT_TOKEN_FILE"],
+  });
   const token = given?.trim() ?? "";
   if (/^[\x20-\x7e]+$/.test(token)) return { url, token, isLocal: false };
   const remedy = "set SAMPAN_PREHEAT_TOKEN or --token-file";
   throw new CommandFailure(`--supernode needs a token of one ASCII line; ${remedy}`, 2);
-}
-
-async function readToken(path: string): Promise<string> {
-  const text = decodeText(await readSmallFile(path));
-  if (text.ok) return text.value;
-  throw new CommandFailure(`cannot read the token file ${path}: it ${text.error}`, 2);
 }

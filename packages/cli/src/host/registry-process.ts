@@ -3,7 +3,7 @@
 
 import { setFlagsFromString } from "node:v8";
 import type { NodeEnv } from "@sampan/env/node";
-import type { Config } from "@sampan/server/config";
+import { type Config, readRegistrySecrets } from "@sampan/server/config";
 import type { RegistryReady } from "@sampan/server/roles/registry";
 import { CommandFailure } from "../failure.ts";
 import type { Terminal } from "../terminal.ts";
@@ -26,7 +26,10 @@ export async function runRegistryProcess(
   options: SettingsOptions,
   hooks: RegistryProcessOptions,
 ): Promise<void> {
-  const { config, warnings } = await resolveSettings(terminal, options);
+  const { config: given, warnings } = await resolveSettings(terminal, options);
+  const withSecrets = await readRegistrySecrets(given);
+  if (!withSecrets.ok) throw new CommandFailure(withSecrets.error, 2);
+  const config = withSecrets.value;
   // By default V8 lets the heap grow to four times its live size during a scan-all or a re-match.
   setFlagsFromString("--heap-growing-percent=100");
   const env = await createProcessEnv(terminal, config, "registry");

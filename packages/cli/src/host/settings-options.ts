@@ -32,6 +32,7 @@ const commandVariables = [
   "SAMPAN_URL",
   "SAMPAN_USER",
   "SAMPAN_PASSWORD",
+  "SAMPAN_PASSWORD_FILE",
   "SAMPAN_JOIN_TOKEN",
 ];
 
@@ -166,5 +167,5 @@ function defaultOf(setting: SettingsTable[string]): string | null {
 }
 
 function secretSources(name: string): string {
-  return `in ${environmentNameOf(name)}, or as ${name} in the --config file`;
+  return `in ${environmentNameOf(name)}, or in a file with ${flagOf(`${name}File`)}`;
 }

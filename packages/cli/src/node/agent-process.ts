@@ -7,13 +7,14 @@ import { CommandFailure } from "../failure.ts";
 import { agentDataPath } from "../host/data-path.ts";
 import { createProcessEnv } from "../host/registry-process.ts";
 import { type AgentSettingsOptions, resolveAgentSettings } from "../host/settings-options.ts";
+import { readJoinToken } from "../secret-source.ts";
 import type { Terminal } from "../terminal.ts";
 import { readVersion } from "../version.ts";
 
 export interface Joining {
   /** The `host:port` of each supernode. The node joins through the first that responds. */
   readonly addresses: readonly string[];
-  /** Null if the node has already joined. */
+  /** The value of --token. Without it, the token may be in the environment or in a file. */
   readonly token: string | null;
   /** A directory of join keys, which replace the token. */
   readonly joinKeys?: string | undefined;
@@ -36,11 +37,12 @@ export async function runAgentProcess(
   // Stop V8's young generation from growing, which would permanently cost every node 15 MB.
   setFlagsFromString("--semi-space-growth-factor=1");
   const { config, warnings } = await resolveAgentSettings(terminal, options);
+  const join = run.join === null ? null : await withToken(terminal, run.join, config.joinTokenFile);
   const env = await createProcessEnv(terminal, config, "agent");
   for (const warning of warnings) env.log.warn(warning);
   const { joinOnly, runAgent } = await import("@sampan/server/roles/agent");
   const data = agentDataPath(config.data, terminal.environment);
-  const role = { config, data, version: readVersion(), join: run.join, showReady: run.showReady };
+  const role = { config, data, version: readVersion(), join, showReady: run.showReady };
   const signal = terminal.stopSignal();
   if (run.joinOnly) {
     const joined = await joinOnly(env, role, signal);
@@ -53,4 +55,9 @@ export async function runAgentProcess(
   if (ended.ok) env.log.info("stopped");
   env.flush();
   if (!ended.ok) throw new CommandFailure(ended.error);
+}
+
+async function withToken(terminal: Terminal, join: Joining, file: string | null): Promise<Joining> {
+  const given = { token: join.token ?? undefined, path: file ?? undefined };
+  return { ...join, token: (await readJoinToken(terminal.environment, given)) ?? null };
 }

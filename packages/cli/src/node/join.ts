@@ -41,10 +41,8 @@ export function addJoin(agent: Command, terminal: Terminal): void {
       const program = programName(terminal);
       const { joinKeys } = options;
       if (joinKeys !== undefined) rejectUnused({ "--token": options.token }, "with --join-keys");
-      const token =
-        options.token?.trim() ?? (terminal.environment["SAMPAN_JOIN_TOKEN"]?.trim() || null);
       return runAgentProcess(terminal, options, {
-        join: { addresses, token, joinKeys },
+        join: { addresses, token: options.token ?? null, joinKeys },
         joinOnly: options.joinOnly === true,
         showJoined: ({ dataDirectory, node }) => {
           const next = `start the agent with: ${program} serve agent --data ${dataDirectory}`;
@@ -57,7 +55,7 @@ export function addJoin(agent: Command, terminal: Terminal): void {
 }
 
 const examples = `
-Set SAMPAN_JOIN_TOKEN instead of --token to hide the token from other users.
+Use SAMPAN_JOIN_TOKEN or --join-token-file to hide the token from other users.
 
 Examples:
   sampan agent join s1.example.com:8002 --token join_…

@@ -59,5 +59,5 @@ export async function run(
 ) {
   const terminal = createTestTerminal(given);
   const code = await main(argv, terminal);
-  return { code, out: terminal.output(), err: terminal.errors() };
+  return { code, out: terminal.output(), err: terminal.errors(), log: terminal.logs() };
 }

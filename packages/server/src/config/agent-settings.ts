@@ -5,6 +5,7 @@ import {
   address,
   directory,
   duration,
+  file,
   line,
   listOf,
   orOff,
@@ -51,6 +52,10 @@ export const agentSettings = {
     description:
       "Fixed list of supernodes. Turns off discovery; use it if their advertised addresses are " +
       "unreachable from this node.",
+  }),
+  joinTokenFile: optional(file, {
+    absent: "none",
+    description: "File that contains the join token. Only `sampan agent join` reads it.",
   }),
   zone: optional(
     line({ max: 200, allowed: "a path from widest to narrowest, such as eu-1/rack-7" }),

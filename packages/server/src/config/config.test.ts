@@ -235,11 +235,11 @@ test("settings of S3 go together, and with blobs in S3", async () => {
   const SAMPAN_S3_ACCESS_KEY = "AKID";
   await check(
     { SAMPAN_BLOBS, SAMPAN_S3_ACCESS_KEY },
-    /^SAMPAN_S3_ACCESS_KEY: .* set SAMPAN_S3_SECRET_KEY too$/,
+    /^SAMPAN_S3_ACCESS_KEY: .* set SAMPAN_S3_SECRET_KEY or --s3-secret-key-file too$/,
   );
   await check(
     { SAMPAN_BLOBS, SAMPAN_S3_SECRET_KEY: "x" },
-    /^SAMPAN_S3_SECRET_KEY: .* set SAMPAN_S3_ACCESS_KEY too$/,
+    /^SAMPAN_S3_SECRET_KEY: .* set SAMPAN_S3_ACCESS_KEY or --s3-access-key-file too$/,
   );
   await check({ SAMPAN_S3_REGION: "eu-west-1" }, /^SAMPAN_S3_REGION: .* set --blobs s3:/);
   await check(

@@ -5,6 +5,7 @@ import { err, ok, type Result } from "@sampan/env";
 import { type BucketLocation, formatBucketLocation } from "./blob-location.ts";
 import { type Address, formatAddress } from "./kind.ts";
 import type { Layer } from "./layer.ts";
+import { type SecretName, secretNames } from "./secret-file.ts";
 import { type Config, type SettingName, settingNames, settings } from "./settings.ts";
 import { type ClusterLocation, formatClusterLocation } from "./store-location.ts";
 import { environmentNameOf, flagOf } from "./table.ts";
@@ -15,6 +16,7 @@ export { type BucketLocation, formatBucketLocation } from "./blob-location.ts";
 export { readFileLayer } from "./file.ts";
 export { type Address, formatAddress } from "./kind.ts";
 export { type Environment, type Layer, readEnvironment, readFlags } from "./layer.ts";
+export { readRegistrySecrets, readSecretFile } from "./secret-file.ts";
 export { type Config, type SettingName, settingNames, settings } from "./settings.ts";
 export { type ClusterLocation, formatClusterLocation } from "./store-location.ts";
 export { environmentNameOf, flagOf, type SettingsTable } from "./table.ts";
@@ -65,6 +67,14 @@ function originOf(origins: Origins, name: SettingName): string {
   return origins.get(name) ?? flagOf(name);
 }
 
+function hasSecret(origins: Origins, name: SecretName): boolean {
+  return origins.has(name) || origins.has(`${name}File`);
+}
+
+function formsOf(name: SecretName): string {
+  return `${environmentNameOf(name)} or ${flagOf(`${name}File`)}`;
+}
+
 /**
  * Each rule returns a problem or null. It names a value by its origin, which need not be a flag.
  */
@@ -93,21 +103,23 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
         : (["tlsKey", "tlsCertificate"] as const);
     return `${originOf(origins, given)}: TLS also requires ${originOf(origins, missing)}`;
   },
-  ({ preheatListen, preheatToken, preheatTokenFile }, origins) => {
-    if (preheatListen === null || (preheatToken === null) !== (preheatTokenFile === null)) {
-      return null;
-    }
-    const token = `${environmentNameOf("preheatToken")} and ${flagOf("preheatTokenFile")}`;
-    return `${originOf(origins, "preheatListen")}: needs a token; set exactly one of ${token}`;
+  ...secretNames.map((name) => (_: Config, origins: Origins) => {
+    const [direct, file] = [origins.get(name), origins.get(`${name}File`)];
+    if (direct === undefined || file === undefined) return null;
+    return `${file}: cannot be combined with ${direct}; remove one of them`;
+  }),
+  ({ preheatListen }, origins) => {
+    if (preheatListen === null || hasSecret(origins, "preheatToken")) return null;
+    return `${originOf(origins, "preheatListen")}: needs a token; set ${formsOf("preheatToken")}`;
   },
-  ({ s3AccessKey, s3SecretKey }, origins) => {
-    if ((s3AccessKey === null) === (s3SecretKey === null)) return null;
-    const [given, missing] =
-      s3SecretKey === null
-        ? (["s3AccessKey", "s3SecretKey"] as const)
-        : (["s3SecretKey", "s3AccessKey"] as const);
-    const name = environmentNameOf(missing);
-    return `${originOf(origins, given)}: S3 needs an access key and a secret key; set ${name} too`;
+  (_, origins) => {
+    const hasAccessKey = hasSecret(origins, "s3AccessKey");
+    if (hasAccessKey === hasSecret(origins, "s3SecretKey")) return null;
+    const [given, missing] = hasAccessKey
+      ? (["s3AccessKey", "s3SecretKey"] as const)
+      : (["s3SecretKey", "s3AccessKey"] as const);
+    const origin = origins.get(given) ?? originOf(origins, `${given}File`);
+    return `${origin}: S3 needs an access key and a secret key; set ${formsOf(missing)} too`;
   },
   ({ blobs }, origins) => {
     const given = blobs === null ? s3Settings.find((name) => origins.has(name)) : undefined;

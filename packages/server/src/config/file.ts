@@ -84,7 +84,7 @@ async function parseMapping(path: string, text: string, table: SettingsTable): P
   }
   const password = given.get("adminPassword");
   if (password !== undefined) {
-    warnings.push(`${password.where} is stored in plain text; prefer SAMPAN_ADMIN_PASSWORD`);
+    warnings.push(`${password.where} is stored in plain text; prefer adminPasswordFile`);
   }
   return { given, problems, warnings };
 }

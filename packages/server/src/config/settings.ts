@@ -117,6 +117,10 @@ export const settings = {
     description: "Initial password of the user `admin`. Used only at the first start.",
     flag: false,
   }),
+  adminPasswordFile: optional(file, {
+    absent: "none",
+    description: "File that contains the initial password of the user `admin`.",
+  }),
   uploadExpiry: setting(duration({ min: "1m", max: "30d" }), {
     default: "24h",
     description:
@@ -217,10 +221,18 @@ export const settings = {
       "prefix, and to list and abort multipart uploads.",
     flag: false,
   }),
+  s3AccessKeyFile: optional(file, {
+    absent: "none",
+    description: "File that contains the access key ID for S3. It is read at startup.",
+  }),
   s3SecretKey: optional(secret({ min: 1, max: 1_024 }), {
     absent: "as for `s3AccessKey`",
     description: "Secret access key for S3.",
     flag: false,
+  }),
+  s3SecretKeyFile: optional(file, {
+    absent: "none",
+    description: "File that contains the secret access key for S3. It is read at startup.",
   }),
   s3Redirect: setting(orOff(duration({ min: "1m", max: "7d" })), {
     default: "off",

@@ -3,15 +3,14 @@
 
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";
-import { type Env, errorMessage, IoError, type Result } from "@sampan/env";
+import { assert, type Env, errorMessage, IoError, type Result } from "@sampan/env";
 import type { Preheater } from "@sampan/p2p/supernode";
 import type { Closers } from "../closers.ts";
 import { type Config, formatAddress, isLoopback, localUrl, schemeOf } from "../config/config.ts";
-import { preheatToken } from "../config/preheat-token.ts";
+import { readSecretSetting } from "../config/secret-file.ts";
 import { createCertificateReload } from "../http/certificate-reload.ts";
 import { readKeyPair } from "../http/key-pair.ts";
 import { type ListenOptions, listen } from "../http/listener.ts";
-import { readTextFile } from "../text-file.ts";
 import { removeLocalAccess, saveLocalAccess } from "./local-access.ts";
 
 export interface JobPortsDeps {
@@ -24,7 +23,6 @@ const connectionsMax = 256;
 const timeouts = { requestTimeout: 30_000, headersTimeout: 10_000 };
 /** Requests to these ports are short. */
 const drainMs = 1_000;
-const tokenFileBytesMax = 4_096;
 
 /** Registers its resources with `closers`. Throws an IoError if `preheatListen` cannot be served. */
 export async function openJobPorts(env: Env, deps: JobPortsDeps, closers: Closers): Promise<void> {
@@ -95,14 +93,11 @@ async function createPublicServer(
   return server;
 }
 
-/** The configuration's rules ensure that exactly one of the two settings is given. */
-async function readToken({ preheatToken: given, preheatTokenFile: path }: Config): Promise<string> {
-  if (given !== null) return given;
-  const options = { noun: "preheat token file", bytesMax: tokenFileBytesMax };
-  const { text } = orThrow(await readTextFile(path ?? "", options));
-  const token = preheatToken.parse(text.trim());
-  if (token.ok) return token.value;
-  throw new IoError("config", `cannot use the preheat token in ${path}: it ${token.error}`);
+async function readToken(config: Config): Promise<string> {
+  const token = await readSecretSetting(config, "preheatToken");
+  if (!token.ok) throw new IoError("config", token.error);
+  assert(token.value !== null, "the configuration's rules require a preheat token");
+  return token.value;
 }
 
 function orThrow<Value>(result: Result<Value, string>): Value {

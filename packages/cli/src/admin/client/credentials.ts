@@ -1,8 +1,9 @@
 // Finds the credentials for the admin verbs: flags first, then the environment, then saved logins.
 
 import { CommandFailure } from "../../failure.ts";
-import { cleanSecret, readSecretLine } from "../../input.ts";
+import { readSecretLine } from "../../input.ts";
 import { findLogin, saveLogin } from "../../saved-login.ts";
+import { readSecret } from "../../secret-source.ts";
 import type { Terminal } from "../../terminal.ts";
 
 export interface Credentials {
@@ -33,7 +34,7 @@ export async function findCredentials(
   const given =
     options.passwordStdin === true
       ? { password: await readPassword(terminal) }
-      : environmentPassword(terminal);
+      : await environmentPassword(terminal);
   if (given !== null) return { user: user ?? "admin", ...given };
 
   const login = await findLogin(terminal, { host, repository: null, defaultHelper: "if-listed" });
@@ -47,12 +48,14 @@ export async function findCredentials(
   );
 }
 
-/** Returns null if SAMPAN_PASSWORD is not set. */
-export function environmentPassword({ environment }: Terminal): Omit<Credentials, "user"> | null {
-  const verbatim = environment["SAMPAN_PASSWORD"] ?? "";
-  const password = cleanSecret(verbatim);
+/** Returns null if neither SAMPAN_PASSWORD nor SAMPAN_PASSWORD_FILE is set. */
+export async function environmentPassword({ environment }: Terminal): Promise<Omit<Credentials, "user"> | null> {
+  const origin = "SAMPAN_PASSWORD";
+  const verbatim = environment[origin] ?? "";
+  const path = environment["SAMPAN_PASSWORD_FILE"];
+  const password = await readSecret({ noun: "password", text: verbatim, origin, path });
   if (password === undefined) return null;
-  return password === verbatim ? { password } : { password, verbatim };
+  return verbatim === "" || password === verbatim ? { password } : { password, verbatim };
 }
 
 /** Reads a password from line `index` (zero-based) of standard input. */
