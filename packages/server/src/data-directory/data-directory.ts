@@ -21,15 +21,16 @@
 // Crash safety. FORMAT is written after the subdirectories are durable. If it is missing, nothing
 // was stored yet and creation restarts. If it exists but a subdirectory is missing, data was
 // removed, and starting empty would hide that. LOCK is hard-linked into place, so it is never read
-// half written; after a power failure, the boot ID shows that its process is gone. Two processes
-// that take over a stale LOCK at once may both succeed, as may two containers that cannot see each
-// other's processes. RocksDB's own lock then admits only one.
+// half written; after a power failure, the boot ID shows that its process is gone. A kernel lock on
+// the directory (kernel-lock.ts) is taken first. It excludes containers, which cannot see each
+// other's processes, and two processes that would take over a stale LOCK at once.
 
 import { access, mkdir, readdir, readFile, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { err, errorCode, errorMessage, type Log, ok, type Result } from "@sampan/env";
-import { acquireLock, describeHolder, type Lock } from "./directory-lock.ts";
+import { acquireLock, describeHolder, type Lock, readHolder } from "./directory-lock.ts";
 import { syncDirectory, syncNamesAbove, writeFileDurably } from "./durable-file.ts";
+import { lockInKernel } from "./kernel-lock.ts";
 
 export const formatVersion = 1;
 
@@ -76,11 +77,8 @@ export async function openDataDirectory(
   try {
     if (options.create === "nothing") await access(join(path, "FORMAT"));
     else await makeDirectory(path, options.create === "parents");
-    const lock = await acquireLock(join(path, "LOCK"));
-    if (!lock.ok) {
-      const holder = describeHolder(lock.error);
-      return err(`${path} is in use by ${holder}; stop it first, ${another}`);
-    }
+    const lock = await lockDirectory(log, path);
+    if (!lock.ok) return err(`${path} is in use by ${lock.error}; stop it first, ${another}`);
     const { holds = "data", store, version } = options;
     const needed = subdirectories[holds].filter((room) => store === undefined || room !== "kv");
     return await openOrRelease(log, { path, version, holds, needed, lock: lock.value });
@@ -89,6 +87,30 @@ export async function openDataDirectory(
     if (absent) return err(`${path} is not a Sampan data directory; specify one with --data`);
     return err(explain(path, error));
   }
+}
+
+/** The error describes the holder. Throws filesystem errors. */
+async function lockDirectory(log: Log, path: string): Promise<Result<Lock, string>> {
+  const file = join(path, "LOCK");
+  const kernel = await lockInKernel(path);
+  if (kernel.type === "busy") {
+    const holder = await readHolder(file);
+    return err(holder === null ? "another process" : describeHolder(holder));
+  }
+  if (kernel.type === "unavailable") {
+    const { reason } = kernel;
+    log.warn("cannot lock the data directory against other containers", { path, reason });
+  }
+  const unlock = (): void => {
+    if (kernel.type === "held") kernel.release();
+  };
+  const lock = await acquireLock(file).catch((error: unknown) => {
+    unlock();
+    throw error;
+  });
+  if (lock.ok) return ok({ ...lock.value, release: () => lock.value.release().finally(unlock) });
+  unlock();
+  return err(describeHolder(lock.error));
 }
 
 interface Held {

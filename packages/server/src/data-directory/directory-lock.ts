@@ -30,7 +30,7 @@ export async function acquireLock(path: string): Promise<Result<Lock, Holder>> {
   await writeFile(draft, text, { mode: 0o600 });
   try {
     if (await linkUnlessThere(draft, path)) return ok(held(path, text, null));
-    const left = parseHolder(await readOrEmpty(path));
+    const left = await readHolder(path);
     if (left !== null && (await isAlive(left, self))) return err(left);
     await rename(draft, path);
     const now = await readOrEmpty(path);
@@ -39,6 +39,11 @@ export async function acquireLock(path: string): Promise<Result<Lock, Holder>> {
   } finally {
     await unlinkIfThere(draft);
   }
+}
+
+/** Returns the process that the lock file names, if any. */
+export async function readHolder(path: string): Promise<Holder | null> {
+  return parseHolder(await readOrEmpty(path));
 }
 
 export function describeHolder(holder: Holder): string {
