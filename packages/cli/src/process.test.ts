@@ -36,7 +36,6 @@ async function startServer(context: TestContext): Promise<ChildProcess> {
     if (child.kill("SIGKILL")) await once(child, "exit");
     await rm(directory, { recursive: true });
   });
-  child.stdout.resume();
   for await (const line of createInterface({ input: child.stderr })) {
     if (JSON.parse(line).msg === "ready") break;
   }
@@ -49,6 +48,17 @@ test("SIGTERM stops the server in order", async (context) => {
   const exited = once(child, "exit");
   child.kill("SIGTERM");
   equal((await exited)[0], 0);
+});
+
+test("a greeting that goes to a pipe has no join token", async (context) => {
+  const child = await startServer(context);
+  let output = "";
+  for await (const chunk of child.stdout ?? []) {
+    output += chunk;
+    if (output.includes("Stop with Ctrl-C")) break;
+  }
+  match(output, / supernode token --data \S+\n/);
+  doesNotMatch(output, /join_/);
 });
 
 test("Ctrl-C that arrives twice, from the terminal and from npm, counts once", async (context) => {

@@ -61,7 +61,7 @@ function createTerminal(): Terminal {
     err: (text) => void process.stderr.write(text),
     readInput,
     ask,
-    outputIsTerminal: process.stdout.isTTY,
+    outputIsTerminal: process.stdout.isTTY === true,
     logStream: null,
     logIsRead: process.stderr.isTTY,
     errorColumns: () => (process.stderr.isTTY ? process.stderr.columns : null),

@@ -20,7 +20,15 @@ export function passwordBox(
   ]);
 }
 
-export function welcome(ready: RegistryReady, config: Config, program: string): string {
+/** `output` is `log` if the message may be stored, so that it must not contain a join token. */
+export function welcome(
+  ready: RegistryReady,
+  config: Config,
+  program: string,
+  output: "terminal" | "log" = "terminal",
+): string {
+  const { supernode } = ready;
+
   const url = config.externalUrl ?? localUrl(ready.listen, schemeOf(config));
   const facts = [
     ["registry", url],
@@ -41,7 +49,14 @@ export function welcome(ready: RegistryReady, config: Config, program: string): 
     "",
     ...adminVerbs(url, config.auth === "password", program),
     "",
-    ...(ready.supernode === null ? [] : [...joinCommand(ready.supernode, program), ""]),
+    ...(supernode === null
+      ? []
+      : [
+          ...(output === "log"
+            ? tokenCommand(config.data, program)
+            : joinCommand(supernode, program)),
+          "",
+        ]),
     "Stop with Ctrl-C.",
     "",
     "",
@@ -56,6 +71,14 @@ function adminVerbs(url: string, login: boolean, program: string): string[] {
     login ? `  ${program} login -u admin ${url}` : `  export SAMPAN_URL=${url}`,
     `  ${program} project create team-a`,
     `  ${program} --help`,
+  ];
+}
+
+function tokenCommand(dataDirectory: string | null, program: string): string[] {
+  return [
+    "Nodes can share images over P2P (docs/guides/peers.md). To print the command to join, run:",
+    "",
+    `  ${program} supernode token${dataDirectory === null ? "" : ` --data ${dataDirectory}`}`,
   ];
 }
 

@@ -22,7 +22,10 @@ export function addUp(program: Command, terminal: Terminal): void {
         withSupernode: true,
         showPassword: (password, data) =>
           terminal.out(passwordBox(password, data, programName(terminal))),
-        showReady: (ready, config) => terminal.out(welcome(ready, config, programName(terminal))),
+        showReady: (ready, config) => {
+          const output = terminal.outputIsTerminal === false ? "log" : "terminal";
+          terminal.out(welcome(ready, config, programName(terminal), output));
+        },
       }),
     );
   addSettings(up, settingNames);
