@@ -29,3 +29,11 @@ test("an invalid rule is refused", () => {
     equal(parseProxyRule(text).ok, false, text);
   }
 });
+
+test("Dragonfly's regular expression is refused with advice", () => {
+  for (const text of ["blobs/sha256.*", "a.example/v2/.*/blobs/sha256.+", ".*example.com/"]) {
+    const rule = parseProxyRule(text);
+    ok(!rule.ok && rule.error.includes("use sampan agent setup"), text);
+  }
+  ok(parseProxyRule("a.example/model.*").ok);
+});

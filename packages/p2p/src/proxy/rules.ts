@@ -41,6 +41,12 @@ export function parseProxyRule(text: string): Result<ProxyRule, string> {
   if (scheme !== undefined && !/^https?$/i.test(scheme)) return err("is not an http or https URL");
   if (/[?#]/.test(typed)) return err("has a query or fragment; a rule matches only the path");
   if (/[\\^$]/.test(text)) return err("looks like a regular expression; use * for any text");
+  if (isDragonflyRule(authority, typed)) {
+    return err(
+      "looks like a Dragonfly regular expression, but a rule starts with a host and uses * for " +
+        "any text (for images, use sampan agent setup instead of the proxy)",
+    );
+  }
   const host = parseHostPattern(authority);
   if (!host.ok) return host;
   const { pathname } = new URL(`http://host${typed}`);
@@ -49,6 +55,11 @@ export function parseProxyRule(text: string): Result<ProxyRule, string> {
     protocol: scheme === undefined ? null : `${scheme.toLowerCase()}:`,
     path: pathname.endsWith("/") ? `${pathname}*` : pathname,
   });
+}
+
+/** `.*` alone proves nothing: `example.com/model.*` is a valid pattern for any file extension. */
+function isDragonflyRule(authority: string, path: string): boolean {
+  return authority.startsWith(".*") || /(?:^|\/)blobs\/sha256\.[*+]/.test(authority + path);
 }
 
 export function matchesHost({ host, port }: HostPattern, url: URL): boolean {
