@@ -25,6 +25,9 @@ test("preheat instances and policies are created, run, updated and deleted", asy
   await preheat("policy create library p --instance x", /instances are: sampan, edge/, 1);
   await preheat("policy create library p --tag v* --label a --trigger event", /^created/);
   await preheat("policy update library p --repository app", /^updated/);
+  await preheat("policy update library p --scope supernode", /^updated/);
+  await preheat("policy list library --json", /all_seed_peers/);
+  await preheat("policy update library p --scope nodes", /is not a scope; expected one of all,/, 2);
   await preheat("policy list library", /^p +app:v\* \[a\] +event +edge +enabled$/m);
   await preheat("policy run library p", /succeeded: 0 of 0 preheated\nno image matches/);
   await preheat("policy executions library p", / manual +succeeded /);

@@ -9,6 +9,7 @@ import {
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { rejectUnused } from "../input.ts";
+import { parsePreheatScope } from "../preheat-scope.ts";
 import { printList } from "./client/lists.ts";
 import { api } from "./client/paths.ts";
 import { confirm, printDone, yesOption } from "./client/results.ts";
@@ -50,7 +51,11 @@ const policyOptions = [
     parse: parseTrigger,
   },
   { flags: "--instance <NAME>", means: "the preheat instance, if not the default one" },
-  { flags: "--scope <SCOPE>", means: "all_peers (default), all_seed_peers or single_seed_peer" },
+  {
+    flags: "--scope <SCOPE>",
+    means: "all (default), supernode or single_seed_peer",
+    parse: parsePreheatScope,
+  },
   { flags: "--zone <ZONE>", means: "only the nodes of this zone; built-in instance only" },
   { flags: "--description <TEXT>", means: "description of the policy" },
   { flags: "--disable", means: "disable the policy" },

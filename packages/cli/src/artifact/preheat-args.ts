@@ -3,13 +3,14 @@
 import { parseImageReference } from "@sampan/oci/model";
 import { CommandFailure } from "../failure.ts";
 import { readSecretLine, rejectUnused } from "../input.ts";
+import type { PreheatScope } from "../preheat-scope.ts";
 import { findLogin } from "../saved-login.ts";
 import type { Terminal } from "../terminal.ts";
 import { readPair } from "./connection.ts";
 import { parseLocation } from "./location.ts";
 
 export interface JobOptions {
-  readonly scope?: "all" | "supernode";
+  readonly scope?: PreheatScope;
   readonly zone?: string;
   readonly platform?: readonly string[];
   readonly credsStdin?: boolean;
@@ -24,8 +25,15 @@ export async function jobArgs(
   target: string,
   options: JobOptions,
 ): Promise<object> {
-  const { credsStdin, filteredQueryParam, platform, scope, timeout = 0, zone } = options;
-  if (scope === "supernode") rejectUnused({ "--zone": zone }, "with --scope supernode");
+  const {
+    credsStdin,
+    filteredQueryParam,
+    platform,
+    scope = "all_peers",
+    timeout = 0,
+    zone,
+  } = options;
+  if (scope !== "all_peers") rejectUnused({ "--zone": zone }, "with --scope supernode");
   if (zone?.trim() === "") throw new CommandFailure("--zone must not be empty", 2);
   const headers = Object.fromEntries((options.header ?? []).map(parseHeader));
   const hasAuthorization = "authorization" in headers;
@@ -33,7 +41,7 @@ export async function jobArgs(
     rejectUnused({ "--creds-stdin": credsStdin }, "with an Authorization header");
   const typed = credsStdin === true ? readPair(await readSecretLine(terminal, 0)) : null;
   const common = {
-    scope: scope === "supernode" ? "all_seed_peers" : "all_peers",
+    scope,
     zone: zone?.trim(),
     timeout: timeout * 1e6,
     headers,

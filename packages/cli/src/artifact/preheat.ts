@@ -46,6 +46,7 @@ const logEveryMs = 10_000;
 const stallMs = 30_000;
 const responseBytesMax = 64 * 1024 * 1024;
 const nodeIdColumns = 12;
+const plainHttpRemedy = "; for a registry without TLS, start the supernode with --plain-http HOST";
 
 export async function runPreheat(
   terminal: Terminal,
@@ -83,7 +84,12 @@ export async function runPreheat(
   if (options.json === true) printJson(terminal, job);
   else printResult(terminal, job);
   if (job.state === "succeeded") return;
-  throw new CommandFailure(`cannot preheat ${job.subject}: ${printable(job.error ?? job.state)}`);
+  if (signal.aborted)
+    throw new CommandFailure(`interrupted; cancelled preheating ${job.subject}`, 130);
+  const errors = [job.error, ...job.nodes.map(({ error }) => error)];
+  const remedy = errors.some((error) => error?.includes("does not use TLS")) ? plainHttpRemedy : "";
+  const cause = printable(job.error ?? job.state);
+  throw new CommandFailure(`cannot preheat ${job.subject}: ${cause}${remedy}`);
 }
 
 function progressOf({ nodes, state }: Job): string {

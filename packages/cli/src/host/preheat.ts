@@ -2,10 +2,11 @@
 
 import { parseDuration } from "@sampan/env/parse";
 import { readLocalAccess, type SettingsTable, settings } from "@sampan/server/config";
-import { type Command, Option } from "commander";
+import type { Command } from "commander";
 import type { PreheatOptions, SupernodeAccess } from "../artifact/preheat.ts";
 import { CommandFailure } from "../failure.ts";
 import { expectParsed, invalidValue, rejectUnused } from "../input.ts";
+import { parsePreheatScope } from "../preheat-scope.ts";
 import { rejectSecretFlag } from "../secret-flag.ts";
 import { readSecret } from "../secret-source.ts";
 import type { Terminal } from "../terminal.ts";
@@ -29,12 +30,7 @@ export function addPreheat(program: Command, terminal: Terminal): void {
         "every connected agent loads it. Ctrl-C cancels the job.",
     )
     .argument("<IMAGE|URL>", "an image reference, or the http(s) or ftp(s) URL of a file")
-    .addOption(
-      new Option("--scope <SCOPE>", "all (every agent; the default) or supernode").choices([
-        "all",
-        "supernode",
-      ]),
-    )
+    .option("--scope <SCOPE>", "all (every agent; the default) or supernode", parsePreheatScope)
     .option("--zone <ZONE>", "load only on the agents in this zone")
     .option("--platform <OS/ARCH>", "platform to load, or all [default: each node's own]", collect)
     .option("--creds-stdin", "read USER:PASSWORD from standard input")
