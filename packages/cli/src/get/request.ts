@@ -186,11 +186,17 @@ function decodeOrKeep(text: string): string {
   }
 }
 
-async function readPeer(flags: GetFlags, environment: Terminal["environment"]): Promise<Dfget["peer"]> {
+async function readPeer(
+  flags: GetFlags,
+  environment: Terminal["environment"],
+): Promise<Dfget["peer"]> {
   const named = flags.supernode ?? [environment["DFGET_SUPERNODE"] ?? ""];
   const addresses = named.flatMap((list) => list.split(/[\s,]+/)).filter((each) => each !== "");
   if (addresses.length === 0) {
-    rejectUnused({ "--token": flags.token, "--join-token-file": flags.joinTokenFile }, "without --supernode");
+    rejectUnused(
+      { "--token": flags.token, "--join-token-file": flags.joinTokenFile },
+      "without --supernode",
+    );
     return null;
   }
   const supernodes = naming(flags.supernode ? "--supernode" : "DFGET_SUPERNODE", () =>

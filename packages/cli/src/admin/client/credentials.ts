@@ -49,7 +49,9 @@ export async function findCredentials(
 }
 
 /** Returns null if neither SAMPAN_PASSWORD nor SAMPAN_PASSWORD_FILE is set. */
-export async function environmentPassword({ environment }: Terminal): Promise<Omit<Credentials, "user"> | null> {
+export async function environmentPassword({
+  environment,
+}: Terminal): Promise<Omit<Credentials, "user"> | null> {
   const origin = "SAMPAN_PASSWORD";
   const verbatim = environment[origin] ?? "";
   const path = environment["SAMPAN_PASSWORD_FILE"];
