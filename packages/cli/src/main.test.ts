@@ -52,7 +52,7 @@ test("the settings of the server are flags of up, but for the password", async (
   const { out } = await run("up", "--help");
   match(out, /--listen <HOST:PORT>/);
   match(out, /SAMPAN_LISTEN/);
-  ok(!out.includes("admin-password"), "a password must not be a flag");
+  ok(!/admin-password(?!-file)/.test(out), "a password must not be a flag");
 });
 
 test("the version is the package's, in words and as JSON", async () => {
@@ -115,7 +115,7 @@ test("help is one text: options begin small, arguments are capitals, no blank li
     for (const { description, flags } of command.createHelp().visibleOptions(command)) {
       ok(!/^[A-Z][a-z]|\.$/.test(description), `${flags}: ${description}`);
     }
-    for (const argument of command.registeredArguments) match(argument.name(), /^[A-Z]+$/);
+    for (const argument of command.registeredArguments) match(argument.name(), /^[A-Z|]+$/);
   }
 });
 
