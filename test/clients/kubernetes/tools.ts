@@ -1,0 +1,46 @@
+// The programs that a test cluster needs. Kubernetes, helm, etcd and CoreDNS come from conda-forge.
+
+import { join } from "node:path";
+import { programFolder } from "../built-programs.ts";
+import type { Need, PreparedNeed } from "../client.ts";
+import { isInstalled, run } from "../command.ts";
+import { machineNeeds } from "../own-machine.ts";
+import { authorityNeeds } from "../registry/authority.ts";
+
+/** Later kubelets refuse cgroup v1 and containerd 1.x. */
+const version = "1.34.3";
+const packages = [
+  `kubernetes-server==${version}`,
+  `kubernetes-node==${version}`,
+  `kubernetes-client==${version}`,
+  "kubernetes-helm==4.2.0",
+  "coredns==1.8.4",
+  "etcd==3.4.16",
+];
+
+const kubernetesNeed: PreparedNeed = {
+  command: "kubernetes",
+  version,
+  whyUnavailable: () => (isInstalled("micromamba") ? null : "micromamba is not installed"),
+  async prepare(folder) {
+    const channel = ["--override-channels", "--channel", "conda-forge"];
+    await run("micromamba", ["create", "--yes", "--prefix", folder, ...channel, ...packages]);
+  },
+};
+
+export const kubernetesPrograms = join(programFolder(kubernetesNeed), "bin");
+export const cniPlugins = "/usr/lib/cni";
+export const busyboxProgram = "/bin/busybox";
+
+export const clusterNeeds: readonly Need[] = [
+  kubernetesNeed,
+  ...machineNeeds,
+  ...authorityNeeds,
+  { command: "nsenter", packages: ["util-linux"] },
+  { command: "containerd", packages: ["containerd"] },
+  { command: "runc", packages: ["runc"] },
+  { command: "iptables", packages: ["iptables"] },
+  { command: "skopeo", packages: ["skopeo"] },
+  { command: busyboxProgram, packages: ["busybox-static"] },
+  { command: join(cniPlugins, "bridge"), packages: ["containernetworking-plugins"] },
+];
