@@ -48,6 +48,7 @@ const optionalClients = clients.filter((client) => client.mayBeMissing);
 const usage = `usage: npm run clients -- [NAME…] [--except NAME] [--way WAY] [--short] [--require]
                           [--install | --install-only] [--registry HOST:PORT]
        npm run clients -- package [--global-git]
+       npm run clients -- kubernetes [SCENARIO…] [--help]
 
 Clients: ${clients.map((client) => client.name).join(", ")}.
 By default all of them run. The name kv selects all clients of the key-value store.
@@ -59,6 +60,7 @@ The name portal drives Chromium through the web portal.
 The name replication copies between two Sampans and the CNCF distribution registry, and pulls
 through a proxy cache project.
 The name package runs a separate suite, which installs Sampan from a tarball and from git.
+The name kubernetes runs another, which installs the Helm chart on a cluster with two nodes.
 
   --except NAME         leave out this client; can be repeated
   --way WAY             one of ${ways.map((way) => way.name).join(", ")}; can be repeated; default: all.
