@@ -1,0 +1,85 @@
+{{/* The Secret with the cluster's keys. */}}
+{{- define "sampan.p2p.secret" -}}
+{{ .Values.p2p.existingSecret | default (include "sampan.name" (list . "p2p-keys")) }}
+{{- end }}
+
+{{/* (list $ POD): the address of a supernode. */}}
+{{- define "sampan.p2p.address" -}}
+{{- $ := first . -}}
+{{ last . }}.{{ include "sampan.name" (list $ "supernode") }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}:8002
+{{- end }}
+
+{{/* The addresses of all supernodes, separated by commas. */}}
+{{- define "sampan.p2p.supernodes" -}}
+{{- range $index := until (int .Values.p2p.supernode.replicas) }}
+  {{- if $index }},{{ end }}
+  {{- include "sampan.p2p.address" (list $ (printf "%s-%d" (include "sampan.name" (list $ "supernode")) $index)) }}
+{{- end }}
+{{- end }}
+
+{{/* (list $ COMPONENT SETTINGS): items of `env` for the chart's SETTINGS and the user's. */}}
+{{- define "sampan.p2p.env" -}}
+{{- $ := first . }}
+{{- $component := index . 1 }}
+{{- $common := dict "data" "/var/lib/sampan/data" "logLevel" $.Values.logLevel "supernodes" (include "sampan.p2p.supernodes" $) }}
+{{- $managed := merge (last .) $common }}
+{{- $given := dict }}
+{{- range list $.Values.p2p.settings (get $.Values.p2p $component).settings }}
+  {{- range $name, $value := . }}
+    {{- if or (hasKey $managed $name) (has $name (list "supernodeAddress" "piecesAddress")) }}
+      {{- fail (printf "the setting %s of the %s is set by the chart: remove it from the settings under p2p" $name $component) }}
+    {{- end }}
+    {{- $_ := set $given $name $value }}
+  {{- end }}
+{{- end }}
+{{- include "sampan.settingsEnv" $managed }}
+{{- include "sampan.settingsEnv" $given }}
+{{- include "sampan.outboundEnv" $ }}
+{{- end }}
+
+{{/* The fields of a container that changes the node's files, as root. */}}
+{{- define "sampan.p2p.rootContainer" -}}
+{{- $container := include "sampan.container" . | fromYaml }}
+{{- $_ := set $container.securityContext "runAsNonRoot" false }}
+{{- $_ := set $container.securityContext "runAsUser" 0 }}
+{{- $_ := set $container.securityContext "runAsGroup" 0 }}
+{{- $_ := set $container.securityContext.capabilities "add" (list "CHOWN" "DAC_OVERRIDE" "FOWNER") }}
+{{- $_ := set $container "resources" .Values.p2p.containerd.resources }}
+{{- toYaml $container }}
+{{- end }}
+
+{{/* (list $ FLAG): the fields of a container that runs `sampan agent setup containerd FLAG`. */}}
+{{- define "sampan.p2p.setupContainer" -}}
+{{- $ := first . }}
+{{- $containerd := $.Values.p2p.containerd }}
+{{- include "sampan.p2p.rootContainer" $ }}
+args:
+  - agent
+  - setup
+  - containerd
+  - {{ last . }}
+  - --mirror=127.0.0.1:{{ int $.Values.p2p.agent.ports.mirror }}
+  {{- with $containerd.config }}
+  - {{ printf "--config=%s" . | quote }}
+  {{- end }}
+{{- /* The paths in containerd's configuration must mean the same inside the container. */}}
+volumeMounts:
+  {{- range $index, $path := $containerd.directories }}
+  - {name: containerd-{{ $index }}, mountPath: {{ quote $path }}}
+  {{- end }}
+{{- end }}
+
+{{- define "sampan.p2p.notes" -}}
+{{- $kubectl := printf "kubectl -n %s" .Release.Namespace -}}
+Wait for the P2P agents. Their namespace must allow privileged pods:
+
+  {{ $kubectl }} rollout status daemonset/{{ include "sampan.name" (list . "agent") }}
+{{ if .Values.p2p.containerd.enabled }}
+An agent's pod stays in Init:Error if its node's containerd reads no mirror
+files. That node pulls as before, and this prints what to change:
+
+  {{ $kubectl }} logs POD -c check-containerd
+{{- else }}
+Give each node's container runtime the mirror http://127.0.0.1:{{ int .Values.p2p.agent.ports.mirror }}.
+{{- end }}
+{{- end }}

@@ -1,0 +1,129 @@
+{{- if .Values.p2p.enabled }}
+{{- $p2p := .Values.p2p }}
+{{- $agent := $p2p.agent }}
+{{- $ports := $agent.ports }}
+{{- $component := list . "agent" }}
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: {{ include "sampan.name" $component }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{- include "sampan.labels" $component | nindent 4 }}
+spec:
+  selector:
+    matchLabels: {{- include "sampan.selectorLabels" $component | nindent 6 }}
+  updateStrategy:
+    rollingUpdate:
+      maxUnavailable: {{ toJson $agent.maxUnavailable }}
+  template:
+    metadata:
+      labels: {{- merge (include "sampan.labels" $component | fromYaml) ($agent.podLabels | default dict) | include "sampan.stringMap" | nindent 8 }}
+      annotations: {{- merge (dict "kubectl.kubernetes.io/default-container" "agent") ($agent.podAnnotations | default dict) | include "sampan.stringMap" | nindent 8 }}
+    spec:
+      {{- include "sampan.pod" (list . $agent) | nindent 6 }}
+      # containerd reaches the mirror on the node's loopback address.
+      hostNetwork: true
+      dnsPolicy: ClusterFirstWithHostNet
+      # As pid 1 the agent would need a supervisor process for its watchdog.
+      shareProcessNamespace: true
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        {{- if $p2p.containerd.enabled }}
+        # Fails, with the remedy in its log, if containerd would not read the mirror's file.
+        - name: check-containerd
+          {{- include "sampan.p2p.setupContainer" (list . "--dry-run") | nindent 10 }}
+        {{- end }}
+        # The kubelet creates a hostPath for root, and fsGroup does not apply to it.
+        - name: create-data
+          {{- include "sampan.p2p.rootContainer" . | nindent 10 }}
+          command:
+            - node
+            - --eval
+            - |
+              fs.mkdirSync("/var/lib/sampan/data", { recursive: true, mode: 0o700 });
+              fs.chownSync("/var/lib/sampan/data", 65532, 65532);
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/sampan}
+      containers:
+        - name: agent
+          {{- include "sampan.container" . | nindent 10 }}
+          args: {{ concat (list "agent" "join" "--join-keys=/etc/sampan/join-keys") (include "sampan.p2p.supernodes" . | splitList ",") | toJson }}
+          env:
+            - name: NODE_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            - name: SAMPAN_PIECES_ADDRESS
+              value: "[$(NODE_IP)]:{{ int $ports.pieces }}"
+            {{- $admin := printf "%s:%d" ($agent.exposeMetrics | ternary "" "127.0.0.1") (int $ports.admin) }}
+            {{- $settings := dict "listen" (printf "127.0.0.1:%d" (int $ports.mirror)) "piecesListen" (printf ":%d" (int $ports.pieces)) "adminListen" $admin "insecureListen" $agent.exposeMetrics "cache" $agent.cache }}
+            {{- include "sampan.p2p.env" (list . "agent" $settings) | trim | nindent 12 }}
+          # The scheduler holds a new pod back until the one with this port has undone its setup.
+          ports:
+            - {name: pieces, containerPort: {{ int $ports.pieces }}}
+            {{- if $agent.exposeMetrics }}
+            - {name: metrics, containerPort: {{ int $ports.admin }}}
+            {{- end }}
+          # The admin port opens when the node has joined, which takes a running supernode.
+          startupProbe:
+            httpGet: {host: 127.0.0.1, path: /healthz, port: {{ int $ports.admin }}}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 900
+          livenessProbe:
+            httpGet: {host: 127.0.0.1, path: /healthz, port: {{ int $ports.admin }}}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {host: 127.0.0.1, path: /readyz, port: {{ int $ports.admin }}}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources: {{- toYaml $agent.resources | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/sampan}
+            - {name: join-keys, mountPath: /etc/sampan/join-keys, readOnly: true}
+            {{- include "sampan.outboundMounts" . | nindent 12 }}
+            {{- with $p2p.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+        {{- if $p2p.containerd.enabled }}
+        # Restores containerd's files whenever the pod ends. It is a container of its own, so that
+        # the agent, which listens on the network, cannot write them.
+        - name: setup-containerd
+          {{- include "sampan.p2p.setupContainer" (list . "--until-stopped") | nindent 10 }}
+        {{- end }}
+      volumes:
+        - name: data
+          hostPath: {path: {{ quote $agent.hostPath }}, type: DirectoryOrCreate}
+        # The keys that sign certificates and tickets stay with the supernodes.
+        - name: join-keys
+          secret:
+            secretName: {{ include "sampan.p2p.secret" . | quote }}
+            defaultMode: 0440
+            items:
+              - {key: authority.crt, path: authority.crt}
+              - {key: join.key, path: join.key}
+        {{- if $p2p.containerd.enabled }}
+        {{- range $index, $path := $p2p.containerd.directories }}
+        - name: containerd-{{ $index }}
+          hostPath: {path: {{ quote $path }}, type: Directory}
+        {{- end }}
+        {{- end }}
+        {{- include "sampan.outboundVolumes" . | nindent 8 }}
+        {{- with $p2p.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+{{- if $agent.exposeMetrics }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "sampan.name" (list . "agent-metrics") }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{- include "sampan.labels" $component | nindent 4 }}
+spec:
+  clusterIP: None
+  selector: {{- include "sampan.selectorLabels" $component | nindent 4 }}
+  ports:
+    - {name: metrics, port: {{ int $ports.admin }}, targetPort: metrics}
+{{- end }}
+{{- end }}
