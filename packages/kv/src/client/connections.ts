@@ -24,6 +24,11 @@ export class Connections {
     this.#open.delete(address);
   }
 
+  /** Returns true if a connection to the address is being attempted. */
+  isConnecting(address: string): boolean {
+    return this.#open.get(address)?.isConnecting?.() === true;
+  }
+
   close(): void {
     for (const address of this.#open.keys()) this.drop(address);
   }

@@ -8,12 +8,17 @@ import { Connections } from "./connections.ts";
 import type { Placement } from "./placement.ts";
 import type { RpcConnection, Transport } from "./transport.ts";
 
+/** Longer than a connection to a running store takes. */
+const connectMsMax = 3_000;
+
 export class Stores {
   readonly #env: Env;
   readonly #placement: Placement;
   readonly #connections: Connections;
   readonly #addresses = new Map<bigint, Promise<string>>();
   readonly #streams = new Map<string, CommandStream>();
+  /** For each address, the monotonic time at which a call first found it still connecting. */
+  readonly #connectingSince = new Map<string, number>();
 
   constructor(env: Env, parts: { readonly transport: Transport; readonly placement: Placement }) {
     this.#env = env;
@@ -23,11 +28,14 @@ export class Stores {
 
   /** Fails with the `IoError` `store-gone` if the store has left the cluster. */
   async connection(storeId: bigint, backoffer: Backoffer): Promise<RpcConnection> {
-    return this.#connections.to(await this.#address(storeId, backoffer));
+    const address = await this.#address(storeId, backoffer);
+    this.#abandonIfStuck(address);
+    return this.#connections.to(address);
   }
 
   async stream(storeId: bigint, backoffer: Backoffer): Promise<CommandStream> {
     const address = await this.#address(storeId, backoffer);
+    this.#abandonIfStuck(address);
     const known = this.#streams.get(address);
     if (known !== undefined && !known.hasEnded) return known;
     const stream = new CommandStream(this.#env.clock, this.#connections.to(address));
@@ -43,6 +51,24 @@ export class Stores {
   close(): void {
     for (const stream of this.#streams.values()) stream.end("the client is closed");
     this.#connections.close();
+  }
+
+  /**
+   * Closes a connection that is neither accepted nor refused. The store's name may have a new IP
+   * address by now, and TCP would keep trying the old one for minutes.
+   */
+  #abandonIfStuck(address: string): void {
+    if (!this.#connections.isConnecting(address)) {
+      this.#connectingSince.delete(address);
+      return;
+    }
+    const now = this.#env.clock.monotonic();
+    const since = this.#connectingSince.get(address) ?? now;
+    this.#connectingSince.set(address, since);
+    if (now - since < connectMsMax) return;
+    this.#connectingSince.delete(address);
+    this.#streams.get(address)?.end("the connection timed out");
+    this.#connections.drop(address);
   }
 
   #address(storeId: bigint, backoffer: Backoffer): Promise<string> {

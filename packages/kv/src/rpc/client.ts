@@ -77,6 +77,8 @@ export function connectRpc(
 const reconnects = {
   // Otherwise a new connection would reuse the socket of the one that was just abandoned.
   "grpc.use_local_subchannel_pool": 1,
+  // A restarted server may have a new IP address. The default keeps the old one for 30 s.
+  "grpc.dns_min_time_between_resolutions_ms": 500,
   // A dead host sends no reset; calls to it fail after the sum of these two.
   "grpc.keepalive_time_ms": 10_000,
   "grpc.keepalive_timeout_ms": 5_000,

@@ -2,9 +2,11 @@
 // come.
 
 import assert from "node:assert/strict";
+import { promises as dns } from "node:dns";
 import { createServer, get } from "node:http";
 import { connect } from "node:net";
 import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { createNodeEnv } from "@sampan/env/node";
 import { Health } from "../proto/health.ts";
 import { connectRpc } from "./client.ts";
@@ -86,3 +88,22 @@ test("port: an idle connection does not delay shutdown", async () => {
   });
   assert.ok(performance.now() - start < 5_000);
 });
+
+test("port: a client follows a name that resolves late and then changes its address", (context) =>
+  withServer(async (port) => {
+    // Nothing listens on the second answer. gRPC's default would keep using it for 30 s.
+    const answers = [null, "127.0.0.2"];
+    context.mock.method(dns, "lookup", async () => {
+      const address = answers.length === 0 ? host : answers.shift();
+      if (address === null) throw new Error("ENOTFOUND");
+      return [{ address, family: 4 }];
+    });
+    const connection = connectRpc({ host: "store.test", port });
+    context.after(() => connection.close());
+    const check = () => connection.client(Health).Check({});
+    for (let tries = 0; (await check().catch(() => null)) === null; tries++) {
+      assert.ok(tries < 200, "the name was not resolved again");
+      await setTimeout(100);
+    }
+    assert.deepEqual(answers, []);
+  }));
