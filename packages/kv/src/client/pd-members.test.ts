@@ -192,6 +192,61 @@ test("PD members: a member that lost its disk does not vote again", async () => 
   });
 });
 
+async function untilCaughtUp(cluster: PdCluster, members: readonly TestMember[]): Promise<void> {
+  const { clock } = cluster.world.env;
+  const endMs = clock.monotonic() + runMs;
+  for (const { member, name } of members) {
+    while ((await member?.hasCaughtUp()) !== true) {
+      assert.ok(clock.monotonic() < endMs, `${name} does not catch up`);
+      await clock.sleep(100);
+    }
+  }
+}
+
+test("PD members: members added to the initial list join the existing group", async () => {
+  await withPdCluster(1, async (cluster) => {
+    await cluster.start(["pd-1"]);
+    await untilLed(cluster);
+    await Promise.all(["pd-2", "pd-3"].map((name) => cluster.add(name, { initial: names })));
+    await untilCaughtUp(cluster, cluster.members);
+    const ids = await Promise.all(cluster.members.map(({ member }) => member?.clusterId()));
+    assert.equal(new Set(ids).size, 1);
+    assert.equal(cluster.leader?.member?.members.length, 3);
+  });
+});
+
+test("PD members: a removed member joins again under its name, with a new ID", async () => {
+  await withPdCluster(1, async (cluster) => {
+    await cluster.start(names);
+    await untilCaughtUp(cluster, cluster.members);
+    const lost = cluster.members.find(({ member }) => member?.isLeading === false);
+    assert.ok(lost !== undefined);
+    const idOf = () => cluster.leader?.member?.members.find(({ name }) => name === lost.name)?.id;
+    const before = idOf();
+    cluster.stop(lost);
+    cluster.members.splice(cluster.members.indexOf(lost), 1);
+    await cluster.leader?.member?.remove(lost.name);
+    await cluster.world.env.clock.sleep(1_000);
+    await cluster.add(lost.name, { initial: names }, "with an empty disk");
+    await untilCaughtUp(cluster, cluster.members);
+    assert.notEqual(idOf(), before);
+  });
+});
+
+test("PD members: a member that is cut off has not caught up", async () => {
+  await withPdCluster(1, async (cluster) => {
+    await cluster.start(names);
+    await untilCaughtUp(cluster, cluster.members);
+    const follower = cluster.members.find(({ member }) => member?.isLeading === false);
+    assert.ok(follower !== undefined);
+    cluster.cutOff = follower.name;
+    await cluster.world.env.clock.sleep(500);
+    assert.equal(await follower.member?.hasCaughtUp(), false);
+    cluster.cutOff = null;
+    await untilCaughtUp(cluster, [follower]);
+  });
+});
+
 test("PD members: all addresses may change at once, with one member down", async () => {
   for (const away of names) {
     await withPdCluster(1, async (cluster) => {

@@ -29,7 +29,8 @@ export const HasStartedRequest = message<HasStartedRequest>(
   hasStartedRequest,
 );
 
-const hasStartedAnswer = { hasStarted: bool(1) };
+/** `mustJoin` is true if the group exists and the member was not among its initial members. */
+const hasStartedAnswer = { hasStarted: bool(1), mustJoin: bool(2) };
 export interface HasStartedAnswer extends Values<typeof hasStartedAnswer> {}
 export const HasStartedAnswer = message<HasStartedAnswer>(
   "sampan.HasStartedAnswer",

@@ -6,7 +6,7 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import type { PeerId } from "@sampan/raft";
 import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
-import { Driver } from "../../proto/driverpb.ts";
+import { Driver, type HasStartedAnswer } from "../../proto/driverpb.ts";
 import { type GroupId, putNewGroup } from "../../replication/group-records.ts";
 import type { RpcConnection } from "../../rpc/client.ts";
 import { readClusterId } from "../cluster-id.ts";
@@ -71,10 +71,12 @@ export async function openIdentity(
       env.log.info("ignoring --join: this data directory already belongs to a member");
     return known;
   }
+  const members =
+    options.join.length > 0 ? options.join : await findGroup(env, deps, options, signal);
   const identity =
-    options.join.length > 0
-      ? await join(env, deps, options, signal)
-      : await begin(env, deps, options, signal);
+    members.length > 0
+      ? await join(env, deps, { ...options, join: members }, signal)
+      : await begin(env, deps, options);
   const batch = createWriteBatch();
   batch.put("raft", identityKey, encodeIdentity(identity));
   await logs.write(batch, { sync: true });
@@ -84,14 +86,10 @@ export async function openIdentity(
 /** Bootstraps a group. The records of a formerly standalone PD become the group's initial data. */
 async function begin(
   env: Env,
-  deps: IdentityDeps,
-  options: IdentityOptions,
-  signal: AbortSignal,
+  { data }: IdentityDeps,
+  { initial, name, url }: IdentityOptions,
 ): Promise<MemberIdentity> {
-  const { initial, name, url } = options;
-  const { data } = deps;
   const others = initial.filter((each) => each.name !== name);
-  await refuseLostMember(env, deps, { name, others }, signal);
   if (others.length > 0 && (await readClusterId(data)) !== null) {
     const way = "start it without initial members, and let the others join it";
     throw new IoError("other-cluster", `the data directory already contains a cluster: ${way}`);
@@ -108,28 +106,33 @@ async function begin(
 }
 
 /**
+ * Asks the other initial members about their group. Returns their URLs if it was formed without this
+ * member, or has removed it, so that it must join. Returns none if it is an initial member.
+ *
  * Fails if this member has run before and lost its data, and with it votes that it must not cast
  * again. A majority has the record that it started, so any half of the group includes a member with
  * that record. Waits until that many have responded; an unreachable member proves nothing.
  */
-async function refuseLostMember(
+async function findGroup(
   env: Env,
   deps: IdentityDeps,
-  { name, others }: { readonly name: string; readonly others: IdentityOptions["initial"] },
+  { initial, name }: IdentityOptions,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<readonly string[]> {
+  const others = initial.filter((each) => each.name !== name);
   const enough = Math.ceil((others.length + 1) / 2);
   for (let tries = 1; others.length > 0; tries++) {
     const told = await Promise.all(others.map(({ url }) => hasStarted(env, deps, { name, url })));
-    if (told.includes(true)) {
-      const way = `remove it (sampan kv cluster remove ${name}), and start it with --join under another name`;
+    if (told.some((answer) => answer?.hasStarted)) {
+      const way = `remove it (sampan kv cluster remove ${name}), and start it again`;
       throw new IoError(
         "refused",
         `member ${name} of the placement driver has lost its data: ${way}`,
       );
     }
+    if (told.some((answer) => answer?.mustJoin)) return others.map(({ url }) => url);
     const silent = others.filter((_, at) => told[at] === null);
-    if (others.length - silent.length >= enough) return;
+    if (others.length - silent.length >= enough) break;
     if (tries === triesBeforeWarning) {
       const members = silent.map((each) => `${each.name} ${each.url}`).join(", ");
       const why = "a member without data starts only after the others confirm that it is new";
@@ -137,6 +140,7 @@ async function refuseLostMember(
     }
     await env.clock.sleep(retryMs, signal);
   }
+  return [];
 }
 
 /** Asks another member whether this one has started before. Returns null if the call fails. */
@@ -144,13 +148,12 @@ async function hasStarted(
   { clock }: Env,
   { connect }: IdentityDeps,
   { name, url }: Pick<MemberRecord, "name" | "url">,
-): Promise<boolean | null> {
+): Promise<HasStartedAnswer | null> {
   const connection = connect(url);
   const over = new AbortController();
   const timer = clock.timer(askMsMax, () => over.abort());
   try {
-    const answer = await connection.client(Driver).HasStarted({ name }, { signal: over.signal });
-    return answer.hasStarted;
+    return await connection.client(Driver).HasStarted({ name }, { signal: over.signal });
   } catch {
     return null;
   } finally {
@@ -198,7 +201,7 @@ export function drawNumber({ random }: Env): number {
 }
 
 /** True if the member joined an existing group, so it starts empty and receives a snapshot. */
-export function hasJoined({ peer }: MemberIdentity): boolean {
+export function hasJoined({ peer }: Pick<MemberIdentity, "peer">): boolean {
   return peer >= laterPeersFrom;
 }
 

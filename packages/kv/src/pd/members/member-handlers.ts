@@ -12,6 +12,7 @@ import type { Handlers } from "../../rpc/handlers.ts";
 import { type Route, routes } from "../../rpc/routes.ts";
 import { memberHandlers as etcdMemberHandlers } from "../etcd-handlers.ts";
 import { membersResponse } from "../pd-members.ts";
+import { hasJoined } from "./identity.ts";
 import { asRejection, leaderHandlers } from "./leader-handlers.ts";
 import { handleMemberApi } from "./member-api.ts";
 import { notLeader, type PdLeader } from "./pd-leader.ts";
@@ -73,9 +74,11 @@ export function memberRoutes(
         // A member without data has no records. One that is still loading may have some, so it
         // fails.
         if (member() === null && isNew) return { hasStarted: false };
-        return {
-          hasStarted: present().members.some((each) => each.name === name && each.hasStarted),
-        };
+        const { members } = present();
+        const known = members.find((each) => each.name === name);
+        // A member that has just joined has no records until it receives a snapshot.
+        const mustJoin = known === undefined ? members.length > 0 : hasJoined({ peer: known.id });
+        return { hasStarted: known?.hasStarted ?? false, mustJoin };
       },
       Page: async (question) => {
         const { body, status } = await handleMemberApi(present(), question);

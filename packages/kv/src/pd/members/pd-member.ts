@@ -180,6 +180,22 @@ export class PdMember {
     return pdLeader;
   }
 
+  /**
+   * Returns true if this member votes and has applied all that a quorum has committed, so that the
+   * group can rely on it while another member restarts. Takes at most a few seconds.
+   */
+  async hasCaughtUp(): Promise<boolean> {
+    const { group } = this.#opened;
+    try {
+      await this.#groups.read(group);
+    } catch (error) {
+      if (error instanceof IoError) return false;
+      throw error;
+    }
+    const { configuration, id } = group.node.status;
+    return isVoter(configuration, id);
+  }
+
   /** Handles a Raft message from another member. */
   receive(envelope: Envelope): void {
     const { group: id, message } = envelope;
