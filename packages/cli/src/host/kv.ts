@@ -14,6 +14,7 @@ import { readVersion } from "../version.ts";
 import { addAdopt } from "./adopt.ts";
 import { kvDataPath, pdDataPath } from "./data-path.ts";
 import { addCluster } from "./kv-cluster.ts";
+import { addPodLabels } from "./pod-labels.ts";
 import { createProcessEnv } from "./registry-process.ts";
 import {
   addBriefSettings,
@@ -48,6 +49,7 @@ export function addKv(program: Command, terminal: Terminal): void {
   addUpSettings(up);
   addCluster(kv, terminal);
   addAdopt(kv, terminal);
+  addPodLabels(kv, terminal);
   addKeyVerbs(kv, terminal);
   addMvcc(kv, terminal);
   addStatus(kv, terminal);
@@ -97,6 +99,12 @@ const pdSettings = {
     description: "Data directory of the placement driver.",
   },
   pdListen,
+  pdAddress: kvSettings.pdAddress,
+  statusListen: {
+    ...kvSettings.statusListen,
+    description: "Address for metrics and health checks.",
+    default: "off",
+  },
   name,
   initialCluster,
   join,

@@ -18,6 +18,7 @@ import { type LogLimits, logLimitsDefault } from "../replication/long-logs.ts";
 import type { Envelope } from "../replication/message-form.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 import { beginCluster, beginGroups, hasGroups } from "./replicas/beginning.ts";
+import { untilCaughtUp } from "./replicas/catch-up.ts";
 import { ClusterWaits, type SendWaitRequest } from "./replicas/cluster-waits.ts";
 import { openGeneration } from "./replicas/disk-generation.ts";
 import { type FollowerRead, readAsFollower } from "./replicas/follower-reads.ts";
@@ -57,6 +58,8 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
    */
   lead(times: LeaderTimes): <Handlers extends object>(handlers: Handlers) => Handlers;
   hasFailed(): boolean;
+  /** See `Store.untilCaughtUp`. */
+  untilCaughtUp(signal: AbortSignal): Promise<void>;
   /** Runs the background work until the signal is aborted. */
   run(signal: AbortSignal): Promise<void>;
   /** Handles a message from another store. */
@@ -98,6 +101,7 @@ export async function openStandaloneBackend(
     watch: () => neverInterrupted,
     lead: () => (handlers) => handlers,
     hasFailed: () => false,
+    untilCaughtUp: async () => undefined,
     run: async () => undefined,
     receive: () => undefined,
     lost: () => undefined,
@@ -174,6 +178,7 @@ export async function openReplicatedBackend(
       return (handlers) => leadFirst(stranded.watch(handlers), { follow, leadership, syncMaxTs });
     },
     hasFailed: () => replicas.hasFailed,
+    untilCaughtUp: (signal) => untilCaughtUp(env, replicas, signal),
     run: async (signal) => {
       await Promise.all([
         replicas.run(signal),

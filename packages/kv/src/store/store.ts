@@ -92,6 +92,11 @@ export interface Store {
   run(signal: AbortSignal): Promise<void>;
   /** Returns true if a write has failed. The engine then rejects writes until a restart. */
   hasFailed(): boolean;
+  /**
+   * Resolves once every replica has caught up with its leader, or the signal is aborted. The store
+   * must be running.
+   */
+  untilCaughtUp(signal: AbortSignal): Promise<void>;
   /** Must be called before the metrics are read. */
   refreshMetrics(): void;
   /** Splits a region at these region keys, for PD. Invalid keys and rejected splits are logged. */
@@ -168,6 +173,7 @@ export async function createStore(
     place: backend.place,
     split: (region, keys) => splitAt(env, { changes, held, admission }, { region, keys }),
     hasFailed: () => admission.hasFailed || backend.hasFailed(),
+    untilCaughtUp: (signal) => backend.untilCaughtUp(signal),
     refreshMetrics: () => {
       counted.refresh();
       gauges.refresh();

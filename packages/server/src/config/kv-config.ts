@@ -29,6 +29,8 @@ export function resolveKvConfig(
     const all = `${origins.get("initialCluster")}: ${members.join(", ")}`;
     return err([`${flagOf("name")} ${config.name}: is not one of the members in ${all}`]);
   }
+  const unusable = advertisedProblem(config, origins);
+  if (unusable !== null) return err([unusable]);
   const { statusListen: status } = config;
   if (status !== null && status !== "auto" && !isLoopback(status.host) && !config.insecureListen) {
     const what = `${formatAddress(status)} would expose metrics to the network without authentication`;
@@ -41,6 +43,21 @@ export function resolveKvConfig(
     return err(open.map((line) => `${line}; ${remedy} ${flagOf("insecureListen")}`));
   }
   return ok({ config, warnings: [...warnings, ...open] });
+}
+
+function advertisedProblem(config: KvConfig, origins: Origins): string | null {
+  for (const name of ["pdAddress", "storeAddress"] as const) {
+    const address = config[name];
+    if (address !== null && (address.port === 0 || ["", "0.0.0.0", "::"].includes(address.host))) {
+      const what = `clients cannot connect to ${formatAddress(address)}`;
+      return `${origins.get(name)}: ${what}; give a host and a port, such as kv-1.example.com:20160`;
+    }
+  }
+  const entry = config.initialCluster.find(({ name }) => name === config.name);
+  if (entry === undefined || config.pdAddress === null) return null;
+  const listed = formatAddress(entry.address);
+  if (listed === formatAddress(config.pdAddress)) return null;
+  return `${origins.get("pdAddress")}: differs from ${listed} in ${flagOf("initialCluster")}; omit it`;
 }
 
 function openPorts(config: KvConfig): string[] {

@@ -43,7 +43,7 @@ export const kvSettings = {
     description:
       "Initial PD members, including this one. Give every member the same list. Three members " +
       "tolerate one failure; five tolerate two. Without it, the member starts alone and others " +
-      "can join later.",
+      "can join later. A new member joins if the others already form a cluster without it.",
   }),
   join: setting(listOf(address), {
     default: "none",
@@ -77,16 +77,24 @@ export const kvSettings = {
       "part of PD's HTTP API. If it listens on all interfaces, it advertises this machine's " +
       "host name.",
   }),
+  pdAddress: optional(address, {
+    absent: "this member's entry in `initialCluster`, else `pdListen`",
+    description: "PD address advertised to clients, stores and other members.",
+  }),
   storeListen: setting(address, {
     default: "127.0.0.1:20160",
     description: "Address on which the store serves reads and writes. Clients learn it from PD.",
+  }),
+  storeAddress: optional(address, {
+    absent: "`storeListen`, with this machine's host name if it listens on all interfaces",
+    description: "Store address advertised to clients and other stores.",
   }),
   statusListen: setting(orAuto(orOff(address)), {
     default: "auto",
     description:
       "Address for metrics, health checks and the store's configuration. The store's gRPC port " +
       "serves them too. `auto` is port 20180 if the store listens on loopback and that port is " +
-      "free.",
+      "free, and off for `sampan serve pd`.",
   }),
   tlsCertificate: optional(file, {
     absent: "no TLS",

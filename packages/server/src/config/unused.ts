@@ -71,7 +71,7 @@ export function unusedByStore(config: KvConfig): string[] {
   return [
     ...unused(["name", "initialCluster", "join"], "it applies only to sampan serve pd"),
     ...unused(
-      hasOwnPd ? [] : ["pdListen", "replicas", "storeDownTime"],
+      hasOwnPd ? [] : ["pdListen", "pdAddress", "replicas", "storeDownTime"],
       "this store uses the PD given by --pd; set it there",
     ),
     ...unused(
@@ -95,7 +95,7 @@ export function unusedByPd(config: KvConfig): string[] {
       "pd",
       "labels",
       "storeListen",
-      "statusListen",
+      "storeAddress",
       "apiVersion",
       "regionMaxSize",
       "regionSplitSize",

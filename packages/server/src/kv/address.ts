@@ -5,10 +5,10 @@ import { IoError } from "@sampan/env";
 import { type Address, formatAddress } from "../config/config.ts";
 import { explainListen, type ListenOptions } from "../http/listener.ts";
 
-/** Returns the address to advertise. A listener on all interfaces uses the machine's host name. */
-export function reachable({ host }: Address, port: number): string {
+/** Returns the address to advertise. A listener on all interfaces uses `ownHost`. */
+export function reachable({ host }: Address, port: number, ownHost = hostname()): string {
   const everywhere = ["", "0.0.0.0", "::"].includes(host);
-  return formatAddress({ host: everywhere ? hostname() : host, port });
+  return formatAddress({ host: everywhere ? ownHost : host, port });
 }
 
 /** Returns a handler that rethrows a listen error with the flag that changes the address. */

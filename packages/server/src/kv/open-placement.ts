@@ -10,14 +10,14 @@ import {
 import { etcdserverpb, health, keyspacepb, pdpb } from "@sampan/kv/proto";
 import { type Route, routes, serveRpc } from "@sampan/kv/rpc";
 import type { Closers } from "../closers.ts";
-import { isLoopback } from "../config/config.ts";
+import { formatAddress, isLoopback } from "../config/config.ts";
 import type { KvConfig } from "../config/kv-config.ts";
 import { naming, reachable } from "./address.ts";
 import type { KvIdentity } from "./identity.ts";
 import { createPdHttpApi, type PdHttpApiOptions } from "./pd-http-api.ts";
 
 export interface PdDeps {
-  readonly config: Pick<KvConfig, "pdListen" | "drainTimeout">;
+  readonly config: Pick<KvConfig, "pdListen" | "pdAddress" | "drainTimeout">;
   readonly engine: Engine;
   /** Null if TLS is off. */
   readonly identity: KvIdentity | null;
@@ -71,14 +71,14 @@ export async function listenForPlacement(
   { answers, ask, config, identity }: PlacementPort,
   closers: Closers,
 ): Promise<{ readonly address: string; readonly url: string }> {
-  const { pdListen, drainTimeout } = config;
+  const { pdListen, pdAddress, drainTimeout } = config;
   const pages = createPdHttpApi({ ask, loopbackOnly: isLoopback(pdListen.host) });
   const port = { tls: identity?.current ?? null, pages };
   const listenOptions = { address: pdListen, flag: "--pd-listen" };
   const server = await serveRpc(env, answers, pdListen, port).catch(naming(listenOptions));
   closers.add("placement driver's port", () => server.drain(drainTimeout));
   identity?.renews(server);
-  const address = reachable(pdListen, server.port);
+  const address = pdAddress === null ? reachable(pdListen, server.port) : formatAddress(pdAddress);
   return { address, url: urlOf(address, identity) };
 }
 

@@ -65,7 +65,7 @@ export async function openStore(
   closers: Closers,
 ): Promise<OpenStore> {
   const { config, identity } = parts;
-  const { apiVersion, storeListen, drainTimeout } = config;
+  const { apiVersion, storeListen, storeAddress, drainTimeout } = config;
   const splitLimits = splitLimitsOf(
     config,
     parts.others === null ? Infinity : replicatedRegionBytesMax,
@@ -89,7 +89,8 @@ export async function openStore(
   const server = await serveRpc(env, answers, storeListen, port).catch(naming(listenOptions));
   closers.add("store's port", () => server.drain(drainTimeout));
   identity?.renews(server);
-  const address = reachable(storeListen, server.port);
+  const address =
+    storeAddress === null ? reachable(storeListen, server.port) : formatAddress(storeAddress);
   const status = await openStatusPort(env, { ...parts, store }, closers);
   const statusAddress = status ?? address;
   const isSecure = status === null && identity !== null;
@@ -165,7 +166,7 @@ async function openStatusPort(
   const opened = await listen(env, server, { address, flag: "--status-listen" });
   if (opened.ok) {
     closers.add("status port", () => opened.value.drain(statusDrainMs));
-    return reachable(address, opened.value.address.port);
+    return reachable(address, opened.value.address.port, parts.config.storeAddress?.host);
   }
   if (!isAuto) throw new IoError("cannot-listen", opened.error);
   env.log.info("the default status port is in use; serving status on the store's port only", {

@@ -7,10 +7,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
+import { freePort } from "@sampan/env/testing/ports";
 import { createGrpcTransport, type KvClient, openClient } from "@sampan/kv/client";
 import { readFlags } from "../config/config.ts";
 import { kvSettings, resolveKvConfig } from "../config/kv-config.ts";
-import { type KvReady, runKv } from "./kv.ts";
+import { type KvReady, runKv, runPd } from "./kv.ts";
 
 const env = createNodeEnv({
   service: "kv",
@@ -143,5 +144,100 @@ test("kv: an old copy of a store's directory is refused, and the current one sti
   } finally {
     await first.stop();
     await rm(root, { recursive: true });
+  }
+});
+
+/** Returns the body of `/readyz`, or "down" if the port is closed. */
+async function readiness(url: string): Promise<string> {
+  const response = await fetch(`${url}/readyz`).catch(() => null);
+  return response === null ? "down" : (await response.text()).trim();
+}
+
+async function untilReadiness(url: string, expected: string): Promise<void> {
+  while ((await readiness(url)) !== expected) await env.clock.sleep(50);
+}
+
+test("kv: a restarted store is ready only when it has caught up with a quorum", async () => {
+  const root = await mkdtemp(join(tmpdir(), "sampan-kv-"));
+  const first = await startNode(join(root, "1"), { replicas: "3" });
+  const { pd } = first.ready;
+  const nodes = [first];
+  try {
+    for (const name of ["2", "3"]) nodes.push(await startNode(join(root, name), { pd }));
+    await untilVoters(pd, 3);
+    while (nodes.length > 0) await nodes.pop()?.stop();
+    const alone = await startNode(join(root, "1"), { replicas: "3" });
+    nodes.push(alone);
+    assert.equal(await readiness(alone.ready.status), "waiting");
+    for (const name of ["2", "3"]) {
+      nodes.push(await startNode(join(root, name), { pd: alone.ready.pd }));
+    }
+    for (const { ready } of nodes) await untilReadiness(ready.status, "ready");
+  } finally {
+    while (nodes.length > 0) await nodes.pop()?.stop();
+    await rm(root, { recursive: true });
+  }
+});
+
+test("kv: a PD member is ready only while it is part of a quorum", async () => {
+  const root = await mkdtemp(join(tmpdir(), "sampan-kv-"));
+  const addresses = { a: `127.0.0.1:${await freePort()}`, b: `127.0.0.1:${await freePort()}` };
+  const startMember = async (name: "a" | "b") => {
+    const statusListen = `127.0.0.1:${await freePort()}`;
+    const initialCluster = `a=${addresses.a},b=${addresses.b}`;
+    const flags = {
+      name,
+      initialCluster,
+      pdListen: addresses[name],
+      statusListen,
+      drainTimeout: "0s",
+    };
+    const resolved = resolveKvConfig([readFlags(flags, kvSettings)]);
+    assert.ok(resolved.ok);
+    const data = { path: join(root, name), create: "directory" } as const;
+    const role = { config: resolved.value.config, data, version, showReady: () => undefined };
+    const ending = new AbortController();
+    const ended = runPd(env, role, ending.signal);
+    const stop = async () => {
+      ending.abort();
+      assert.ok((await ended).ok);
+    };
+    return { url: `http://${statusListen}`, stop };
+  };
+  const a = await startMember("a");
+  await untilReadiness(a.url, "starting");
+  const b = await startMember("b");
+  try {
+    for (const { url } of [a, b]) await untilReadiness(url, "ready");
+    await b.stop();
+    assert.equal(await readiness(a.url), "waiting");
+    assert.equal((await fetch(`${a.url}/healthz`)).status, 200);
+  } finally {
+    await Promise.all([a.stop(), b.stop()]);
+    await rm(root, { recursive: true });
+  }
+});
+
+test("kv: PD and the store advertise the addresses that they are given", async () => {
+  const root = await mkdtemp(join(tmpdir(), "sampan-kv-"));
+  const pdListen = `127.0.0.1:${await freePort()}`;
+  const flags = { pdListen, pdAddress: "pd.test:1", storeAddress: "store.test:2" };
+  const node = await startNode(join(root, "1"), flags);
+  try {
+    const page = async (name: string) =>
+      (await fetch(`http://${pdListen}/pd/api/v1/${name}`)).text();
+    assert.match(await page("members"), /"client_urls":\["http:\/\/pd\.test:1"\]/);
+    assert.match(await page("stores"), /"address":"store\.test:2"/);
+  } finally {
+    await node.stop();
+    await rm(root, { recursive: true });
+  }
+  for (const [wrong, message] of [
+    [{ storeAddress: ":20160" }, /^--store-address: clients cannot connect/],
+    [{ pdAddress: "pd.test:0" }, /^--pd-address: clients cannot connect/],
+    [{ pdAddress: "a.test:1", initialCluster: "pd=b.test:1" }, /differs from b\.test:1/],
+  ] as const) {
+    const resolved = resolveKvConfig([readFlags(wrong, kvSettings)]);
+    assert.match(resolved.ok ? "" : resolved.error.join(), message);
   }
 });

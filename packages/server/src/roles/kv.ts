@@ -13,6 +13,7 @@ import type { NodeEnv } from "@sampan/env/node";
 import type { Engine } from "@sampan/kv/engine";
 import { openRocksEngine } from "@sampan/kv/engine/rocksdb";
 import { readClusterId } from "@sampan/kv/pd";
+import type { PdMember } from "@sampan/kv/pd/members";
 import {
   type ClusterPlacement,
   type PlacementDriver,
@@ -29,6 +30,7 @@ import { type KvIdentity, readIdentity } from "../kv/identity.ts";
 import { openMember } from "../kv/open-member.ts";
 import { openPlacement, type PdDeps } from "../kv/open-placement.ts";
 import { openStore, type ReplicationDeps } from "../kv/open-store.ts";
+import { openPdStatusPort } from "../kv/pd-status.ts";
 import { connectStore, openRemotePd } from "../kv/remote-pd.ts";
 import { type Background, createBackground, createLife, type Life, untilAborted } from "./life.ts";
 
@@ -63,7 +65,8 @@ export async function runKv(
   for (const warning of unusedByStore(config)) env.log.warn(warning);
   const closers = new Closers(env.log);
   let hasFailed = (): boolean => false;
-  const life = createLife({ stats: () => ({ hasFailed: hasFailed() }) });
+  let isCatchingUp = (): boolean => true;
+  const life = createLife({ stats: () => ({ hasFailed: hasFailed(), isAway: isCatchingUp() }) });
   try {
     const identity = await readIdentity(env, config);
     if (!identity.ok) return identity;
@@ -74,7 +77,8 @@ export async function runKv(
     const directories = { directory: kv, logDirectory: join(path, "raft") };
     const fatal = new AbortController();
     const node = { config, ...directories, identity: identity.value, life, signal, fatal };
-    const { store, places } = await openNode(env, node, closers);
+    const { store, places, hasCaughtUp } = await openNode(env, node, closers);
+    isCatchingUp = () => !hasCaughtUp();
     hasFailed = () => store.hasFailed();
     const ready = { ...places, dataDirectory: directory.value.path };
     life.state = "ready";
@@ -107,11 +111,18 @@ interface Node {
   readonly fatal: AbortController;
 }
 
+interface OpenNode {
+  readonly store: Store;
+  readonly places: Omit<KvReady, "dataDirectory">;
+  /** Returns true once the store's replicas have caught up with their leaders. */
+  readonly hasCaughtUp: () => boolean;
+}
+
 async function openNode(
   env: NodeEnv,
   { config, directory, fatal, identity, life, logDirectory, signal }: Node,
   closers: Closers,
-): Promise<{ readonly store: Store; readonly places: Omit<KvReady, "dataDirectory"> }> {
+): Promise<OpenNode> {
   const engine = await openRocksEngine(env, { directory, cacheBytes: config.cacheSize });
   closers.add("engine", () => engine.close());
   const diskSpace = createDiskSpaceMonitor(env, { directory, reserveBytes: config.reserveSpace });
@@ -139,11 +150,20 @@ async function openNode(
     }),
   );
   if (links !== null) background.start("Raft transport", (until) => links.run(until));
+  let hasCaughtUp = false;
+  background.start("catching up", async (until) => {
+    await store.untilCaughtUp(until);
+    hasCaughtUp = true;
+  });
   background.start("disk space monitor", (until) => diskSpace.run(until));
   if (identity !== null) {
     background.start("TLS certificate reload", (until) => identity.run(until));
   }
-  return { store, places: { pd, store: address, status: statusUrl } };
+  return {
+    store,
+    places: { pd, store: address, status: statusUrl },
+    hasCaughtUp: () => hasCaughtUp,
+  };
 }
 
 /** Log reads are served from memory, so this block cache can be small. */
@@ -263,11 +283,12 @@ export async function runPd(
     closers.add("Raft log engine", () => logs.close());
     const placement = placementOf(config, 3);
     const parts = { config, data: engine, logs, identity: identity.value, placement };
+    let opened: PdMember | null = null;
+    const life = createLife({ stats: () => ({ hasFailed: opened?.hasFailed ?? false }) });
+    await openPdStatusPort(env, { config, life, member: () => opened }, closers);
     const { member, pd } = await openMember(env, parts, closers, signal);
-    const background = createBackground(
-      env,
-      createLife({ stats: () => ({ hasFailed: member.hasFailed }) }),
-    );
+    opened = member;
+    const background = createBackground(env, life);
     closers.add("background tasks", () => background.stop());
     background.start("PD member", (until) => member.run(until));
     const certificates = identity.value;
@@ -278,9 +299,11 @@ export async function runPd(
     closers.add("PD leadership", () => member.handOver());
     await member.untilLed(signal);
     if (member.failure !== null) return err(member.failure);
+    life.state = "ready";
     env.log.info("ready", { version, pd, dataDirectory: path });
     showReady(pd);
     await member.untilFailed(signal);
+    life.state = "stopping";
     env.log.info("stopping");
     // A failed member exits, so that the operator checks its disk. The other members continue.
     return member.failure === null ? ok(null) : err(member.failure);

@@ -1,0 +1,53 @@
+// The status port of a placement driver (PD) member: metrics and health checks without TLS.
+
+import { IoError } from "@sampan/env";
+import type { NodeEnv } from "@sampan/env/node";
+import type { PdMember } from "@sampan/kv/pd/members";
+import { createAdminServer } from "../admin/admin-server.ts";
+import type { Health } from "../admin/health.ts";
+import type { Closers } from "../closers.ts";
+import { isLoopback } from "../config/config.ts";
+import type { KvConfig } from "../config/kv-config.ts";
+import { listen } from "../http/listener.ts";
+
+export interface PdStatusDeps {
+  readonly config: Pick<KvConfig, "name" | "statusListen">;
+  readonly life: Health;
+  /** Returns null while the member waits for the others at its first start. */
+  readonly member: () => PdMember | null;
+}
+
+/** Requests to this port are short. */
+const drainMs = 1_000;
+
+/** Opens the port if one is configured. A member is ready while it is part of a working quorum. */
+export async function openPdStatusPort(
+  env: NodeEnv,
+  { config, life, member }: PdStatusDeps,
+  closers: Closers,
+): Promise<void> {
+  const { statusListen: address } = config;
+  if (address === null || address === "auto") return;
+  let hasCaughtUp = false;
+  const health: Health = {
+    phase: () => (life.phase() === "ready" && !hasCaughtUp ? "waiting" : life.phase()),
+    async refresh() {
+      hasCaughtUp = life.phase() === "ready" && (await member()?.hasCaughtUp()) === true;
+    },
+  };
+  const debug = () => {
+    const rows = [
+      ["name", config.name],
+      ["leader", member()?.leader?.name ?? "none"],
+    ] as const;
+    return [{ title: "Placement driver", rows }];
+  };
+  const server = createAdminServer(
+    env,
+    { health, debug, pages: {}, refresh: async () => undefined },
+    { title: "sampan pd", loopbackOnly: isLoopback(address.host) },
+  );
+  const opened = await listen(env, server, { address, flag: "--status-listen" });
+  if (!opened.ok) throw new IoError("cannot-listen", opened.error);
+  closers.add("status port", () => opened.value.drain(drainMs));
+}
