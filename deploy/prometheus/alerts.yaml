@@ -1,0 +1,1 @@
+../../charts/sampan/monitoring/alerts.yaml
