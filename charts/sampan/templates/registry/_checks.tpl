@@ -23,8 +23,8 @@
   {{- fail "store.type is kv, but the store is not installed: set kv.enabled to true" }}
 {{- else if and (eq $store.type "external") (not $store.external.url) }}
   {{- fail "store.type is external: set store.external.url to tikv://HOST:PORT" }}
-{{- else if and (ne $store.type "external") $store.external.url }}
-  {{- fail "store.external.url has no effect: set store.type to external" }}
+{{- else if and (ne $store.type "external") (or $store.external.url $store.external.caSecret) }}
+  {{- fail "store.external has no effect: set store.type to external" }}
 {{- else if and $store.external.clientSecret (not $store.external.caSecret) }}
   {{- fail "store.external.clientSecret needs the cluster's CA: set store.external.caSecret" }}
 {{- end }}

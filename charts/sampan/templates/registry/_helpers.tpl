@@ -71,21 +71,45 @@ may still be behind a load balancer with one, so only its headers know the schem
 store={{ .Values.store.type }} blobs={{ include "sampan.registry.blobs" . }}
 {{- end }}
 
-{{/* The Secrets for TLS to the store, as YAML with the keys `ca` and `client`. */}}
-{{- define "sampan.registry.storeSecrets" -}}
+{{/* The Secrets to mount, as YAML: for each directory in /etc/sampan, the key of each file. */}}
+{{- define "sampan.registry.secrets" -}}
+{{- $registry := .Values.registry -}}
+{{- $s3 := .Values.blobs.s3 -}}
+{{- $store := .Values.store.external -}}
 {{- if eq .Values.store.type "kv" }}
-{{- $secret := include "sampan.kv.clientSecret" . }}
-{{- toYaml (dict "ca" $secret "client" $secret) }}
-{{- else if eq .Values.store.type "external" }}
-{{- toYaml (dict "ca" .Values.store.external.caSecret "client" .Values.store.external.clientSecret) }}
+  {{- $secret := include "sampan.kv.clientSecret" . }}
+  {{- $store = dict "caSecret" $secret "clientSecret" $secret }}
+{{- end -}}
+admin:
+  name: {{ $registry.existingSecret | default (include "sampan.name" (list . "registry")) | quote }}
+  files: {password: {{ $registry.existingSecret | empty | ternary "admin-password" $registry.existingSecretKey | quote }}}
+{{- if and (eq .Values.blobs.type "s3") (or $s3.accessKey $s3.existingSecret) }}
+s3:
+  name: {{ $s3.existingSecret | default (include "sampan.name" (list . "s3")) | quote }}
+  files: {access-key: {{ quote $s3.existingSecretAccessKey }}, secret-key: {{ quote $s3.existingSecretSecretKey }}}
+{{- end }}
+{{- if eq (include "sampan.registry.scheme" .) "https" }}
+tls:
+  name: {{ include "sampan.registry.tlsSecret" . | quote }}
+  files: {tls.crt: tls.crt, tls.key: tls.key}
+{{- end }}
+{{- with $store.caSecret }}
+store-ca:
+  name: {{ quote . }}
+  files: {ca.crt: ca.crt}
+{{- end }}
+{{- with $store.clientSecret }}
+store-client:
+  name: {{ quote . }}
+  files: {tls.crt: tls.crt, tls.key: tls.key}
 {{- end }}
 {{- end }}
 
-{{/* All settings but the secrets, as YAML. */}}
+{{/* The settings that the chart makes, as YAML. */}}
 {{- define "sampan.registry.settings" -}}
 {{- $registry := .Values.registry -}}
 {{- $private := list "10.0.0.0/8" "172.16.0.0/12" "192.168.0.0/16" "100.64.0.0/10" "127.0.0.0/8" "fc00::/7" -}}
-{{- $storeSecrets := include "sampan.registry.storeSecrets" . | fromYaml -}}
+{{- $secrets := include "sampan.registry.secrets" . | fromYaml -}}
 {{- /* Sampan creates the subdirectory with mode 0700, apart from the volume's lost+found. */ -}}
 data: /var/lib/sampan/data
 listen: ":8080"
@@ -95,7 +119,8 @@ logLevel: {{ .Values.logLevel }}
 drainTimeout: {{ int $registry.drainSeconds }}s
 externalUrl: {{ include "sampan.registry.externalUrl" . | quote }}
 trustedProxies: {{ $registry.trustedProxies | default (empty (include "sampan.registry.isProxied" .) | ternary "none" $private) | toJson }}
-{{- if eq (include "sampan.registry.scheme" .) "https" }}
+adminPasswordFile: /etc/sampan/admin/password
+{{- if hasKey $secrets "tls" }}
 tlsCertificate: /etc/sampan/tls/tls.crt
 tlsKey: /etc/sampan/tls/tls.key
 {{- end }}
@@ -106,10 +131,10 @@ store: {{ quote .Values.store.external.url }}
 {{- else }}
 store: embedded
 {{- end }}
-{{- if $storeSecrets.ca }}
+{{- if hasKey $secrets "store-ca" }}
 storeCa: /etc/sampan/store-ca/ca.crt
 {{- end }}
-{{- if $storeSecrets.client }}
+{{- if hasKey $secrets "store-client" }}
 storeCertificate: /etc/sampan/store-client/tls.crt
 storeKey: /etc/sampan/store-client/tls.key
 {{- end }}
@@ -117,5 +142,9 @@ blobs: {{ include "sampan.registry.blobs" . | quote }}
 {{- if eq .Values.blobs.type "s3" }}
 s3Region: {{ quote .Values.blobs.s3.region }}
 s3Endpoint: {{ quote .Values.blobs.s3.endpoint }}
+{{- end }}
+{{- if hasKey $secrets "s3" }}
+s3AccessKeyFile: /etc/sampan/s3/access-key
+s3SecretKeyFile: /etc/sampan/s3/secret-key
 {{- end }}
 {{- end }}

@@ -4,14 +4,7 @@
 {{- $s3 := .Values.blobs.s3 }}
 {{- $name := include "sampan.name" (list . "registry") }}
 {{- $hasVolume := include "sampan.registry.hasVolume" . }}
-{{- $hasS3Keys := and (eq .Values.blobs.type "s3") (or $s3.accessKey $s3.existingSecret) }}
-{{- $scheme := include "sampan.registry.scheme" . }}
-{{- $storeSecrets := include "sampan.registry.storeSecrets" . | fromYaml }}
-{{- /* The Secrets to mount, by their directory in /etc/sampan. */}}
-{{- $secrets := dict }}
-{{- if eq $scheme "https" }}{{ $_ := set $secrets "tls" (list (include "sampan.registry.tlsSecret" .) "tls.crt" "tls.key") }}{{ end }}
-{{- with $storeSecrets.ca }}{{ $_ := set $secrets "store-ca" (list . "ca.crt") }}{{ end }}
-{{- with $storeSecrets.client }}{{ $_ := set $secrets "store-client" (list . "tls.crt" "tls.key") }}{{ end }}
+{{- $secrets := include "sampan.registry.secrets" . | fromYaml }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -49,20 +42,6 @@ spec:
           args: [serve, registry]
           env:
             {{- include "sampan.registry.settings" . | fromYaml | include "sampan.settingsEnv" | trim | nindent 12 }}
-            - name: SAMPAN_ADMIN_PASSWORD
-              valueFrom:
-                secretKeyRef:
-                  name: {{ $registry.existingSecret | default $name | quote }}
-                  key: {{ $registry.existingSecret | empty | ternary "admin-password" $registry.existingSecretKey | quote }}
-            {{- if $hasS3Keys }}
-            {{- $secret := $s3.existingSecret | default (include "sampan.name" (list . "s3")) }}
-            - name: SAMPAN_S3_ACCESS_KEY
-              valueFrom:
-                secretKeyRef: {name: {{ quote $secret }}, key: {{ quote $s3.existingSecretAccessKey }}}
-            - name: SAMPAN_S3_SECRET_KEY
-              valueFrom:
-                secretKeyRef: {name: {{ quote $secret }}, key: {{ quote $s3.existingSecretSecretKey }}}
-            {{- end }}
             {{- include "sampan.settingsEnv" $registry.settings | indent 12 }}
             {{- include "sampan.outboundEnv" . | indent 12 }}
             {{- with $registry.extraEnv }}{{ include "sampan.extraEnv" . | indent 12 }}{{ end }}
@@ -110,10 +89,10 @@ spec:
         {{- range $volume, $secret := $secrets }}
         - name: {{ $volume }}
           secret:
-            secretName: {{ first $secret | quote }}
+            secretName: {{ quote $secret.name }}
             items:
-              {{- range rest $secret }}
-              - {key: {{ . }}, path: {{ . }}}
+              {{- range $file, $key := $secret.files }}
+              - {key: {{ quote $key }}, path: {{ $file }}}
               {{- end }}
         {{- end }}
         {{- include "sampan.outboundVolumes" . | indent 8 }}
