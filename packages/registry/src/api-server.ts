@@ -6,6 +6,7 @@ import { Readable } from "node:stream";
 import { type Env, errorCode, errorMessage, ok, type Result } from "@sampan/env";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { fastify } from "fastify";
+import { noteUserOf } from "./http/access-log.ts";
 import { isCrossSite } from "./http/cross-site.ts";
 import { clientAddressOf } from "./http/forwarding.ts";
 import { createOriginOf } from "./http/origin.ts";
@@ -195,6 +196,7 @@ async function serve(
     url: request.url,
     ...admitted.value,
     clientAddress: clientAddressOf(request.raw),
+    noteUser: noteUserOf(request.raw),
     admitAgain: async () => {
       const again = await admit(context, route.access, { request, isRevalidation: true });
       return again.ok ? again.value : null;

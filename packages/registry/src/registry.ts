@@ -72,6 +72,7 @@ import { createPortal } from "./portal.ts";
 export { type Initialised, initialise, resetPassword } from "./auth/first-start.ts";
 export type { KvReport, KvSource, P2pSource } from "./features/infrastructure/index.ts";
 export type { PreheatOrder, PreheatProgress, PreheatSwarm } from "./features/preheat/index.ts";
+export { type AccessLog, createAccessLog } from "./http/access-log.ts";
 export { Connections } from "./http/connections.ts";
 export type { Network } from "./http/networks.ts";
 export {

@@ -8,6 +8,7 @@ import type { RepositoryAction } from "../core/rbac.ts";
 import type { Scope } from "../core/scope.ts";
 import type { Configuration } from "../features/configuration/configuration.core.ts";
 import { adminId, adminName } from "../features/system/installation.store.ts";
+import type { NoteUser } from "../http/access-log.ts";
 import { clientOf } from "../http/client-address.ts";
 import { createAccessTokenLogin } from "./access-token-login.ts";
 import type { Lane } from "./check-queue.ts";
@@ -27,7 +28,7 @@ import {
   wrongPassword,
 } from "./failure.ts";
 import type { Identity } from "./identity.ts";
-import { anonymous, scannedRepositoryOf } from "./identity.ts";
+import { actorOf, anonymous, scannedRepositoryOf } from "./identity.ts";
 import type { Need } from "./need.ts";
 import type { PasswordChange, PasswordChangeFailure } from "./password-change.ts";
 import { changePassword } from "./password-change.ts";
@@ -60,6 +61,8 @@ export interface Presented {
   readonly authorization: string | null;
   /** The address that wrong passwords are counted against, or null if it is unknown. */
   readonly clientAddress: string | null;
+  /** Called if the credential is valid, even if the request is then denied. */
+  readonly noteUser?: NoteUser | undefined;
 }
 
 export interface Caller extends Presented {
@@ -280,6 +283,7 @@ interface Request {
 function decideVerified(store: Store, verified: Verified, { caller, need }: Request) {
   if (!verified.ok) return err(verifyFailure(caller.origin, need, verified.error));
   const identity = verified.value;
+  caller.noteUser?.(actorOf(identity));
   const may = mayDo(store, identity, need);
   // A token gets a new challenge instead of 403, so that the client requests one with this scope.
   const refusal = () => err(identity.type === "token" ? narrow(identity) : denied(need, identity));
@@ -305,10 +309,11 @@ function mayDo(store: Store, identity: Identity, need: Need): boolean | Promise<
 
 async function identify(
   verification: Verification,
-  { authorization, clientAddress }: Presented,
+  { authorization, clientAddress, noteUser }: Presented,
 ): Promise<Result<Identity, AuthFailure>> {
   if (authorization === null) return ok(anonymous);
   const verified = await verification.verify(authorization, clientAddress);
+  if (verified.ok) noteUser?.(actorOf(verified.value));
   if (verified.ok && verified.value.type !== "token") return verified;
   // A registry token is valid only on /v2/: its holder may be a client that must not manage
   // anything.

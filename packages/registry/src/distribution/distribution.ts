@@ -103,8 +103,8 @@ async function answerRepository(
 }
 
 function callerOf(request: DistributionRequest) {
-  const { headers, origin, clientAddress } = request;
-  return { authorization: headers.authorization ?? null, clientAddress, origin };
+  const { headers, origin, clientAddress, noteUser } = request;
+  return { authorization: headers.authorization ?? null, clientAddress, origin, noteUser };
 }
 
 function authFailure(failure: AuthFailure): Reply {

@@ -4,6 +4,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { Identity } from "../auth/auth.ts";
+import type { NoteUser } from "../http/access-log.ts";
 
 export interface DistributionRequest {
   readonly method: string;
@@ -17,6 +18,8 @@ export interface DistributionRequest {
   readonly origin: string;
   /** The address that a trusted proxy reported, or else the connection's peer, or null. */
   readonly clientAddress: string | null;
+  /** Reports the user to the access log, if that is on. */
+  readonly noteUser?: NoteUser | undefined;
   readonly body: RequestBody;
 }
 

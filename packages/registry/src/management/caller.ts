@@ -4,8 +4,9 @@ import { err, ok, type Result } from "@sampan/env";
 import type { FastifyRequest } from "fastify";
 import type { Identity } from "../auth/auth.ts";
 import { formChallenge } from "../auth/challenge.ts";
-import { onlyRepositoryOf } from "../auth/identity.ts";
+import { actorOf, onlyRepositoryOf } from "../auth/identity.ts";
 import { csrfTokenOf, isCsrfToken, sessionIn } from "../auth/sessions.ts";
+import { noteUserOf } from "../http/access-log.ts";
 import { clientAddressOf } from "../http/forwarding.ts";
 import { authFailed, csrfHeader, failed } from "./failure.ts";
 import type { ApiReply, Context } from "./route.ts";
@@ -19,16 +20,21 @@ export async function identifyCaller(
   isRevalidation: boolean,
 ): Promise<Result<Identity, ApiReply>> {
   const { headers } = request;
+  const noteUser = noteUserOf(request.raw);
   const secret = sessionOf(request);
   if (secret !== null && context.auth.mode === "token") {
     // Harbor's portal polls in the background, which must not keep a session alive forever.
     const isUse = !isRevalidation && headers["x-harbor-no-session-renewal"] === undefined;
     const identity = await context.auth.sessions.identify(secret, isUse);
-    if (identity !== null) return isGuarded(request, secret) ? ok(identity) : err(unguarded);
+    if (identity !== null) {
+      noteUser?.(actorOf(identity));
+      return isGuarded(request, secret) ? ok(identity) : err(unguarded);
+    }
   }
   const identified = await context.auth.identify({
     authorization: headers.authorization ?? null,
     clientAddress: clientAddressOf(request.raw),
+    noteUser,
   });
   if (!identified.ok) return err(authFailed(identified.error));
   // A scanner or a preheat provider needs the token service, and nothing else outside /v2/.

@@ -8,6 +8,7 @@ import type { Snapshot, Store } from "@sampan/kv/txn";
 import type { Auth, Identity } from "../auth/auth.ts";
 import type { ProjectPermission, SystemPermission } from "../core/permission.ts";
 import type { Project } from "../features/projects/projects.store.ts";
+import type { NoteUser } from "../http/access-log.ts";
 import type { OriginOf } from "../http/origin.ts";
 import type { JobWorker } from "../jobs/worker.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
@@ -56,6 +57,8 @@ export interface ApiRequest<Params = unknown, Query = unknown, Body = unknown> e
   readonly url: string;
   /** The client's address, or null if the connection is gone. */
   readonly clientAddress: string | null;
+  /** Reports the user to the access log, for a handler that checks a credential itself. */
+  readonly noteUser?: NoteUser | undefined;
   /**
    * Authorizes the request again, for a streaming response. Returns null if it would now be denied.
    */

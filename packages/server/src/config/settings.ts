@@ -355,6 +355,12 @@ export const settings = {
       "immediately.",
   }),
   ...logSettings,
+  accessLog: setting(toggle, {
+    default: "false",
+    description:
+      "Log each request to the registry at level `info`, with its user, client address, method, " +
+      "path, status, size and duration.",
+  }),
 } as const;
 
 export type SettingName = keyof typeof settings;

@@ -40,6 +40,10 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
       "advisoryFeed is off",
     ),
     ...unused(config.blobs === null ? [] : ["blobPageCache"], "the blobs are in S3"),
+    ...unused(
+      ["warn", "error"].includes(config.logLevel) ? ["accessLog"] : [],
+      "logLevel is above info",
+    ),
   ];
 }
 

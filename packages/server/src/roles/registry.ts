@@ -16,6 +16,7 @@ import { ok, type Result } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import { portalDirectory } from "@sampan/portal/files";
 import {
+  createAccessLog,
   createHttpServer,
   createHttpsServer,
   createRegistry,
@@ -235,7 +236,7 @@ async function registryServer(env: NodeEnv, parts: PortDeps): Promise<Result<Fro
     connectionsPerAddressMax: config.connectionsPerClient,
     trustedProxies: config.trustedProxies,
   };
-  const handler = withHealth(parts);
+  const handler = withHealth(env, parts);
   const { tlsCertificate: certificate, tlsKey: key } = config;
   if (certificate === null || key === null) {
     return ok({ server: createHttpServer(env, handler, options), certificate: null });
@@ -288,10 +289,12 @@ function adminServer(env: NodeEnv, parts: PortDeps, address: Address): Server {
 }
 
 /** Adds the health checks to the registry's port, for probes that cannot reach the admin port. */
-function withHealth({ life, registry }: PortDeps): HttpHandler {
+function withHealth(env: NodeEnv, { life, registry, role }: PortDeps): HttpHandler {
+  const accessLog = role.config.accessLog ? createAccessLog(env) : null;
   return {
     handle(request, response, expectsContinue) {
       if (answerHealth(life, request, response)) return;
+      accessLog?.(request, response);
       if (life.state === "starting") return sendStarting(response);
       registry.handle(request, response, expectsContinue);
     },

@@ -4,6 +4,7 @@
 
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, IoError } from "@sampan/env";
+import { type NoteUser, noteUserOf } from "../../http/access-log.ts";
 import { clientAddressOf } from "../../http/forwarding.ts";
 import type { OriginOf } from "../../http/origin.ts";
 import type { DistributionRequest, RequestBody, TakeChunk } from "../request.ts";
@@ -61,6 +62,10 @@ export class Exchange implements DistributionRequest, RequestBody {
 
   get clientAddress(): string | null {
     return clientAddressOf(this.#request);
+  }
+
+  get noteUser(): NoteUser | undefined {
+    return noteUserOf(this.#request);
   }
 
   get body(): RequestBody {

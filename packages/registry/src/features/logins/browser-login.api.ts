@@ -53,8 +53,8 @@ async function login(
 ): Promise<ApiReply> {
   const { principal, password } = request.body;
   const authorization = `Basic ${Buffer.from(`${principal}:${password}`).toString("base64")}`;
-  const { clientAddress } = request;
-  const identified = await context.auth.identify({ authorization, clientAddress });
+  const { clientAddress, noteUser } = request;
+  const identified = await context.auth.identify({ authorization, clientAddress, noteUser });
   if (!identified.ok) return authFailed(identified.error);
   const begun = await context.auth.sessions.begin(identified.value);
   if (begun.ok) {

@@ -86,6 +86,7 @@ async function postToken(
   const identified = await context.auth.identify({
     authorization: `Basic ${basic}`,
     clientAddress: request.clientAddress,
+    noteUser: request.noteUser,
   });
   if (!identified.ok) return authFailed(identified.error);
   return issue(context, identified.value, textsOf(scope));
