@@ -82,7 +82,7 @@ export class Collector {
     this.#options = options;
     this.#safePoint = options.safePoint;
     this.#removed = env.metrics.counter("sampan_store_collected_records_total", {
-      help: "Old version records deleted by garbage collection",
+      help: "Old versions that garbage collection deleted from the embedded store.",
     });
     this.#ages = new TimestampAges(options.retentionMs);
     this.#ages.add(env.clock.monotonic(), this.#milestone());

@@ -409,14 +409,14 @@ const outcomeLabels = {
 function createMetrics({ metrics }: Env): StoreMetrics {
   return {
     transactions: metrics.counter("sampan_store_transactions_total", {
-      help: "Finished transactions by outcome, excluding those that threw",
+      help: "Finished transactions of the embedded store, by outcome. Exceptions are not counted.",
       labels: ["outcome"],
     }),
     conflicts: metrics.counter("sampan_store_conflicts_total", {
-      help: "Transaction attempts that failed with a conflict",
+      help: "Transaction attempts of the embedded store that failed with a conflict.",
     }),
     commitSeconds: metrics.histogram("sampan_store_commit_seconds", {
-      help: "Time from the commit decision until the write is on disk",
+      help: "Time that the embedded store takes to write a commit to disk.",
       buckets: [0.0005, 0.001, 0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.128, 0.256, 1, 4],
     }),
   };

@@ -9,7 +9,7 @@ export class TrafficMetrics {
 
   constructor(metrics: Metrics) {
     this.#received = metrics.counter("sampan_pieces_received_bytes_total", {
-      help: "Piece bytes verified and stored, by origin.",
+      help: "Piece bytes verified and stored, by origin (peer, supernode or source).",
       labels: ["from"],
     });
     this.#sent = metrics.counter("sampan_pieces_sent_bytes_total", {

@@ -72,7 +72,7 @@ export class AgentRequests {
     this.#manifests = new Manifests(env, { ...deps, permissions: this.#permissions }, signal);
     this.#small = new SharedContents(env, { bytesMax: smallBytesMax });
     this.#answered = env.metrics.counter("sampan_supernode_questions_total", {
-      help: "Requests from agents, by request type and result.",
+      help: "Requests from agents, by request type and result (yes, or an HTTP error status).",
       labels: ["about", "answer"],
     });
   }

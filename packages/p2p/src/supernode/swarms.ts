@@ -103,7 +103,7 @@ export class Swarms {
       help: "Open swarms, one for each blob being distributed.",
     });
     const moved = metrics.counter("sampan_supernode_bytes_total", {
-      help: "Blob bytes read from upstream registries and sent to nodes.",
+      help: "Blob bytes by direction: read from upstream registries, or sent to nodes.",
       labels: ["way"],
     });
     while (!signal.aborted) {

@@ -53,7 +53,7 @@ export class Compressor {
   constructor({ clock, metrics }: Env) {
     this.#clock = clock;
     this.#input = metrics.counter("sampan_pieces_compression_bytes_total", {
-      help: "Piece bytes sent on links that support compression, before compression, by outcome.",
+      help: "Uncompressed size of the pieces sent on links that support compression, by outcome.",
       labels: ["outcome"],
     });
     this.#saved = metrics.counter("sampan_pieces_compression_saved_bytes_total", {

@@ -97,7 +97,10 @@ async function sendMetrics(
   response: ServerResponse,
 ): Promise<void> {
   try {
-    await deps.refresh();
+    await Promise.all([deps.refresh(), deps.health.refresh?.()]);
+    env.metrics
+      .gauge("sampan_ready", { help: "1 if /readyz succeeds, and 0 otherwise." })
+      .set(deps.health.phase() === "ready" ? 1 : 0);
     send(response, { text: await env.renderMetrics(), type: env.metricsContentType });
   } catch (error) {
     env.log.error("cannot render metrics", { error });

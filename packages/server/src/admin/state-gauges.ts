@@ -1,8 +1,8 @@
 // Gauges for the metadata store, the disk and the version, updated on each scrape.
 
-import { statfs } from "node:fs/promises";
 import type { Metrics } from "@sampan/env";
 import type { Records } from "../storage/records.ts";
+import { createDiskGauges } from "./disk-gauges.ts";
 
 export interface StateGauges {
   refresh(): Promise<void>;
@@ -20,11 +20,7 @@ export function createStateGauges(metrics: Metrics, options: StateGaugesOptions)
   const snapshots = gauge("sampan_store_snapshots_open", "Number of open snapshots.");
   const pending = gauge("sampan_store_commits_pending", "Number of commits waiting for the disk.");
   const failed = gauge("sampan_store_failed", "1 if a disk write failed and writes are rejected.");
-  const free = gauge(
-    "sampan_data_free_bytes",
-    "Available space on the data directory's filesystem.",
-  );
-  const total = gauge("sampan_data_size_bytes", "Size of the filesystem of the data directory.");
+  const disk = createDiskGauges(metrics, directory.path);
   metrics
     .gauge("sampan_info", { help: "Always 1; the label is the version.", labels: ["version"] })
     .set(1, { version: options.version });
@@ -36,9 +32,7 @@ export function createStateGauges(metrics: Metrics, options: StateGaugesOptions)
       snapshots.set(stats.snapshotsOpen);
       pending.set(stats.commitsPending);
       failed.set(stats.hasFailed ? 1 : 0);
-      const disk = await statfs(directory.path);
-      free.set(disk.bavail * disk.bsize);
-      total.set(disk.blocks * disk.bsize);
+      await disk.refresh();
     },
   };
 }

@@ -20,6 +20,7 @@ import {
   type WaitRequest,
 } from "@sampan/kv/store";
 import { createAdminServer } from "../admin/admin-server.ts";
+import { createDiskGauges } from "../admin/disk-gauges.ts";
 import type { Health } from "../admin/health.ts";
 import type { Closers } from "../closers.ts";
 import { type Address, formatAddress, isLoopback } from "../config/config.ts";
@@ -46,6 +47,8 @@ export interface OpenStoreDeps {
   readonly identity: KvIdentity | null;
   readonly health: Health;
   readonly isDiskFull: () => boolean;
+  /** The directory of the engine. */
+  readonly directory: string;
 }
 
 export interface OpenStore {
@@ -136,7 +139,11 @@ interface StatusDeps extends OpenStoreDeps {
 function statusServer(env: NodeEnv, parts: StatusDeps, address: Address): Server {
   const { config, health: phase, store } = parts;
   const pages = { "/config": () => shownConfig(config), "/status": () => ({ id: store.id }) };
-  const refresh = async (): Promise<void> => store.refreshMetrics();
+  const disk = createDiskGauges(env.metrics, parts.directory);
+  const refresh = async (): Promise<void> => {
+    store.refreshMetrics();
+    await disk.refresh();
+  };
   const rows = [
     ["store", `${store.id}`],
     ["API version", config.apiVersion],

@@ -137,7 +137,16 @@ async function openNode(
     const beat = (id: number) => cluster.beat(id, diskSpace.usage());
     others = { placement: { ...cluster, beat }, logs, connect };
   }
-  const parts = { config, engine, placement, others, identity, health: life, isDiskFull };
+  const parts = {
+    config,
+    engine,
+    placement,
+    others,
+    identity,
+    health: life,
+    isDiskFull,
+    directory,
+  };
   const opened = await openStore(env, parts, closers);
   const { address, links, statusAddress, statusUrl, store } = opened;
   const background = createBackground(env, life);

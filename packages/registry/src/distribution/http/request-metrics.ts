@@ -18,7 +18,7 @@ export function createRequestMetrics(metrics: Metrics): RequestMetrics {
     labels: ["path", "method", "status"],
   });
   const seconds = metrics.histogram("sampan_registry_request_seconds", {
-    help: "Time from receiving the request headers to the end of the response.",
+    help: "Duration of requests to /v2/, from the request headers to the end of the response.",
     labels: ["path", "method"],
     buckets,
   });
