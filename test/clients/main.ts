@@ -5,6 +5,7 @@ import { parseArgs } from "node:util";
 import type { Client, Need } from "./client.ts";
 import { install, searchPath } from "./install.ts";
 import { kvClients } from "./kv/kv.ts";
+import { monitoring } from "./monitoring/monitoring.ts";
 import { canHaveOwnMachine, isOwnMachine, runOnOwnMachine } from "./own-machine.ts";
 import { portal } from "./portal/portal.ts";
 import { buildah } from "./registry/buildah.ts";
@@ -41,6 +42,7 @@ const clients: readonly Client[] = [
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
   portal,
   replication,
+  monitoring,
   ...kvClients,
 ];
 
@@ -59,6 +61,7 @@ The name upgrade replaces the P2P nodes of release 0.1.0 one at a time; it needs
 The name portal drives Chromium through the web portal.
 The name replication copies between two Sampans and the CNCF distribution registry, and pulls
 through a proxy cache project.
+The name monitoring runs the alert rules and the dashboard's queries in Prometheus.
 The name package runs a separate suite, which installs Sampan from a tarball and from git.
 The name kubernetes runs another, which installs the Helm chart on a cluster with two nodes.
 

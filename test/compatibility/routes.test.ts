@@ -4,12 +4,7 @@ import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { freeAddress } from "@sampan/env/testing/ports";
-import { formatAddress, readFlags, resolveConfig } from "@sampan/server/config";
-import { agentSettings, resolveAgentConfig } from "@sampan/server/config/agent";
-import { type AgentReady, runAgent } from "@sampan/server/roles/agent";
-import type { RegistryReady } from "@sampan/server/roles/registry";
-import { runSupernode } from "@sampan/server/roles/supernode";
+import { formatAddress } from "@sampan/server/config";
 import { stringify } from "yaml";
 import { type OpenApiDocument, openApiNames } from "./openapi-names.ts";
 import {
@@ -19,14 +14,12 @@ import {
   releasedList,
 } from "./released-names.ts";
 import {
-  anyPort,
-  configOf,
   createQuietEnv,
   createSandbox,
   kvRole,
   registryRole,
-  type Sandbox,
-  version,
+  startAgent,
+  startSupernode,
 } from "./sandbox.ts";
 
 // These routers publish no list of their paths, so the test tries the following ones.
@@ -110,42 +103,6 @@ async function pdWriteRoutes(origin: string): Promise<string[]> {
     if (status !== 405) routes.push(`pd ${method} ${path}`);
   }
   return routes;
-}
-
-/** Returns the origin of the agent's admin port. */
-async function startAgent(sandbox: Sandbox, { supernode }: RegistryReady): Promise<string> {
-  assert.ok(supernode !== null);
-  const adminListen = await freeAddress();
-  const flags = { listen: anyPort, piecesListen: anyPort, adminListen };
-  const role = {
-    config: configOf(resolveAgentConfig([readFlags(flags, agentSettings)])),
-    data: { path: join(sandbox.directory, "agent"), create: "directory" },
-    version,
-    join: { addresses: [supernode.address], token: supernode.createToken(600_000) },
-  } as const;
-  await sandbox.start<AgentReady>((showReady, signal) =>
-    runAgent(createQuietEnv(), { ...role, showReady }, signal),
-  );
-  return `http://${adminListen}`;
-}
-
-/** Returns the origin of the supernode's admin port. */
-async function startSupernode(sandbox: Sandbox): Promise<string> {
-  const adminListen = await freeAddress();
-  const role = {
-    config: configOf(resolveConfig([readFlags({ supernodeListen: anyPort, adminListen })])),
-    data: { path: join(sandbox.directory, "supernode"), create: "directory" },
-    version,
-  } as const;
-  await sandbox.start<void>((showReady, signal) => {
-    const env = createQuietEnv();
-    // This role reports that it is ready only in its log.
-    const log = Object.create(env.log, {
-      info: { value: (message: string) => message === "ready" && showReady() },
-    });
-    return runSupernode({ ...env, log }, role, signal);
-  });
-  return `http://${adminListen}`;
 }
 
 test("the HTTP interfaces of the release still exist", async (context) => {

@@ -1,5 +1,6 @@
 // A temporary directory and the server roles that a test runs in it, in this process and on loopback.
 
+import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -8,10 +9,14 @@ import type { TestContext } from "node:test";
 import { promisify } from "node:util";
 import type { Result } from "@sampan/env";
 import { createNodeEnv, type NodeEnv } from "@sampan/env/node";
+import { freeAddress } from "@sampan/env/testing/ports";
 import { readFlags, resolveConfig } from "@sampan/server/config";
+import { agentSettings, resolveAgentConfig } from "@sampan/server/config/agent";
 import { kvSettings, resolveKvConfig } from "@sampan/server/config/kv";
+import { type AgentReady, runAgent } from "@sampan/server/roles/agent";
 import { type KvReady, runKv } from "@sampan/server/roles/kv";
 import { type RegistryReady, runRegistry } from "@sampan/server/roles/registry";
+import { runSupernode } from "@sampan/server/roles/supernode";
 import { compatibilityDirectory } from "./released-names.ts";
 
 export const anyPort = "127.0.0.1:0";
@@ -87,11 +92,57 @@ export function registryRole(
 }
 
 /** The role of `sampan kv up`. */
-export function kvRole(path: string, flags: Readonly<Record<string, string>>): Role<KvReady> {
+export function kvRole(
+  path: string,
+  flags: Readonly<Record<string, string>>,
+  env: NodeEnv = createQuietEnv(),
+): Role<KvReady> {
   const ports = { pdListen: anyPort, storeListen: anyPort, statusListen: anyPort };
   const layer = readFlags({ ...ports, drainTimeout: "0s", ...flags }, kvSettings);
   const config = configOf(resolveKvConfig([layer]));
   const data = { path, create: "directory" } as const;
-  return (showReady, signal) =>
-    runKv(createQuietEnv(), { config, data, version, showReady }, signal);
+  return (showReady, signal) => runKv(env, { config, data, version, showReady }, signal);
+}
+
+/** Returns the origin of the agent's admin port. */
+export async function startAgent(
+  sandbox: Sandbox,
+  { supernode }: RegistryReady,
+  env: NodeEnv = createQuietEnv(),
+  extraFlags: Readonly<Record<string, string>> = {},
+): Promise<string> {
+  assert.ok(supernode !== null);
+  const adminListen = await freeAddress();
+  const flags = { listen: anyPort, piecesListen: anyPort, adminListen, ...extraFlags };
+  const role = {
+    config: configOf(resolveAgentConfig([readFlags(flags, agentSettings)])),
+    data: { path: join(sandbox.directory, "agent"), create: "directory" },
+    version,
+    join: { addresses: [supernode.address], token: supernode.createToken(600_000) },
+  } as const;
+  await sandbox.start<AgentReady>((showReady, signal) =>
+    runAgent(env, { ...role, showReady }, signal),
+  );
+  return `http://${adminListen}`;
+}
+
+/** Returns the origin of the supernode's admin port. */
+export async function startSupernode(
+  sandbox: Sandbox,
+  env: NodeEnv = createQuietEnv(),
+): Promise<string> {
+  const adminListen = await freeAddress();
+  const role = {
+    config: configOf(resolveConfig([readFlags({ supernodeListen: anyPort, adminListen })])),
+    data: { path: join(sandbox.directory, "supernode"), create: "directory" },
+    version,
+  } as const;
+  await sandbox.start<void>((showReady, signal) => {
+    // This role reports that it is ready only in its log.
+    const log = Object.create(env.log, {
+      info: { value: (message: string) => message === "ready" && showReady() },
+    });
+    return runSupernode({ ...env, log }, role, signal);
+  });
+  return `http://${adminListen}`;
 }
