@@ -29,11 +29,11 @@ export async function runRegistryProcess(
   const { config: given, warnings } = await resolveSettings(terminal, options);
   const withSecrets = await readRegistrySecrets(given);
   if (!withSecrets.ok) throw new CommandFailure(withSecrets.error, 2);
-  const config = withSecrets.value;
+  const { config } = withSecrets.value;
   // By default V8 lets the heap grow to four times its live size during a scan-all or a re-match.
   setFlagsFromString("--heap-growing-percent=100");
   const env = await createProcessEnv(terminal, config, "registry");
-  for (const warning of warnings) env.log.warn(warning);
+  for (const warning of [...warnings, ...withSecrets.value.warnings]) env.log.warn(warning);
 
   let reload = (): void => undefined;
   const hasCertificate = config.tlsCertificate !== null;

@@ -61,8 +61,13 @@ test("a file is named in the configuration file, a variable or a flag", async ()
   deepEqual(resolved.value.warnings, []);
   const filled = await readRegistrySecrets(resolved.value.config);
   ok(filled.ok);
-  const { adminPassword, s3AccessKey, s3SecretKey } = filled.value;
+  const { adminPassword, s3AccessKey, s3SecretKey } = filled.value.config;
   deepEqual([adminPassword, s3AccessKey, s3SecretKey], ["long-enough", "id", "key"]);
+
+  deepEqual(filled.value.warnings, []);
+  await write("admin", "long-enough \n");
+  const padded = await readRegistrySecrets(resolved.value.config);
+  match(padded.ok ? padded.value.warnings.join() : "", /admin begins or ends with a space/);
 
   await write("admin", "7-chars\n");
   const short = await readRegistrySecrets(resolved.value.config);

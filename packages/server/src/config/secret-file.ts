@@ -3,6 +3,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import { parseSecret } from "@sampan/env/parse";
 import { readTextFile } from "../text-file.ts";
+import type { ResolvedConfig } from "./config.ts";
 import { type Config, settings } from "./settings.ts";
 
 const secretFileBytesMax = 16 * 1024;
@@ -55,15 +56,22 @@ export async function readSecretSetting(
  * Returns the configuration with the registry's secrets filled in from their files. Other commands
  * that share the configuration do not call this, so they need no access to the files.
  */
-export async function readRegistrySecrets(config: Config): Promise<Result<Config, string>> {
+export async function readRegistrySecrets(config: Config): Promise<Result<ResolvedConfig, string>> {
+  const warnings: string[] = [];
   const problems: string[] = [];
   let filled = config;
   for (const name of ["adminPassword", "s3AccessKey", "s3SecretKey"] as const) {
     const secret = await readSecretSetting(config, name);
     if (secret.ok) filled = { ...filled, [name]: secret.value };
     else problems.push(secret.error);
+    const path = config[`${name}File`];
+    if (path !== null && /^\s|\s$/.test(filled[name] ?? "")) {
+      warnings.push(
+        `${path} begins or ends with a space, which is part of the ${secretNouns[name]}`,
+      );
+    }
   }
-  return problems.length === 0 ? ok(filled) : err(problems.join("\n"));
+  return problems.length === 0 ? ok({ config: filled, warnings }) : err(problems.join("\n"));
 }
 
 function unusable(noun: string, path: string, cause: string): Result<never, string> {
