@@ -131,6 +131,9 @@ store: {{ quote .Values.store.external.url }}
 {{- else }}
 store: embedded
 {{- end }}
+{{- if ne .Values.store.type "embedded" }}
+storeWait: 9m
+{{- end }}
 {{- if hasKey $secrets "store-ca" }}
 storeCa: /etc/sampan/store-ca/ca.crt
 {{- end }}

@@ -182,6 +182,10 @@ export const settings = {
       "API V2. Several registries can share a cluster if they also share `blobs` in S3. Fixed " +
       "at the first start; changing it does not move the metadata.",
   }),
+  storeWait: setting(duration({ min: "0s", max: "24h" }), {
+    default: "10s",
+    description: "How long to wait at startup for the metadata cluster to respond.",
+  }),
   storeCa: optional(file, {
     absent: "no TLS to the cluster",
     description: "Trusted CA certificates for TLS to the metadata cluster. A PEM file.",

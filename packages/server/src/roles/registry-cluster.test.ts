@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
+import { freePort } from "@sampan/env/testing/ports";
 import type { ApiKvStatus, ApiKvStore } from "@sampan/registry/schema";
 import { readFlags, resolveConfig } from "../config/config.ts";
 import { kvSettings, resolveKvConfig } from "../config/kv-config.ts";
@@ -53,12 +54,17 @@ function startKv(path: string, pdListen: string): Promise<Running<KvReady>> {
   );
 }
 
-function startRegistry(path: string, store: string): Promise<Running<RegistryReady>> {
+function startRegistry(
+  path: string,
+  store: string,
+  registryEnv = env,
+): Promise<Running<RegistryReady>> {
   const flags = {
     listen: "127.0.0.1:0",
     adminListen: "off",
     adminPassword,
     store,
+    storeWait: "5m",
     advisoryFeed: "off",
   };
   const resolved = resolveConfig([readFlags(flags)]);
@@ -71,7 +77,7 @@ function startRegistry(path: string, store: string): Promise<Running<RegistryRea
     showPassword: () => undefined,
     onReload: () => undefined,
   };
-  return run((showReady, signal) => runRegistry(env, { ...role, showReady }, signal));
+  return run((showReady, signal) => runRegistry(registryEnv, { ...role, showReady }, signal));
 }
 
 async function projects({ ready }: Running<RegistryReady>): Promise<string[]> {
@@ -244,6 +250,34 @@ test("an adopted registry serves its images from its cluster, and joins no other
     equal((await pullImage(after))[1], "another layer");
   } finally {
     await after.stop();
+    await kv.stop();
+    await rm(root, { recursive: true });
+  }
+});
+
+test("a registry that starts before its cluster waits for it", async () => {
+  const root = await mkdtemp(join(tmpdir(), "sampan-cluster-"));
+  const pd = `127.0.0.1:${await freePort()}`;
+  let logged = "";
+  const stream = {
+    write(line: string) {
+      logged += line;
+    },
+  };
+  const logging = createNodeEnv({
+    service: "test",
+    log: { level: "warn", format: "json", stream },
+  });
+  const starting = startRegistry(join(root, "registry"), `tikv://${pd}`, logging);
+  while (!logged.includes("waiting for the metadata cluster")) {
+    await Promise.race([starting, env.clock.sleep(50)]);
+  }
+  const kv = await startKv(join(root, "kv"), pd);
+  const registry = await starting;
+  try {
+    deepEqual(await projects(registry), ["library"]);
+  } finally {
+    await registry.stop();
     await kv.stop();
     await rm(root, { recursive: true });
   }

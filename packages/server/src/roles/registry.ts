@@ -83,8 +83,8 @@ export async function runRegistry(
   const closers = new Closers(env.log);
   try {
     const data = { ...role.data, version: role.version };
-    const local = await openRecords(env, { data, config: role.config });
-    if (!local.ok) return local;
+    const local = await openRecords(env, { data, config: role.config, signal });
+    if (!local.ok) return signal.aborted ? ok(null) : local;
     closers.add("store", () => local.value.close());
     const { directory, sharedBy, store } = local.value;
     if (sharedBy !== null && role.config.blobs === null) {

@@ -1,7 +1,7 @@
 // Opens a registry's metadata in a TiKV cluster. The data directory records the cluster and holds
 // the local state: keys, caches, and blobs unless they are in S3.
 
-import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import {
   type ClusterStore,
   createGrpcTransport,
@@ -36,27 +36,29 @@ export interface ClusterRecordsOptions {
   readonly data: DataDirectoryOptions;
   readonly config: Config;
   readonly place: ClusterLocation;
+  /** Cancels the wait for the cluster. */
+  readonly signal: AbortSignal | undefined;
 }
 
 /** How long a request retries while the cluster is unavailable. */
 const retryTimeoutMs = 10_000;
+/** How long one attempt to reach PD at startup retries. */
+const openMs = 1_000;
 
 /** The error is one line for the operator. */
 export async function openClusterRecords(
   env: Env,
-  { data, config, place }: ClusterRecordsOptions,
+  { data, config, place, signal }: ClusterRecordsOptions,
 ): Promise<Result<Records, string>> {
   const closers = new Closers(env.log);
   const directory = await openDataDirectory(env.log, { ...data, store: "elsewhere" });
   if (!directory.ok) return directory;
   closers.add("data directory", () => directory.value.release());
   try {
-    const client = await connect(env, config, place);
+    const client = await connectWhenUp(env, { config, place, signal });
     closers.add("connections to the cluster", () => client.close());
     const store = client.store();
     closers.add("store", () => store.close());
-    // Probe first, so that an unusable cluster is not recorded in the directory.
-    await probeStore(store);
     const { instance, cluster } = await recordCluster(env, {
       directory: directory.value,
       client,
@@ -83,6 +85,31 @@ export async function openClusterRecords(
   }
 }
 
+/**
+ * Waits for a cluster that may still be starting. It reads a key, so that an unusable cluster is not
+ * recorded in the directory.
+ */
+async function connectWhenUp(
+  env: Env,
+  { config, place, signal }: Omit<ClusterRecordsOptions, "data">,
+): Promise<KvClient> {
+  const deadlineMs = env.clock.monotonic() + config.storeWait;
+  for (let isLogged = false; ; isLogged = true) {
+    let client: KvClient | null = null;
+    try {
+      client = await connect(env, config, place);
+      await probeStore(client.store());
+      return client;
+    } catch (error) {
+      await client?.close();
+      const isOver = signal?.aborted === true || env.clock.monotonic() >= deadlineMs;
+      if (isOver || errorCode(error) !== "unavailable") throw error;
+      const reason = errorMessage(error);
+      if (!isLogged) env.log.warn("waiting for the metadata cluster", { reason });
+    }
+  }
+}
+
 async function connect(env: Env, config: Config, place: ClusterLocation): Promise<KvClient> {
   const tls = await readTls(config);
   const transport = createGrpcTransport(tls === null ? {} : { tls });
@@ -92,6 +119,7 @@ async function connect(env: Env, config: Config, place: ClusterLocation): Promis
     {
       endpoints: place.endpoints.map(formatAddress),
       retryTimeoutMs,
+      openMs,
       ...(place.keyspace === null ? {} : { keyspace: place.keyspace }),
     },
   );

@@ -44,12 +44,16 @@ export type RecordRows = readonly (readonly [name: string, value: string])[];
 /** The error is one line for the operator. */
 export async function openRecords(
   env: Env,
-  options: { readonly data: DataDirectoryOptions; readonly config: Config },
+  options: {
+    readonly data: DataDirectoryOptions;
+    readonly config: Config;
+    readonly signal?: AbortSignal;
+  },
 ): Promise<Result<Records, string>> {
-  const { data, config } = options;
+  const { data, config, signal } = options;
   if (config.store === null) return openLocalStore(env, { data, cacheBytes: config.cacheSize });
   // The cluster client is loaded on demand, to save memory and startup time with the embedded
   // store.
   const { openClusterRecords } = await import("./cluster-records.ts");
-  return openClusterRecords(env, { data, config, place: config.store });
+  return openClusterRecords(env, { data, config, place: config.store, signal });
 }
