@@ -18,8 +18,10 @@ const introduction = `# Metrics
 Each process serves its metrics at \`/metrics\` on its [admin or status port](../guides/ports.md).
 [Monitoring](../guides/monitoring.md) describes the dashboard and the alerts.
 
-- \`sampan up\` has the metrics of a registry and a supernode, and \`sampan kv up\` those of a store. PD has none.
+- \`sampan up\` has the metrics of a registry and a supernode, and \`sampan kv up\` those of a store.
+  PD has none.
 - A metric with labels has no samples until its first event.
+- Prometheus renames the label \`job\` of \`sampan_job_runs_total\` to \`exported_job\`.
 - Every process also has the standard \`process_*\` and \`nodejs_*\` metrics of Node.js.
 
 | Name | Type | Labels | Process | Description |
@@ -27,11 +29,13 @@ Each process serves its metrics at \`/metrics\` on its [admin or status port](..
 `;
 
 function renderPage(catalog: Catalog): string {
-  const rows = [...catalog].map(([name, { type, labels = [], processes, help }]) => {
-    const shownLabels = labels.map((label) => `\`${label}\``).join(", ");
-    return `| \`${name}\` | ${type} | ${shownLabels} | ${[...processes].sort().join(", ")} | ${help} |\n`;
-  });
-  return introduction + rows.sort().join("");
+  const rows = [...catalog]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, { type, labels = [], processes, help }]) => {
+      const shownLabels = labels.map((label) => `\`${label}\``).join(", ");
+      return `| \`${name}\` | ${type} | ${shownLabels} | ${[...processes].sort().join(", ")} | ${help} |\n`;
+    });
+  return introduction + rows.join("");
 }
 
 function matchesOf(text: string, pattern: RegExp): string[] {
