@@ -28,7 +28,7 @@ spec:
     metadata:
       labels: {{- merge (include "sampan.labels" (list . "registry") | fromYaml) ($registry.podLabels | default dict) | include "sampan.stringMap" | nindent 8 }}
       {{- /* The checksum restarts the pods when the keys change. */}}
-      {{- $checksum := $s3.accessKey | empty | ternary dict (dict "checksum/s3" (list $s3.accessKey $s3.secretKey | toJson | sha256sum)) }}
+      {{- $checksum := $s3.accessKey | empty | ternary dict (dict "checksum/s3" (list $s3.accessKey $s3.secretKey | include "sampan.text" | sha256sum)) }}
       annotations: {{- merge $checksum ($registry.podAnnotations | default dict) | include "sampan.stringMap" | nindent 8 }}
     spec:
       {{- include "sampan.pod" (list . $registry) | nindent 6 }}

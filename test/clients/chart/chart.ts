@@ -1,0 +1,151 @@
+// Sampan's own Helm chart, without a cluster: lints it and checks what it renders from each file in
+// values/. The kubernetes suite installs it.
+
+import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { workspaceRoot } from "../../crash/workspace.ts";
+import type { Bench, Check, Client } from "../client.ts";
+import { expectRefusal, run } from "../command.ts";
+import { helm } from "../registry/helm.ts";
+import { createCommandCheck, variablesOf } from "./commands.ts";
+import { fieldsNamed, type Manifest, parseManifests, workloadsOf } from "./manifests.ts";
+import { securityProblems } from "./pod-security.ts";
+import { referenceProblems } from "./references.ts";
+import { refusals } from "./refusals.ts";
+
+export const chart: Client = {
+  name: "chart",
+  needs: helm.needs,
+  needsRoot: false,
+  onlyWay: "http",
+  prepare,
+};
+
+const chartFolder = join(workspaceRoot(), "charts/sampan");
+const valuesFolder = join(workspaceRoot(), "test/clients/chart/values");
+const common = [chartFolder, "--kube-version=1.34.0", "--set=image.repository=r.test/sampan"];
+
+/** The longest name that Helm allows. */
+const longRelease = "1.".padEnd(53, "x");
+
+async function prepare({ folder }: Bench): Promise<readonly Check[]> {
+  const environment = {
+    HELM_CACHE_HOME: folder,
+    HELM_CONFIG_HOME: folder,
+    HELM_DATA_HOME: folder,
+    KUBECONFIG: join(folder, "none"),
+  };
+  const render = async (release: string, ...args: string[]) =>
+    parseManifests(await run("helm", ["template", release, ...common, ...args], { environment }));
+  const commandProblems = createCommandCheck();
+  const problemsOf = async (manifests: readonly Manifest[]) => [
+    ...securityProblems(manifests),
+    ...referenceProblems(manifests),
+    ...(await commandProblems(manifests)),
+  ];
+  const valuesOf = (file: string): string => `--values=${join(valuesFolder, file)}`;
+
+  return [
+    ...readdirSync(valuesFolder).map((file) => ({
+      name: `passes lint and renders sound manifests from ${file}`,
+      run: async () => {
+        await run("helm", ["lint", "--strict", ...common, valuesOf(file)], { environment });
+        const manifests = await render("sampan", valuesOf(file));
+        assert.deepEqual(await problemsOf(manifests), []);
+        expectations[file]?.(manifests);
+      },
+    })),
+    {
+      name: "renders valid names for any release name",
+      run: async () => {
+        const manifests = await render(longRelease, valuesOf("everything.yaml"));
+        assert.deepEqual(await problemsOf(manifests), []);
+      },
+    },
+    {
+      name: "checks notice a privileged pod, a missing Secret and a wrong setting",
+      run: async () => {
+        const faults = [
+          "podSecurityContext.runAsUser=0",
+          "registry.existingSecret=absent",
+          "registry.settings.zone=east",
+          "registry.settings.gcGrace=soon",
+        ];
+        const problems = await problemsOf(await render("sampan", `--set=${faults.join(",")}`));
+        for (const says of [/non-root/, /no Secret absent/, /SAMPAN_ZONE/, /SAMPAN_GC_GRACE/]) {
+          assert.match(problems.join("\n"), says);
+        }
+      },
+    },
+    {
+      name: `refuses ${refusals.length} sets of values that would lose data or be ignored`,
+      run: async () => {
+        for (const [values, says] of refusals) {
+          const args = ["template", ...common, `--set=${values}`];
+          await expectRefusal("helm", args, { environment, says });
+        }
+      },
+    },
+  ];
+}
+
+/** What some of the files in values/ must render, besides being sound. */
+const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => void>> = {
+  "default.yaml": (manifests) => {
+    const kept = manifests.filter((it) => it.metadata.annotations?.["helm.sh/resource-policy"]);
+    assert.deepEqual(kept.map(({ kind }) => kind).sort(), ["PersistentVolumeClaim", "Secret"]);
+    assert.equal(registryOf(manifests).strategy, "Recreate");
+  },
+  "node-port.yaml": (manifests) => {
+    const { variables } = registryOf(manifests);
+    assert.equal(variables["SAMPAN_TRUSTED_PROXIES"], "none");
+    assert.ok(variables["SAMPAN_TLS_KEY"]);
+    const exposed = manifests.flatMap(({ spec }) => (spec?.type === "NodePort" ? spec.ports : []));
+    assert.deepEqual(exposed, [
+      { name: "https", port: 443, targetPort: "registry", nodePort: 30443 },
+    ]);
+  },
+  "everything.yaml": (manifests) => {
+    const { variables, strategy } = registryOf(manifests);
+    assert.equal(strategy, "RollingUpdate");
+    assert.equal(variables["SAMPAN_EXTERNAL_URL"], "https://registry.example.com");
+    assert.match(variables["SAMPAN_TRUSTED_PROXIES"] ?? "", /10\.0\.0\.0\/8/);
+    assert.equal(variables["SAMPAN_TLS_KEY"], undefined);
+    assert.ok(variables["SAMPAN_STORE_KEY"]);
+    assert.ok(manifests.every(({ kind }) => kind !== "PersistentVolumeClaim"));
+  },
+  "existing-secrets.yaml": (manifests) => {
+    assert.ok(manifests.every(({ kind }) => kind !== "Secret"));
+  },
+  "text.yaml": (manifests) => {
+    const { variables, image } = registryOf(manifests);
+    assert.equal(image, "r.test/sampan:20260131");
+    assert.equal(variables["SAMPAN_BLOBS"], "s3://123456789012/2026");
+    assert.equal(variables["SAMPAN_ADVISORY_FEED"], "off");
+    assert.equal(variables["SAMPAN_S3_REGION"], "no");
+    const secrets = manifests.flatMap((it) =>
+      it.kind === "Secret" ? Object.values(it.data ?? {}) : [],
+    );
+    const decoded = secrets.map((value) => Buffer.from(value, "base64").toString());
+    assert.deepEqual(decoded.sort(), ["123456789012", "87654321", `a: "b" #c {{ d }} $(E) é`]);
+    const maps = ["labels", "annotations", "nodeSelector"].flatMap((name) =>
+      fieldsNamed<object>(name, manifests),
+    );
+    const texts = [...maps.flatMap(Object.values), ...fieldsNamed("value", manifests)];
+    assert.deepEqual(
+      texts.filter((text) => typeof text !== "string"),
+      [],
+    );
+  },
+};
+
+function registryOf(manifests: readonly Manifest[]) {
+  const workload = workloadsOf(manifests).find(
+    (it) => it.manifest.metadata.name === "sampan-registry",
+  );
+  const container = workload?.pod.containers[0];
+  assert.ok(workload !== undefined && container !== undefined, "there is no registry");
+  const strategy = workload.manifest.spec?.strategy?.type;
+  return { strategy, image: container.image, variables: variablesOf(container, "") };
+}

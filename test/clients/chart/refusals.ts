@@ -1,0 +1,33 @@
+// Values that the chart must refuse, as arguments of --set, each with a part of its error.
+
+const s3 = "blobs.type=s3,blobs.s3.bucket=b";
+const external = "store.type=external,store.external.url=tikv://pd:2379";
+const route = "expose.type=route,expose.host=r.test";
+
+export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
+  ["image.repository=", /build the image/],
+  ["image.repository=r.test/sampan:1,image.tag=2", /includes a tag/],
+  ["registry.enabled=false", /nothing to install/],
+  ["registry.replica=2", /replica/],
+  ["registry.replicas=null", /replicas/],
+  [`registry.replicas=2,${s3}`, /cannot share the embedded store/],
+  [`registry.replicas=2,${external}`, /cannot share blobs on a volume/],
+  [`registry.persistence.existingClaim=c,${s3},${external}`, /existingClaim has no effect/],
+  [`registry.settings.store=embedded,${s3},${external}`, /settings.store is set by the chart/],
+  ["registry.settings.s3SecretKey=x", /s3SecretKey is set by the chart/],
+  ["registry.extraEnv[0].name=SAMPAN_DATA", /extraEnv sets SAMPAN_DATA/],
+  ["registry.adminPassword=short", /adminPassword/],
+  ["registry.adminPassword=long-enough,registry.existingSecret=s", /set only one/],
+  ["registry.externalUrl=r.test", /externalUrl/],
+  ["store.type=kv", /set kv.enabled/],
+  ["store.type=external", /set store.external.url/],
+  ["store.external.url=tikv://pd:2379", /set store.type to external/],
+  [`${external},store.external.clientSecret=s`, /set store.external.caSecret/],
+  ["blobs.type=s3", /set blobs.s3.bucket/],
+  ["blobs.s3.bucket=b", /set blobs.type to s3/],
+  [`${s3},blobs.s3.accessKey=k`, /needs both keys/],
+  ["expose.type=ingress", /set expose.host/],
+  ["expose.service.nodePort=30000", /set expose.type to nodePort/],
+  [route, /name a Gateway/],
+  [`${route},expose.route.parentRefs[0].name=g,expose.tls.existingSecret=s`, /Gateway's listener/],
+];

@@ -1,0 +1,20 @@
+registry: {replicas: 3}
+expose:
+  type: ingress
+  host: registry.example.com
+  tls:
+    certManager: {issuer: my-issuer}
+store: {type: kv}
+blobs:
+  type: s3
+  s3: {bucket: images, accessKey: id, secretKey: secret}
+kv: {enabled: true}
+p2p: {enabled: true}
+outbound:
+  caBundle: {configMap: my-cas}
+  httpsProxy: http://proxy.example.com:3128
+  noProxy: [example.com]
+metrics:
+  serviceMonitor: {enabled: true}
+  prometheusRule: {enabled: true}
+  dashboard: {enabled: true}

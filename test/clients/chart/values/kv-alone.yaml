@@ -1,0 +1,2 @@
+registry: {enabled: false}
+kv: {enabled: true}

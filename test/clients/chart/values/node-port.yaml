@@ -1,0 +1,8 @@
+expose:
+  type: nodePort
+  host: 192.0.2.7
+  service: {nodePort: 30443}
+  tls:
+    certManager: {issuer: my-issuer}
+registry:
+  persistence: {storageClass: "-"}

@@ -1,0 +1,2 @@
+registry: {enabled: false}
+p2p: {enabled: true}

@@ -1,0 +1,10 @@
+registry:
+  persistence: {existingClaim: my-data}
+  extraVolumes: [{name: feed, configMap: {name: my-feed}}]
+  extraVolumeMounts: [{name: feed, mountPath: /feed}]
+  settings: {advisoryFeed: /feed, advisoryOptIn: [Wolfi, Chainguard]}
+expose:
+  type: route
+  host: registry.example.com
+  route:
+    parentRefs: [{name: my-gateway}]
