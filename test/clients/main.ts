@@ -2,6 +2,7 @@
 // way of connecting to it. Prints one line for each check, and the counts on the last line.
 
 import { parseArgs } from "node:util";
+import { chart } from "./chart/chart.ts";
 import type { Client, Need } from "./client.ts";
 import { install, searchPath } from "./install.ts";
 import { kvClients } from "./kv/kv.ts";
@@ -35,6 +36,7 @@ const clients: readonly Client[] = [
   ...[skopeo, podman, buildah, ctr, cri, docker],
   ...[crane, oras, helm, regctl],
   ...[goClient, harborCli],
+  chart,
   ...[agent, dockerEngine, dfget, preheat],
   scan,
   trust,
@@ -54,6 +56,7 @@ const usage = `usage: npm run clients -- [NAME…] [--except NAME] [--way WAY] [
 
 Clients: ${clients.map((client) => client.name).join(", ")}.
 By default all of them run. The name kv selects all clients of the key-value store.
+The name chart lints the Helm chart and checks the manifests that it renders.
 The name dfget downloads files from HTTP, FTP and S3 servers, directly and through the swarm.
 The name scan compares the findings for a Debian image with Trivy's, and tests the pull gate.
 The name trust signs images with cosign and notation-go, and tests the signature gate.
