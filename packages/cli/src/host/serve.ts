@@ -99,6 +99,7 @@ const supernodeSettings = {
   offlineTagMaxAge: settings.offlineTagMaxAge,
   plainHttp: settings.plainHttp,
   certsDir: settings.certsDir,
+  clusterKeys: settings.clusterKeys,
   preheatListen: settings.preheatListen,
   preheatTokenFile: settings.preheatTokenFile,
   tlsCertificate: { ...settings.tlsCertificate, description: "Certificate of the preheat port." },
