@@ -44,41 +44,65 @@ export async function startWorkload(bench: Bench, admin: AdminAddresses): Promis
     },
   });
   bench.atEnd(() => registry.stop());
-  const login = { SAMPAN_URL: `http://${host}`, SAMPAN_PASSWORD: registry.password };
-  const command = (line: string) => sampan(line.split(" "), login);
-  await command("advisories update npm");
-  await command(`registry create upstream http://${bench.registry.host} --type harbor`);
-  await command("replication create copy --to upstream --trigger event --repository none/*");
-  await command("project create cache --proxy upstream --public");
+  const { password } = registry;
+  const login = { SAMPAN_URL: `http://${host}`, SAMPAN_PASSWORD: password };
+  // Requests cost far less CPU time than the commands that would send them.
+  const send = async (method: string, path: string, body?: object, secret: string = password) => {
+    const headers = {
+      authorization: `Basic ${btoa(`admin:${secret}`)}`,
+      "content-type": "application/json",
+    };
+    const init = { method, headers, body: body === undefined ? null : JSON.stringify(body) };
+    const response = await fetch(`http://${host}${path}`, init);
+    const text = await response.text();
+    if (body !== undefined && !response.ok) throw new Error(`${method} ${path} failed: ${text}`);
+  };
+  const upstream = { name: "upstream", type: "harbor", url: `http://${bench.registry.host}` };
+  await send("POST", "/api/v2.0/registries", upstream);
+  await send("POST", "/api/v2.0/projects", { project_name: "cache", registry_id: 1 });
+  await send("POST", "/api/v2.0/replication/policies", {
+    name: "copy",
+    enabled: true,
+    dest_registry: { id: 1 },
+    trigger: { type: "event_based" },
+    filters: [{ type: "name", value: "none/*" }],
+  });
 
   const pd = await freeAddress();
   const ports = ["--pd-listen", pd, "--store-listen", "127.0.0.1:0"];
-  const store = await start("store", ["kv", "up", ...ports, "--status-listen", admin.store]);
-  await sampan(["kv", "put", "hello", "world", "--pd", pd]);
-
-  const { token } = await invite(join(folder, "data"), supernode);
+  const [store, { token }] = await allSettledOrThrow([
+    start("store", ["kv", "up", ...ports, "--status-listen", admin.store]),
+    invite(join(folder, "data"), supernode),
+    sampan(["advisories", "update", "npm"], login),
+  ]);
   const mirror = await freeAddress();
   const listen = ["--listen", mirror, "--pieces-listen", await freeAddress()];
-  const agent = await start("agent", ["agent", "join", supernode, "--token", token, ...listen]);
   const own = { ...bench, registry };
-  await pushWithSkopeo(own, await bench.images.small(folder), { image: `${host}/library/app:v1` });
+  const [agent] = await allSettledOrThrow([
+    start("agent", ["agent", "join", supernode, "--token", token, ...listen]),
+    sampan(["kv", "put", "hello", "world", "--pd", pd]),
+    pushWithSkopeo(own, await bench.images.small(folder), { image: `${host}/library/app:v1` }),
+  ]);
   const from = `docker://${mirror}/${host.replace(":", "_")}/library/app:v1`;
   await run("skopeo", ["copy", "--src-tls-verify=false", from, `dir:${join(folder, "pulled")}`], {
     environment: await containersEnvironment(own),
   });
 
   // A miss in the proxy cache, a pull that a policy denies, and a failed login.
-  await command("project policy library --require-cosign");
-  const get = async (repository: string, password: string) => {
-    const headers = { authorization: `Basic ${btoa(`admin:${password}`)}` };
-    await (await fetch(`http://${host}/v2/${repository}/manifests/v1`, { headers })).text();
-  };
-  await get("cache/library/missing", registry.password);
-  await get("library/app", registry.password);
-  await get("library/app", "a-wrong-password");
+  const metadata = { enable_content_trust_cosign: "true" };
+  await send("PUT", "/api/v2.0/projects/library", { metadata });
+  await send("GET", "/v2/cache/library/missing/manifests/v1");
+  await send("GET", "/v2/library/app/manifests/v1");
+  await send("GET", "/v2/", undefined, "a-wrong-password");
 
   return {
     stopServers: async () => void (await Promise.all([registry.stop(), store.stop()])),
     stopAgent: () => agent.stop(),
   };
+}
+
+/** Waits for all steps even if one fails, so that each daemon has registered its cleanup. */
+async function allSettledOrThrow<Steps extends readonly Promise<unknown>[] | []>(steps: Steps) {
+  await Promise.allSettled(steps);
+  return await Promise.all(steps);
 }
