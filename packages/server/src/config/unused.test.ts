@@ -35,6 +35,12 @@ test("registry and supernode settings are reported where that part does not run"
   deepEqual(names(unusedBySupernode(both)), ["gcGrace"]);
 });
 
+test("the access log is reported if the log level hides it", () => {
+  deepEqual(unusedByRegistry(config({ accessLog: "true" }), true), []);
+  const hidden = config({ accessLog: "true", logLevel: "warn" });
+  deepEqual(names(unusedByRegistry(hidden, true)), ["accessLog"]);
+});
+
 test("local cache sizes are reported if the storage is remote", () => {
   const caches = { cacheSize: "1G", blobPageCache: "1G" };
   deepEqual(unusedByRegistry(config(caches), true), []);
