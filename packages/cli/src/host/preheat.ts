@@ -2,7 +2,7 @@
 
 import { parseDuration } from "@sampan/env/parse";
 import { readLocalAccess, type SettingsTable, settings } from "@sampan/server/config";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import type { PreheatOptions, SupernodeAccess } from "../artifact/preheat.ts";
 import { CommandFailure } from "../failure.ts";
 import { expectParsed, invalidValue, rejectUnused } from "../input.ts";
@@ -30,7 +30,11 @@ export function addPreheat(program: Command, terminal: Terminal): void {
         "every connected agent loads it. Ctrl-C cancels the job.",
     )
     .argument("<IMAGE|URL>", "an image reference, or the http(s) or ftp(s) URL of a file")
-    .option("--scope <SCOPE>", "all (every agent; the default) or supernode", parsePreheatScope)
+    .addOption(
+      new Option("--scope <SCOPE>", "all (every agent; the default) or supernode")
+        .choices(["all", "supernode"])
+        .argParser(parsePreheatScope),
+    )
     .option("--zone <ZONE>", "load only on the agents in this zone")
     .option("--platform <OS/ARCH>", "platform to load, or all [default: each node's own]", collect)
     .option("--creds-stdin", "read USER:PASSWORD from standard input")
