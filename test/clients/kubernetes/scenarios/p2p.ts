@@ -1,0 +1,253 @@
+// Supernodes and agents: first with the chart's own registry, then alone in front of another one.
+
+import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { pushImage } from "../images.ts";
+import { isReady } from "../kubectl.ts";
+import type { Cluster, ClusterNode, Pod, Scenario } from "../scenario.ts";
+import { waitFor } from "../wait.ts";
+
+const release = "sampan";
+const nodePort = 30444;
+const layerBytes = 16 * 1024 * 1024;
+const agents = "app.kubernetes.io/component=agent";
+const configFile = "/etc/containerd/config.toml";
+const hostsFolder = "/etc/containerd/certs.d";
+const outbound = { caBundle: { configMap: "ca" } };
+
+interface AgentStatus {
+  readonly node: string;
+  readonly certificateUntil: string;
+  readonly supernodes: readonly { readonly reachable: boolean }[];
+  readonly receivedBytes: Readonly<Record<"fromPeers" | "fromSupernode" | "fromSource", number>>;
+}
+
+export const scenario: Scenario = async (cluster) => {
+  const { check, nodes } = cluster;
+  await cluster.enforce("privileged");
+  await cluster.kubectl("create", "configmap", "ca", `--from-file=ca.crt=${cluster.authority}`);
+  // One node has no directory of mirrors yet, and the other has a file that setup must edit.
+  const ownFile = `${hostsFolder}/_default/hosts.toml`;
+  await nodes[0].run("rm", "-rf", hostsFolder);
+  await nodes[1].run("mkdir", "-p", `${hostsFolder}/_default`);
+  await nodes[1].run("sh", "-ec", `printf '# Ours.\\n[host]' >${ownFile}; chmod 640 ${ownFile}`);
+  const before = await Promise.all(nodes.map(describeContainerd));
+  const uninstall = async () => {
+    assert.notDeepEqual(await Promise.all(nodes.map(describeContainerd)), before);
+    await cluster.helm("uninstall", release, "--wait");
+    await waitFor("the pods to end", async () => (await cluster.pods()).length === 0);
+    assert.deepEqual(await Promise.all(nodes.map(describeContainerd)), before);
+  };
+
+  await withOwnRegistry(cluster);
+  const ids = (await linkedAgents(cluster)).map((agent) => agent.node);
+  await check("helm uninstall leaves containerd's configuration as it was", uninstall);
+  await alone(cluster, ids);
+  await check("so does uninstalling the P2P part alone", uninstall);
+};
+
+async function withOwnRegistry(cluster: Cluster): Promise<void> {
+  const { check, nodes } = cluster;
+  const host = `${nodes[0].address}:${nodePort}`;
+  const values = {
+    outbound,
+    expose: { type: "nodePort", service: { nodePort }, tls: { existingSecret: "tls" } },
+    p2p: { enabled: true, supernode: { replicas: 2 } },
+  };
+  await check("the agents join two supernodes with no manual step", async () => {
+    await cluster.createTlsSecret("tls", [nodes[0].address]);
+    await cluster.installChart(release, values);
+    for (const agent of await linkedAgents(cluster)) assert.equal(agent.supernodes.length, 2);
+  });
+  await check("only the agents fall short of the restricted standard", async () => {
+    const label = "pod-security.kubernetes.io/enforce=restricted";
+    const args = [
+      "label",
+      "--overwrite",
+      "--dry-run=server",
+      "namespace",
+      cluster.namespace,
+      label,
+    ];
+    const { stderr } = await cluster.tryKubectl(args);
+    assert.match(stderr, /sampan-agent-/);
+    assert.doesNotMatch(stderr, /sampan-(supernode|registry)/);
+  });
+  await check("helm upgrade keeps the keys, and agents get only two of them", async () => {
+    const keys = await cluster.readSecret("sampan-p2p-keys");
+    await cluster.installChart(release, values);
+    assert.deepEqual(await cluster.readSecret("sampan-p2p-keys"), keys);
+    const list = 'fs.readdirSync("/etc/sampan/join-keys").filter((name) => name[0] !== ".").join()';
+    const names = await cluster.kubectl("exec", "daemonset/sampan-agent", "--", "node", "-p", list);
+    assert.equal(names.trim(), "authority.crt,join.key");
+  });
+
+  const { "admin-password": password = "" } = await cluster.readSecret("sampan-registry");
+  const admin = { url: `https://${host}`, username: "admin", password };
+  const image = await cluster.createImage({ randomBytes: layerBytes });
+  const pull = { image: `${host}/team-a/app:v1`, pullSecret: "robot" };
+  await check(
+    "pods on both nodes run a private image, and one copy leaves the registry",
+    async () => {
+      await waitFor("the registry", () => cluster.sampan(admin, "project", "create", "team-a"));
+      const created = await cluster.sampan(
+        admin,
+        "robot",
+        "create",
+        "ci",
+        "--project=team-a",
+        "--json",
+      );
+      const robot: { name: string; secret: string } = JSON.parse(created);
+      await cluster.createPullSecret("robot", host, robot.name, robot.secret);
+      await pushImage(image.source, pull.image, admin);
+      const metricsUrl = `http://sampan-registry-metrics.${cluster.namespace}.svc.cluster.local:8081/metrics`;
+      await expectOneCopy(cluster, metricsUrl, pull, image.id);
+    },
+  );
+  await check("a pod without the pull secret does not get the cached image", async () => {
+    const { status, output } = await cluster.runPod({ image: pull.image, node: nodes[0].name });
+    assert.equal(status, "not pulled");
+    assert.match(output, /401|unauthorized|access denied|authorization failed/i);
+  });
+  await check("an image that a pull gate refuses does not start on either node", async () => {
+    await cluster.sampan(admin, "project", "policy", "team-a", "--require-cosign");
+    for (const { name } of nodes) {
+      // An agent reuses the registry's answer for a few seconds.
+      const { output } = await waitFor(
+        "the refusal",
+        async () => {
+          const outcome = await cluster.runPod({ ...pull, node: name });
+          return outcome.status === "not pulled" && outcome;
+        },
+        60_000,
+      );
+      assert.match(output, /412/);
+    }
+  });
+  await check("a node whose certificate has expired joins again", () => expireCertificate(cluster));
+}
+
+/** `ids` are the node IDs from the earlier installation, whose data is still on the nodes. */
+async function alone(cluster: Cluster, ids: readonly string[]): Promise<void> {
+  const { bootstrap, check, nodes } = cluster;
+  const keys = join(cluster.folder, "keys");
+  await cluster.sampan(bootstrap, "supernode", "keys", keys);
+  await cluster.kubectl("create", "secret", "generic", "own-keys", `--from-file=${keys}`);
+  const p2p = {
+    enabled: true,
+    existingSecret: "own-keys",
+    supernode: { persistence: { enabled: true } },
+  };
+
+  await check(
+    "a node without config_path is left alone, and its pod gives the remedy",
+    async () => {
+      // containerd is not restarted, so only the file changes.
+      await nodes[1].run("sed", "-i", "s/ config_path/ #config_path/", configFile);
+      const restore = () => nodes[1].run("sed", "-i", "s/#config_path/config_path/", configFile);
+      cluster.atEnd(restore);
+      const before = await describeContainerd(nodes[1]);
+      await cluster.installChart(
+        release,
+        { outbound, p2p, registry: { enabled: false } },
+        "--wait=hookOnly",
+      );
+      const log = await waitFor("the check's log", async () => {
+        const { metadata } = await agentOn(cluster, nodes[1]);
+        const text = await cluster.kubectl("logs", metadata.name, "--container=check-containerd");
+        return text.includes("nothing was written") && text;
+      });
+      assert.match(log, /config_path is not set[\s\S]*restart containerd/);
+      assert.ok(!isReady(await agentOn(cluster, nodes[1])));
+      assert.equal(await describeContainerd(nodes[1]), before);
+      await restore();
+    },
+  );
+  await check("the same nodes join a new installation with other keys", async () => {
+    assert.deepEqual(
+      (await linkedAgents(cluster)).map((agent) => agent.node),
+      ids,
+    );
+  });
+  await check("installed alone, the agents take one copy from another registry", async () => {
+    const image = await cluster.createImage({ randomBytes: layerBytes });
+    const reference = `${bootstrap.host}/library/${cluster.namespace}:v1`;
+    await pushImage(image.source, reference, bootstrap);
+    await expectOneCopy(cluster, bootstrap.metricsUrl, { image: reference }, image.id);
+  });
+}
+
+/** Runs the image on both nodes at once. Its random layer must reach each through the swarm. */
+async function expectOneCopy(
+  cluster: Cluster,
+  metricsUrl: string,
+  pull: { readonly image: string; readonly pullSecret?: string },
+  output: string,
+): Promise<void> {
+  const agentsBefore = await linkedAgents(cluster);
+  const sentBefore = await sentBytes(metricsUrl);
+  const runs = cluster.nodes.map(({ name }) => cluster.runPod({ ...pull, node: name }));
+  for (const outcome of await Promise.all(runs)) {
+    assert.deepEqual(outcome, { status: "succeeded", output });
+  }
+  const copies = ((await sentBytes(metricsUrl)) - sentBefore) / layerBytes;
+  assert.ok(copies >= 1 && copies < 1.25, `${copies.toFixed(2)} copies left the registry`);
+  const fromSwarm = ({ receivedBytes }: AgentStatus) =>
+    receivedBytes.fromPeers + receivedBytes.fromSupernode;
+  for (const [index, agent] of (await linkedAgents(cluster)).entries()) {
+    const bytes = fromSwarm(agent) - fromSwarm(agentsBefore[index] as AgentStatus);
+    assert.ok(bytes >= layerBytes, `an agent received only ${bytes} bytes from the swarm`);
+  }
+}
+
+async function sentBytes(metricsUrl: string): Promise<number> {
+  const response = await fetch(metricsUrl);
+  assert.equal(response.status, 200);
+  return Number(
+    /^sampan_registry_sent_bytes_total\S* (\S+)/m.exec(await response.text())?.[1] ?? 0,
+  );
+}
+
+/** Signs the first node's certificate again with no lifetime, and restarts its agent. */
+async function expireCertificate(cluster: Cluster): Promise<void> {
+  const [node] = cluster.nodes;
+  const keys = await cluster.readSecret("sampan-p2p-keys");
+  const authority = join(cluster.folder, "authority.pem");
+  await writeFile(authority, `${keys["authority.crt"]}${keys["authority.key"]}`);
+  const file = "/var/lib/sampan-agent/data/cluster/node.crt";
+  await node.run("openssl", "x509", "-in", file, "-CA", authority, "-days", "0", "-out", file);
+  await cluster.kubectl("delete", "pod", (await agentOn(cluster, node)).metadata.name);
+  const [agent] = await linkedAgents(cluster);
+  assert.ok(Date.parse(agent?.certificateUntil ?? "") > Date.now());
+  assert.match(
+    await cluster.kubectl("logs", (await agentOn(cluster, node)).metadata.name),
+    /joined the cluster/,
+  );
+}
+
+async function agentOn(cluster: Cluster, { name }: ClusterNode): Promise<Pod> {
+  const pod = (await cluster.pods(agents)).find(({ spec }) => spec.nodeName === name);
+  assert.ok(pod !== undefined, `${name} has no agent`);
+  return pod;
+}
+
+/** Waits until each node's agent is containerd's mirror and is connected to all supernodes. */
+async function linkedAgents(cluster: Cluster): Promise<AgentStatus[]> {
+  const read = 'fetch("http://127.0.0.1:4002/status").then((r) => r.text()).then(console.log)';
+  const linked = (node: ClusterNode) =>
+    waitFor(`the agent of ${node.name}`, async () => {
+      if (!isReady(await agentOn(cluster, node))) return null;
+      await node.run("grep", "127.0.0.1:4001", `${hostsFolder}/_default/hosts.toml`);
+      const status: AgentStatus = JSON.parse(await node.run(process.execPath, "--eval", read));
+      return status.supernodes.every(({ reachable }) => reachable) && status;
+    });
+  return await Promise.all(cluster.nodes.map(linked));
+}
+
+/** Lists every entry of /etc/containerd with its type, mode and owner, and each file's hash. */
+async function describeContainerd(node: ClusterNode): Promise<string> {
+  const find = "find /etc/containerd -printf '%p %y %m %U:%G\\n' -type f -exec sha256sum {} +";
+  return await node.run("sh", "-ec", `${find} | sort`);
+}
