@@ -1,0 +1,68 @@
+// Runs deploy/compose.yaml with Docker Compose, on podman's Docker-compatible socket.
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { programFolder } from "../built-programs.ts";
+import type { Bench, Check, PreparedNeed } from "../client.ts";
+import { isInstalled, run, startDaemon } from "../command.ts";
+import { ready, rootFolder } from "../registry/registry-under-test.ts";
+
+const version = "5.5.1";
+const pollMs = 50;
+
+export const composeNeed: PreparedNeed = {
+  command: "docker-compose",
+  version,
+  whyUnavailable: () => (isInstalled("micromamba") ? null : "micromamba is not installed"),
+  async prepare(folder) {
+    const target = ["--prefix", folder, "--override-channels", "--channel", "conda-forge"];
+    await run("micromamba", ["create", "--yes", ...target, `docker-compose==${version}`]);
+  },
+};
+
+interface ComposeDeps {
+  /** Selects the podman storage that holds the image, and sets the password. */
+  readonly environment: Readonly<Record<string, string>>;
+  push(): Promise<unknown>;
+  pull(): Promise<void>;
+}
+
+export function composeChecks(bench: Bench, { environment, push, pull }: ComposeDeps): Check[] {
+  const socket = join(bench.folder, "podman.sock");
+  const program = join(programFolder(composeNeed), "bin", "docker-compose");
+  const compose = (...args: string[]) =>
+    run(program, ["--file", join(rootFolder(), "deploy", "compose.yaml"), ...args], {
+      environment: { ...environment, DOCKER_HOST: `unix://${socket}`, SAMPAN_ADVISORY_FEED: "off" },
+    });
+  const up = async () => {
+    await compose("up", "--detach", "--no-build");
+    await ready("http://127.0.0.1:8080/readyz", null, () => true);
+  };
+  return [
+    {
+      name: "starts from the compose file, and passes its health check",
+      run: async () => {
+        const service = startDaemon("podman", ["system", "service", "-t=0", `unix://${socket}`], {
+          environment,
+          logFile: join(bench.folder, "podman.log"),
+        });
+        bench.atEnd(service.stop);
+        while (!existsSync(socket) && service.process.exitCode === null) await setTimeout(pollMs);
+        await up();
+        // Without systemd, podman does not schedule health checks.
+        await run("podman", ["healthcheck", "run", "sampan-registry-1"], { environment });
+      },
+    },
+    {
+      name: "still has a pushed image after compose down and up",
+      run: async () => {
+        await push();
+        await compose("down");
+        await up();
+        await pull();
+        await compose("down");
+      },
+    },
+  ];
+}
