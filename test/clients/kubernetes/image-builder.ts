@@ -2,7 +2,7 @@
 // Node, so that no public registry is needed. The layers are cached in a private storage.
 
 import { existsSync, realpathSync } from "node:fs";
-import { mkdir, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { cacheFolder } from "../built-programs.ts";
 import { findCommand, run } from "../command.ts";
@@ -27,7 +27,7 @@ export async function buildContainerfile(context: string, layout: string): Promi
     await buildBase();
   }
   const options = ["--layers", "--isolation=chroot", "--pull-never", `--build-arg=BASE=${base}`];
-  await buildah("build", ...options, ...(await npmMounts()), "--tag=localhost/sampan", context);
+  await buildah("build", ...options, await npmMount(), "--tag=localhost/sampan", context);
   await buildah("push", "localhost/sampan", `oci:${layout}:latest`);
 }
 
@@ -46,18 +46,21 @@ async function buildBase(): Promise<void> {
   await buildah("commit", "--rm", container, base);
 }
 
-/** Gives npm this machine's registry and CAs as mounts, which leave nothing in a layer. */
-async function npmMounts(): Promise<string[]> {
+/**
+ * Gives npm this machine's registry and CAs as its global settings. The mount point exists in the
+ * base, because buildah would leave a new one in the layer.
+ */
+async function npmMount(): Promise<string> {
+  const source = join(folder, "npm");
+  await mkdir(source, { recursive: true, mode: 0o700 });
   const settings = [`registry=${(await run("npm", ["config", "get", "registry"])).trim()}`];
-  const npmrc = join(folder, "npmrc");
-  const mounts = [`--volume=${npmrc}:/root/.npmrc:ro`];
   const authorities = process.env["NODE_EXTRA_CA_CERTS"] ?? "";
   if (existsSync(authorities)) {
-    settings.push("cafile=/root/npm-ca.pem");
-    mounts.push(`--volume=${authorities}:/root/npm-ca.pem:ro`);
+    await copyFile(authorities, join(source, "ca.pem"));
+    settings.push("cafile=/usr/local/etc/ca.pem");
   }
-  await writeFile(npmrc, `${settings.join("\n")}\n`, { mode: 0o600 });
-  return mounts;
+  await writeFile(join(source, "npmrc"), `${settings.join("\n")}\n`);
+  return `--volume=${source}:/usr/local/etc:ro`;
 }
 
 function buildah(...args: string[]): Promise<string> {

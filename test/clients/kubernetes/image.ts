@@ -50,20 +50,25 @@ type Kind = "built" | "patched";
 export async function buildImage(): Promise<string> {
   await mkdir(layouts, { recursive: true });
   const root = rootFolder();
-  const [lastBuilt] = layoutsByLastUse("built");
-  if (process.env["CLIENTS_IMAGE"] === "patch" && lastBuilt !== undefined) {
-    return await withLock("patched", async () => {
-      const tar = await compiledLayer(root);
-      const hash = createHash("sha256").update(lastBuilt).update(tar).digest("hex");
-      return await cached("patched", hash, (layout) => appendLayer(lastBuilt, layout, tar));
-    });
-  }
-  return await withLock("built", async () =>
-    cached("built", await hashOfImageSources(root), (layout) => {
-      console.log("building the Sampan image, which takes minutes the first time");
-      return buildContainerfile(root, layout);
-    }),
-  );
+  if (process.env["CLIENTS_IMAGE"] !== "patch") return await withLock("built", () => build(root));
+  // Another process may finish the first build while this one waits for the lock.
+  const from = lastBuilt() ?? (await withLock("built", async () => lastBuilt() ?? build(root)));
+  return await withLock("patched", async () => {
+    const tar = await compiledLayer(root);
+    const hash = createHash("sha256").update(from).update(tar).digest("hex");
+    return await cached("patched", hash, (layout) => appendLayer(from, layout, tar));
+  });
+}
+
+async function build(root: string): Promise<string> {
+  return await cached("built", await hashOfImageSources(root), (layout) => {
+    console.log("building the Sampan image, which takes minutes the first time");
+    return buildContainerfile(root, layout);
+  });
+}
+
+function lastBuilt(): string | undefined {
+  return layoutsByLastUse("built")[0];
 }
 
 async function cached(
