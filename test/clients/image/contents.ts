@@ -10,8 +10,9 @@ const compressedBytesMax = 100e6;
 const unwantedPaths = [
   /^usr\/(local\/)?bin\/(cc|c\+\+|gcc|g\+\+|ld|make)$/,
   /^opt\/sampan\/node_modules\/(typescript|vite|tsx|@biomejs)\//,
-  /^opt\/sampan\/dist\/.*(\.test\.js$|\/testing\/|\/testdata\/)/,
-  /^(opt\/sampan|root)\/(\.npm|npm-ca)/,
+  /^opt\/sampan\/dist\/.*(\.test\.js$|\/testing\/.|\/testdata\/.)/,
+  /^(opt\/sampan|root)\/\.npm/,
+  /^usr\/local\/etc\/./,
   /^etc\/apt\/apt\.conf\.d\/.*proxy/i,
   /^var\/lib\/apt\/lists\/./,
 ];

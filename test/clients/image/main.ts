@@ -2,10 +2,10 @@
 // The containers use their default ports, so the checks run in a network namespace.
 
 import { install } from "../install.ts";
+import { buildImage, imageNeeds } from "../kubernetes/image.ts";
 import { canHaveOwnMachine, isOwnMachine, machineNeeds, runOnOwnMachine } from "../own-machine.ts";
 import { ways } from "../registry/ways.ts";
 import { runSuite } from "../suite.ts";
-import { buildImage, imageNeeds } from "../kubernetes/image.ts";
 import { imageClient } from "./scenario.ts";
 
 process.exitCode = await main();

@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { osvRecord, writeFeed } from "@sampan/scanner/testing";
 import type { Bench, Check, Client } from "../client.ts";
 import { expectRefusal, run } from "../command.ts";
+import { buildImage } from "../kubernetes/image.ts";
 import { expectSameBlobs } from "../registry/comparison.ts";
 import { containersEnvironment } from "../registry/containers-tools.ts";
 import { podman as podmanClient } from "../registry/podman.ts";
 import { ready } from "../registry/registry-under-test.ts";
 import { createApi } from "../scan/api.ts";
-import { buildImage } from "../kubernetes/image.ts";
 import { composeChecks, composeNeed } from "./compose.ts";
 import { contentChecks } from "./contents.ts";
 
@@ -63,8 +63,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
       throw new Error(`${name} did not start: ${await logOf(name)}`, { cause });
     });
   };
-  const logOf = (name: string) =>
-    run("sh", ["-c", 'podman logs "$0" 2>&1', name], { environment });
+  const logOf = (name: string) => run("sh", ["-c", 'podman logs "$0" 2>&1', name], { environment });
   const expectCleanExit = async (name: string) => {
     await podman("stop", "--time=120", name);
     equal(await podman("inspect", "--format={{.State.ExitCode}}", name), "0", await logOf(name));
