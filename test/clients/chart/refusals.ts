@@ -20,6 +20,8 @@ export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
   ["registry.adminPassword=long-enough,registry.existingSecret=s", /set only one/],
   ["registry.externalUrl=r.test", /externalUrl/],
   ["store.type=kv", /set kv.enabled/],
+  ["kv.enabled=true,kv.store.replicas=2", /less than kv.regionReplicas/],
+  ["kv.enabled=true,kv.pd.settings.tlsCa=", /kv.pd.settings.tlsCa is set by the chart/],
   ["store.type=external", /set store.external.url/],
   ["store.external.url=tikv://pd:2379", /set store.type to external/],
   [`${external},store.external.clientSecret=s`, /set store.external.caSecret/],

@@ -102,6 +102,11 @@ insecureListen is for the metrics port; with TLS, the gRPC port still requires a
 {{- $settings := merge (last .) (dict "data" "/var/lib/sampan/data" "statusListen" ":20180" "insecureListen" true "logLevel" $.Values.logLevel) -}}
 {{- if $.Values.kv.tls.enabled }}
   {{- $settings = merge $settings (dict "tlsCa" "/etc/sampan/kv-tls/ca.crt" "tlsCertificate" "/etc/sampan/kv-tls/tls.crt" "tlsKey" "/etc/sampan/kv-tls/tls.key") }}
+{{- end }}
+{{- range $name := concat (keys $settings) (list "name" "join" "pdAddress" "storeAddress") }}
+  {{- if and (hasKey $part.settings $name) (ne $name "logLevel") }}
+    {{- fail (printf "kv.%s.settings.%s is set by the chart: remove it" $component $name) }}
+  {{- end }}
 {{- end -}}
 {{ include "sampan.container" $ }}
 env:
