@@ -77,7 +77,10 @@ async function main(): Promise<void> {
 
 async function whyNoTools(): Promise<string | null> {
   const needs = [...clusterNeeds, ...imageNeeds];
-  if (options.install) {
+  const isObtainable = missingNeeds(needs).every(
+    (need) => !("prepare" in need) || need.whyUnavailable() === null,
+  );
+  if (options.install && isObtainable) {
     await install(needs);
     // Nothing can be downloaded from inside the cluster.
     await findWeed();
