@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { IoError } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { Backoffer } from "./backoffer.ts";
 import type { Placement } from "./placement.ts";
@@ -33,4 +34,14 @@ test("stores: a connection that is neither accepted nor refused is replaced", as
   isConnecting = false;
   await world.drive(useFor(10));
   assert.equal(closed, 1);
+});
+
+test("stores: a store that has not registered yet is an error that requests retry", async () => {
+  const { env } = createSimulatedWorld(1);
+  const transport: Transport = { connect: () => assert.fail("there is no address") };
+  const refusal = new IoError("refused", "invalid store ID 2, not found");
+  const placement = { ask: () => Promise.reject(refusal) };
+  const stores = new Stores(env, { transport, placement: placement as unknown as Placement });
+  const connecting = stores.connection(2n, new Backoffer(env, { forMs: 1_000 }));
+  await assert.rejects(connecting, { code: "store-gone" });
 });

@@ -1,6 +1,6 @@
 // Caches each store's address and its BatchCommands stream.
 
-import { type Env, IoError } from "@sampan/env";
+import { type Env, errorMessage, IoError } from "@sampan/env";
 import { StoreState } from "../proto/metapb.ts";
 import type { Backoffer } from "./backoffer.ts";
 import { CommandStream } from "./command-stream.ts";
@@ -26,7 +26,7 @@ export class Stores {
     this.#connections = new Connections(parts.transport);
   }
 
-  /** Fails with the `IoError` `store-gone` if the store has left the cluster. */
+  /** Fails with the `IoError` `store-gone` if the store is not, or not yet, in the cluster. */
   async connection(storeId: bigint, backoffer: Backoffer): Promise<RpcConnection> {
     const address = await this.#address(storeId, backoffer);
     this.#abandonIfStuck(address);
@@ -81,9 +81,13 @@ export class Stores {
   }
 
   async #ask(storeId: bigint, backoffer: Backoffer): Promise<string> {
-    const { store } = await this.#placement.ask(backoffer, ({ pd, header }, signal) =>
-      pd.GetStore({ header, storeId }, { signal }),
-    );
+    const { store } = await this.#placement
+      .ask(backoffer, ({ pd, header }, signal) => pd.GetStore({ header, storeId }, { signal }))
+      .catch((error: unknown) => {
+        // A new cluster's first store reports its region before it registers its address.
+        if (!errorMessage(error).includes("invalid store ID")) throw error;
+        throw new IoError("store-gone", `store ${storeId} is not registered with PD`, error);
+      });
     if (store === null || store.state === StoreState.tombstone || store.address === "") {
       throw new IoError("store-gone", `store ${storeId} is no longer in the cluster`);
     }
