@@ -283,6 +283,11 @@ export const areas: readonly Area[] = [
     why: "these commands must work with any registry",
   },
   {
+    path: "packages/cli/src/kubernetes",
+    values: ["packages/cli", "packages/env", "packages/oci/src/remote", "packages/server"],
+    why: "these commands call the Kubernetes API with the shared HTTP client",
+  },
+  {
     path: "packages/cli/src/kv",
     values: ["packages/cli", "packages/env", "packages/kv/src/client"],
     why: "these commands must work with any TiKV cluster",

@@ -6,6 +6,7 @@ import { kvSettings, type ResolvedKvConfig } from "@sampan/server/config/kv";
 import type { KvReady } from "@sampan/server/roles/kv";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
+import { addPodLabels } from "../kubernetes/pod-labels.ts";
 import { addMvcc } from "../kv/mvcc.ts";
 import { addStatus } from "../kv/status.ts";
 import { addKeyVerbs } from "../kv/verbs.ts";
@@ -14,7 +15,6 @@ import { readVersion } from "../version.ts";
 import { addAdopt } from "./adopt.ts";
 import { kvDataPath, pdDataPath } from "./data-path.ts";
 import { addCluster } from "./kv-cluster.ts";
-import { addPodLabels } from "./pod-labels.ts";
 import { createProcessEnv } from "./registry-process.ts";
 import {
   addBriefSettings,
