@@ -11,6 +11,7 @@
 
 {{/* The addresses of all supernodes, separated by commas. */}}
 {{- define "sampan.p2p.supernodes" -}}
+{{- if lt (int .Values.p2p.supernode.replicas) 1 }}{{ fail "agents need a supernode to join: set p2p.supernode.replicas to 1 or more" }}{{ end }}
 {{- range $index := until (int .Values.p2p.supernode.replicas) }}
   {{- if $index }},{{ end }}
   {{- include "sampan.p2p.address" (list $ (printf "%s-%d" (include "sampan.name" (list $ "supernode")) $index)) }}
