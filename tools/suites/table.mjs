@@ -9,6 +9,7 @@ import { spawnSync } from "node:child_process";
  * @property {string} [ci] Arguments that CI adds.
  * @property {string} [soak] Arguments that a soak run adds. Without them, only CI runs the suite.
  * @property {string} [soakEnvironment] NAME=VALUE for a soak run only.
+ * @property {boolean} [soakOnly] CI leaves the suite out.
  * @property {boolean} [alone] No other suite runs at the same time.
  * @property {boolean} [mustFail] Runs with a safeguard removed, to prove that the suite notices.
  */
@@ -60,6 +61,14 @@ const suites = [
   { name: "test", command: "npm test", soak: "", soakEnvironment: "SAMPAN_SOAK=1", alone: true },
   // Takes minutes on a new machine and no time afterwards, as clients are cached outside the clone.
   { name: "clients-install", command: `${clients} --install-only`, soak: "", alone: true },
+  // Installs the Helm chart on a cluster with two nodes. Skipped without root, cgroup v1 or micromamba.
+  {
+    name: "kubernetes",
+    command: "npm run --silent clients -- kubernetes --install",
+    soak: "",
+    soakOnly: true,
+    alone: true,
+  },
   { name: "clients-registry", command: `${clients} ${otherClients}`, ci: "--short", soak: "" },
   { name: "clients-swarm", command: `${clients} ${swarmClients}`, ci: "--short", soak: "" },
   { name: "clients-features", command: `${clients} ${featureClients}`, ci: "--short", soak: "" },
@@ -140,7 +149,7 @@ const suites = [
  */
 export function jobsFor(length) {
   return suites
-    .filter((suite) => length === "ci" || suite.soak !== undefined)
+    .filter((suite) => (length === "ci" ? !suite.soakOnly : suite.soak !== undefined))
     .map((suite) => ({
       name: suite.name,
       command: [
