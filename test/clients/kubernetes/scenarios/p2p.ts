@@ -216,8 +216,11 @@ async function expireCertificate(cluster: Cluster): Promise<void> {
   const keys = await cluster.readSecret("sampan-p2p-keys");
   const authority = join(cluster.folder, "authority.pem");
   await writeFile(authority, `${keys["authority.crt"]}${keys["authority.key"]}`);
-  const file = "/var/lib/sampan-agent/data/cluster/node.crt";
-  await node.run("openssl", "x509", "-in", file, "-CA", authority, "-days", "0", "-out", file);
+  const [before] = await linkedAgents(cluster);
+  const script = `cd /var/lib/sampan-agent/data/cluster
+openssl req -new -key node.key -subj /O=Sampan/OU=agent/CN=${before?.node} |
+  openssl x509 -req -CA "$0" -days 0 -out node.crt`;
+  await node.run("sh", "-ec", script, authority);
   await cluster.kubectl("delete", "pod", (await agentOn(cluster, node)).metadata.name);
   const [agent] = await linkedAgents(cluster);
   assert.ok(Date.parse(agent?.certificateUntil ?? "") > Date.now());
