@@ -133,6 +133,9 @@ test("join keys admit a node after its certificate expired, and to a new cluster
   const there = { ...options, joinKeys: second.directory, address: second.server.address };
   const moved = await joinCluster(env, there);
   assert.equal(moved.identity().authority, second.cluster.identity().authority);
+
+  await writeFile(join(directory, "node.crt"), "");
+  assert.equal((await joinCluster(env, there)).identity().node, expired.node);
 });
 
 test("missing and damaged join keys are reported", async (context) => {

@@ -81,18 +81,23 @@ async function openKey(directory: string): Promise<KeyPair> {
   return key;
 }
 
-/** Returns null if the node never joined, or if a crash left files from two clusters. */
+/** Returns null if the node never joined, or if its files are damaged or from two clusters. */
 async function readSavedIdentity(directory: string, key: KeyPair): Promise<NodeIdentity | null> {
   const certificate = await readFiles(directory, ["node.crt"]);
   if (certificate === null) return null;
   const others = await readFiles(directory, ["authority.crt", "signing.pub"]);
   if (others === null) return null;
-  return identityOf(key, {
-    type: "joined",
-    certificate: certificate["node.crt"],
-    authority: others["authority.crt"],
-    signingKey: others["signing.pub"],
-  });
+  try {
+    return identityOf(key, {
+      type: "joined",
+      certificate: certificate["node.crt"],
+      authority: others["authority.crt"],
+      signingKey: others["signing.pub"],
+    });
+  } catch {
+    // Joining again replaces all three files.
+    return null;
+  }
 }
 
 /** A valid token of another cluster means that the node should move to that cluster. */
