@@ -59,6 +59,9 @@ export async function openNodeCache(
     env.log.info("removed an item from the cache", { digest });
   };
 
+  // A node must also start on a full disk. `followRemovals` reports a missing directory.
+  await prepareRemovals(directory).catch(() => undefined);
+
   return {
     pieces,
     publicContent,
@@ -66,7 +69,6 @@ export async function openNodeCache(
       let lastFailure = "";
       while (!signal.aborted) {
         try {
-          await prepareRemovals(directory);
           for (const digest of await pendingRemovals(directory)) await remove(node, digest);
         } catch (error) {
           const reason = errorMessage(error);
