@@ -24,13 +24,14 @@ function start(argv: readonly string[], environment: Readonly<Record<string, str
   });
 }
 
-async function startServer(context: TestContext): Promise<ChildProcess> {
+async function startServer(context: TestContext, environment = {}): Promise<ChildProcess> {
   const directory = await mkdtemp(join(tmpdir(), "sampan-process-"));
   const child = start(["up"], {
     SAMPAN_DATA: join(directory, "data"),
     SAMPAN_LISTEN: "127.0.0.1:0",
     SAMPAN_ADMIN_LISTEN: "off",
     SAMPAN_ADVISORY_FEED: "off",
+    ...environment,
   });
   context.after(async () => {
     if (child.kill("SIGKILL")) await once(child, "exit");
@@ -50,13 +51,19 @@ test("SIGTERM stops the server in order", async (context) => {
   equal((await exited)[0], 0);
 });
 
-test("a greeting that goes to a pipe has no join token", async (context) => {
-  const child = await startServer(context);
+async function greetingOf(child: ChildProcess): Promise<string> {
   let output = "";
   for await (const chunk of child.stdout ?? []) {
     output += chunk;
     if (output.includes("Stop with Ctrl-C")) break;
   }
+  return output;
+}
+
+test("the greeting has a join token in a pipe, but not in a pod's log", async (context) => {
+  match(await greetingOf(await startServer(context)), /--token join_/);
+  const inPod = await startServer(context, { KUBERNETES_SERVICE_HOST: "127.0.0.1" });
+  const output = await greetingOf(inPod);
   match(output, / supernode token --data \S+\n/);
   doesNotMatch(output, /join_/);
 });

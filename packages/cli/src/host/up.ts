@@ -23,7 +23,12 @@ export function addUp(program: Command, terminal: Terminal): void {
         showPassword: (password, data) =>
           terminal.out(passwordBox(password, data, programName(terminal))),
         showReady: (ready, config) => {
-          const output = terminal.outputIsTerminal === false ? "log" : "terminal";
+          // Scripts may read the token from a pipe, but it must not reach a container's log.
+          const isManaged =
+            config.adminPasswordFile !== null ||
+            config.clusterKeys !== null ||
+            terminal.environment["KUBERNETES_SERVICE_HOST"] !== undefined;
+          const output = isManaged && terminal.outputIsTerminal === false ? "log" : "terminal";
           terminal.out(welcome(ready, config, programName(terminal), output));
         },
       }),
