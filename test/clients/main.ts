@@ -32,24 +32,23 @@ import { preheat } from "./swarm/preheat.ts";
 import { upgrade } from "./swarm/upgrade.ts";
 import { trust } from "./trust/trust.ts";
 
-const clients: readonly Client[] = [
-  ...[skopeo, podman, buildah, ctr, cri, docker],
-  ...[crane, oras, helm, regctl],
-  ...[goClient, harborCli],
-  chart,
-  ...[agent, dockerEngine, dfget, preheat],
-  scan,
-  trust,
-  upgrade,
+/** CI runs the parts in parallel. */
+const parts: Readonly<Record<string, readonly Client[]>> = {
+  registry: [
+    ...[skopeo, podman, buildah, ctr, cri, docker],
+    ...[crane, oras, helm, regctl],
+    ...[goClient, harborCli],
+    chart,
+  ],
+  swarm: [agent, dockerEngine, dfget, preheat, upgrade],
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
-  portal,
-  replication,
-  monitoring,
-  ...kvClients,
-];
+  features: [scan, trust, portal, replication, monitoring],
+  kv: kvClients,
+};
+const clients = Object.values(parts).flat();
 
 const optionalClients = clients.filter((client) => client.mayBeMissing);
-const usage = `usage: npm run clients -- [NAME…] [--except NAME] [--way WAY] [--short] [--require]
+const usage = `usage: npm run clients -- [NAME… | --part PART] [--except NAME] [--way WAY] [--short] [--require]
                           [--install | --install-only] [--registry HOST:PORT]
        npm run clients -- package [--global-git]
        npm run clients -- kubernetes [SCENARIO…] [--help]
@@ -68,6 +67,7 @@ The name monitoring runs the alert rules and the dashboard's queries in Promethe
 The name package runs a separate suite, which installs Sampan from a tarball and from git.
 The name kubernetes runs another, which installs the Helm chart on a cluster with two nodes.
 
+  --part PART           run only the clients of ${Object.keys(parts).join(", ")}
   --except NAME         leave out this client; can be repeated
   --way WAY             one of ${ways.map((way) => way.name).join(", ")}; can be repeated; default: all.
                         The ways with TLS need root, to create a network namespace
@@ -134,6 +134,7 @@ function readOptions(): Options {
     const { values, positionals } = parseArgs({
       allowPositionals: true,
       options: {
+        part: { type: "string" },
         except: { type: "string", multiple: true, default: [] },
         short: { type: "boolean", default: false },
         "install-only": { type: "boolean", default: false },
@@ -145,7 +146,12 @@ function readOptions(): Options {
       },
     });
     if (values.help) exit(0, usage);
-    const named = positionals.length === 0 ? clients : positionals.flatMap(clientsNamed);
+    if (values.part !== undefined && positionals.length > 0) {
+      throw new Error("give either --part or the names of clients");
+    }
+    const all = values.part === undefined ? clients : parts[values.part];
+    if (all === undefined) throw new Error(`there is no part ${values.part}`);
+    const named = positionals.length === 0 ? all : positionals.flatMap(clientsNamed);
     const excluded = new Set(values.except.flatMap(clientsNamed).map((client) => client.name));
     const chosen = named.filter((client) => !excluded.has(client.name));
     const asked =

@@ -15,10 +15,6 @@ import { spawnSync } from "node:child_process";
  */
 
 const clients = "npm run --silent clients -- --require --install";
-const swarmClients = "agent dfget preheat upgrade";
-const featureClients = "scan trust portal replication";
-/** Selects by exclusion, so that a new client runs without a change here. */
-const otherClients = `kv ${swarmClients} ${featureClients}`.replace(/\S+/g, "--except $&");
 const crash = "npm run --silent crash --";
 /** Simulations use virtual time, so they can yield the CPU to suites that run real servers. */
 const sim = "nice -n 19 npm run --silent sim --";
@@ -61,6 +57,8 @@ const suites = [
   { name: "test", command: "npm test", soak: "", soakEnvironment: "SAMPAN_SOAK=1", alone: true },
   // Takes minutes on a new machine and no time afterwards, as clients are cached outside the clone.
   { name: "clients-install", command: `${clients} --install-only`, soak: "", alone: true },
+  // Builds the container image, and runs it with podman and Docker Compose.
+  { name: "image", command: "npm run --silent clients -- image", soak: "", soakOnly: true },
   // Installs the Helm chart on a cluster with two nodes. Skipped without root, cgroup v1 or micromamba.
   {
     name: "kubernetes",
@@ -69,9 +67,12 @@ const suites = [
     soakOnly: true,
     alone: true,
   },
-  { name: "clients-registry", command: `${clients} ${otherClients}`, ci: "--short", soak: "" },
-  { name: "clients-swarm", command: `${clients} ${swarmClients}`, ci: "--short", soak: "" },
-  { name: "clients-features", command: `${clients} ${featureClients}`, ci: "--short", soak: "" },
+  ...["features", "registry", "swarm"].map((part) => ({
+    name: `clients-${part}`,
+    command: `${clients} --part ${part}`,
+    ci: "--short",
+    soak: "",
+  })),
   // Installs from a tarball and from git, outside the clone.
   { name: "clients-package", command: "npm run --silent clients -- package", soak: "--global-git" },
   { name: "clients-kv", command: `${clients} kv`, soak: "" },
