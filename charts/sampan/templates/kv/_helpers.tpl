@@ -29,6 +29,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "sampan.name" . }}
+  namespace: {{ quote (first .).Release.Namespace }}
   labels: {{- include "sampan.labels" . | nindent 4 }}
 spec:
   clusterIP: None
@@ -44,6 +45,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ include "sampan.name" . }}
+  namespace: {{ quote (first .).Release.Namespace }}
   labels: {{- include "sampan.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
@@ -62,6 +64,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ include "sampan.name" . }}
+  namespace: {{ quote (first .).Release.Namespace }}
   labels: {{- include "sampan.labels" . | nindent 4 }}
 spec:
   serviceName: {{ include "sampan.name" . }}

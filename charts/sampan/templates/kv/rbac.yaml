@@ -6,6 +6,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
+  namespace: {{ quote .Release.Namespace }}
   labels: {{- include "sampan.labels" $store | nindent 4 }}
 automountServiceAccountToken: false
 ---
@@ -13,6 +14,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}
+  namespace: {{ quote .Release.Namespace }}
   labels: {{- include "sampan.labels" $store | nindent 4 }}
 rules:
   - apiGroups: [discovery.k8s.io]
@@ -23,6 +25,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ $name }}
+  namespace: {{ quote .Release.Namespace }}
   labels: {{- include "sampan.labels" $store | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
 subjects:

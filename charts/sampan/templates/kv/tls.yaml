@@ -15,6 +15,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}
+  namespace: {{ quote .Release.Namespace }}
   labels: {{- include "sampan.labels" (list . "store") | nindent 4 }}
 type: kubernetes.io/tls
 data: {{- toYaml $data | nindent 2 }}
