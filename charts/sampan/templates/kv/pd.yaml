@@ -1,9 +1,15 @@
 {{- if .Values.kv.enabled }}
 {{- $pd := list . "pd" }}
-{{- $before := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "sampan.name" $pd) | dig "spec" "replicas" 0 | int }}
-{{- /* New members that outnumber the old ones could form a cluster of their own. */}}
-{{- if and (eq $before 1) (gt (int .Values.kv.pd.replicas) 3) }}
-  {{- fail "kv.pd.replicas cannot go from 1 to 5 at once: upgrade to 3 first" }}
+{{- $name := include "sampan.name" $pd }}
+{{- /* Four members without data could form a cluster of their own. Claims outlive a release. */}}
+{{- if gt (int .Values.kv.pd.replicas) 3 }}
+  {{- $hasFirst := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) }}
+  {{- $hasLast := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-4" $name) }}
+  {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $hadFive := empty $running | ternary $hasLast (eq (dig "spec" "replicas" 0 $running | int) 5) }}
+  {{- if and $hasFirst (not $hadFive) (lt (dig "status" "readyReplicas" 0 $running | int) 3) }}
+    {{- fail "kv.pd.replicas cannot be raised to 5 yet: set it to 3, and wait until all three members are ready" }}
+  {{- end }}
 {{- end }}
 {{- include "sampan.kv.serviceAndBudget" $pd }}
 ---
