@@ -170,7 +170,9 @@ nodeSelector: {{- include "sampan.stringMap" . | nindent 2 }}
   value: /etc/sampan/ca-bundle/ca.crt
 {{- end }}
 {{- range $name, $url := dict "HTTP_PROXY" $outbound.httpProxy "HTTPS_PROXY" $outbound.httpsProxy }}
-{{- if $url }}
+{{- if regexMatch ":[^/@]+@" ($url | default "") }}
+{{- fail "a proxy's URL has a password, which every pod's manifest would show: put the URL in a Secret, and set outbound.existingSecret" }}
+{{- else if $url }}
 - name: {{ $name }}
   value: {{ replace "$" "$$" $url | quote }}
 {{- else if $outbound.existingSecret }}

@@ -53,6 +53,7 @@
 {{- define "sampan.p2p.setupContainer" -}}
 {{- $ := first . }}
 {{- $containerd := $.Values.p2p.containerd }}
+{{- $isCheck := eq (last .) "--dry-run" }}
 {{- include "sampan.p2p.rootContainer" $ }}
 args:
   - agent
@@ -66,7 +67,7 @@ args:
 {{- /* The paths in containerd's configuration must mean the same inside the container. */}}
 volumeMounts:
   {{- range $index, $path := $containerd.directories }}
-  - {name: containerd-{{ $index }}, mountPath: {{ quote $path }}}
+  - {name: containerd-{{ $index }}, mountPath: {{ quote $path }}, readOnly: {{ $isCheck }}}
   {{- end }}
 {{- end }}
 
