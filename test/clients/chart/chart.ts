@@ -8,8 +8,9 @@ import { workspaceRoot } from "../../crash/workspace.ts";
 import type { Bench, Check, Client } from "../client.ts";
 import { expectRefusal, run } from "../command.ts";
 import { helm } from "../registry/helm.ts";
+import { type ClusterObjects, withApiServer } from "./api-server.ts";
 import { createCommandCheck, variablesOf } from "./commands.ts";
-import { fieldsNamed, type Manifest, parseManifests, workloadsOf } from "./manifests.ts";
+import { fieldsNamed, type Manifest, parseManifests, titleOf, workloadsOf } from "./manifests.ts";
 import { securityProblems } from "./pod-security.ts";
 import { referenceProblems } from "./references.ts";
 import { refusals } from "./refusals.ts";
@@ -46,6 +47,9 @@ async function prepare({ folder }: Bench): Promise<readonly Check[]> {
   ];
   const valuesOf = (file: string): string => `--values=${join(valuesFolder, file)}`;
 
+  const kubeconfig = join(folder, "kubeconfig");
+  const withLookups = ["--dry-run=server", `--kubeconfig=${kubeconfig}`];
+
   return [
     ...readdirSync(valuesFolder).map((file) => ({
       name: `passes lint and renders sound manifests from ${file}`,
@@ -61,6 +65,44 @@ async function prepare({ folder }: Bench): Promise<readonly Check[]> {
       run: async () => {
         const manifests = await render(longRelease, valuesOf("everything.yaml"));
         assert.deepEqual(await problemsOf(manifests), []);
+      },
+    },
+    {
+      name: "puts every object in the release's namespace",
+      run: async () => {
+        const manifests = await render("sampan", valuesOf("everything.yaml"), "--namespace=n");
+        assert.deepEqual(manifests.filter((it) => it.metadata.namespace !== "n").map(titleOf), []);
+      },
+    },
+    {
+      name: "keeps generated secrets in an upgrade",
+      run: async () => {
+        const secretsOf = async (...args: string[]) => {
+          const manifests = await render("sampan", valuesOf("everything.yaml"), ...args);
+          const secrets = manifests.filter(({ kind }) => kind === "Secret");
+          return Object.fromEntries(secrets.map((it) => [`secrets/${it.metadata.name}`, it]));
+        };
+        const objects = await secretsOf();
+        assert.notDeepEqual(await secretsOf(), objects);
+        await withApiServer({ objects, kubeconfig }, async () =>
+          assert.deepEqual(await secretsOf(...withLookups), objects),
+        );
+      },
+    },
+    {
+      name: "grows PD to five members only from three that are ready",
+      run: async () => {
+        const five = [...withLookups, "--set=kv.enabled=true,kv.pd.replicas=5"];
+        const args = ["template", "sampan", ...common, ...five];
+        const says = /kv.pd.replicas cannot/;
+        for (const objects of [pdOf(1, 1), pdOf(3, 1), pdClaims(1)]) {
+          await withApiServer({ objects, kubeconfig }, () =>
+            expectRefusal("helm", args, { environment, says }),
+          );
+        }
+        for (const objects of [{}, pdOf(3, 3), pdOf(5, 0), pdClaims(5)]) {
+          await withApiServer({ objects, kubeconfig }, () => run("helm", args, { environment }));
+        }
       },
     },
     {
@@ -90,6 +132,17 @@ async function prepare({ folder }: Bench): Promise<readonly Check[]> {
   ];
 }
 
+/** What an uninstalled PD leaves behind. */
+function pdClaims(count: number): ClusterObjects {
+  const keyOf = (index: number) => `persistentvolumeclaims/data-sampan-pd-${index}`;
+  return Object.fromEntries(Array.from({ length: count }, (_, index) => [keyOf(index), {}]));
+}
+
+function pdOf(replicas: number, readyReplicas: number): ClusterObjects {
+  const statefulSet = { spec: { replicas }, status: { readyReplicas } };
+  return { ...pdClaims(replicas), "statefulsets/sampan-pd": statefulSet };
+}
+
 /** What some of the files in values/ must render, besides being sound. */
 const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => void>> = {
   "default.yaml": (manifests) => {
@@ -114,6 +167,15 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     assert.equal(variables["SAMPAN_TLS_KEY"], undefined);
     assert.ok(variables["SAMPAN_STORE_KEY"]);
     assert.ok(manifests.every(({ kind }) => kind !== "PersistentVolumeClaim"));
+  },
+  "p2p-alone.yaml": (manifests) => {
+    const writers = workloadsOf(manifests)
+      .flatMap(({ containers }) => containers)
+      .filter((it) => it.volumeMounts?.some((at) => /^containerd/.test(at.name) && !at.readOnly));
+    assert.deepEqual(
+      writers.map(({ name }) => name),
+      ["setup-containerd"],
+    );
   },
   "existing-secrets.yaml": (manifests) => {
     assert.ok(manifests.every(({ kind }) => kind !== "Secret"));

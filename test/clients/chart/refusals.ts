@@ -32,6 +32,7 @@ export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
   ["expose.service.nodePort=30000", /set expose.type to nodePort/],
   [route, /name a Gateway/],
   [`${route},expose.route.parentRefs[0].name=g,expose.tls.existingSecret=s`, /Gateway's listener/],
+  ["outbound.httpsProxy=http://me:secret@proxy.test", /set outbound.existingSecret/],
   ["p2p.enabled=true,p2p.supernode.replicas=0", /replicas/],
   ["p2p.enabled=true,p2p.agent.settings.listen=:80", /listen of the agent is set by the chart/],
 ];
