@@ -8,6 +8,7 @@ import type { RegionError } from "../proto/errorpb.ts";
 import type { Draft } from "../proto/message.ts";
 import type * as metapb from "../proto/metapb.ts";
 import { type CommandRequest, Tikv } from "../proto/tikvpb.ts";
+import { withTimeLimit } from "../rpc/time-limit.ts";
 import type { Backoffer } from "./backoffer.ts";
 import type { CommandName, RequestOf, ResponseOf } from "./commands.ts";
 import type { KeySpace } from "./key-space.ts";
@@ -17,7 +18,6 @@ import { type Remedy, remedyOf } from "./region-errors.ts";
 import { Regions } from "./regions.ts";
 import { type ReplicaRead, ReplicaSelector } from "./replica-selector.ts";
 import { Stores } from "./stores.ts";
-import { withTimeLimit } from "./time-limit.ts";
 import type { CallOptions, Client, Transport } from "./transport.ts";
 
 /** Fields of the request context in addition to the region. */

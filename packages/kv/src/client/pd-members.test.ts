@@ -2,6 +2,7 @@
 // must behave as if they came from one PD that never fails.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { test } from "node:test";
 import type { Timestamp } from "../proto/pdpb/header.ts";
 import { PD } from "../proto/pdpb.ts";
@@ -232,6 +233,29 @@ test("PD members: a removed member joins again under its name, with a new ID", a
     assert.notEqual(idOf(), before);
   });
 });
+
+test("PD members: a joining member tries the next one if a member does not respond", async () => {
+  await withPdCluster(1, async (cluster) => {
+    const first = await cluster.add("pd-1", {});
+    await untilLed(cluster);
+    const hanging = (first.routes ?? []).map((route) =>
+      route.streams ? route : { ...route, answer: neverAnswer },
+    );
+    cluster.members.push({ ...first, name: "hung", routes: hanging, member: null });
+    const joining = cluster.add("pd-2", { join: ["hung", "pd-1"] });
+    await cluster.world.env.clock.sleep(runMs);
+    assert.equal(first.member?.members.length, 2);
+    await joining;
+  });
+});
+
+async function neverAnswer(
+  _: unknown,
+  { signal }: { readonly signal: AbortSignal },
+): Promise<never> {
+  await once(signal, "abort");
+  throw signal.reason;
+}
 
 test("PD members: a member that is cut off has not caught up", async () => {
   await withPdCluster(1, async (cluster) => {

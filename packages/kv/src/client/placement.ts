@@ -6,9 +6,9 @@ import { Keyspace } from "../proto/keyspacepb.ts";
 import type { HeaderError } from "../proto/pdpb/header.ts";
 import { ErrorType } from "../proto/pdpb/header.ts";
 import { PD } from "../proto/pdpb.ts";
+import { withTimeLimit } from "../rpc/time-limit.ts";
 import type { Backoffer } from "./backoffer.ts";
 import { Connections } from "./connections.ts";
-import { withTimeLimit } from "./time-limit.ts";
 import { type Client, statusOf, type Transport, unimplemented } from "./transport.ts";
 
 export interface Leader {

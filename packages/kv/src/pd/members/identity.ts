@@ -9,6 +9,7 @@ import { createWriteBatch } from "../../engine/write-batch.ts";
 import { Driver, type HasStartedAnswer } from "../../proto/driverpb.ts";
 import { type GroupId, putNewGroup } from "../../replication/group-records.ts";
 import type { RpcConnection } from "../../rpc/client.ts";
+import { withTimeLimit } from "../../rpc/time-limit.ts";
 import { readClusterId } from "../cluster-id.ts";
 import { corrupt } from "../records.ts";
 import { type MemberRecord, putMember } from "./member-records.ts";
@@ -44,6 +45,8 @@ const identityKey = Buffer.of(0x01, 0x70, 0x67);
 const identityBytes = 16;
 const retryMs = 500;
 const askMsMax = 2_000;
+/** Longer than a commit takes. Joining again under the same name is safe. */
+const joinMsMax = 10_000;
 /** Attempts before a warning is logged. Members that start together come up at different times. */
 const triesBeforeWarning = 5;
 
@@ -150,14 +153,13 @@ async function hasStarted(
   { name, url }: Pick<MemberRecord, "name" | "url">,
 ): Promise<HasStartedAnswer | null> {
   const connection = connect(url);
-  const over = new AbortController();
-  const timer = clock.timer(askMsMax, () => over.abort());
   try {
-    return await connection.client(Driver).HasStarted({ name }, { signal: over.signal });
+    return await withTimeLimit(clock, { ms: askMsMax, outer: undefined }, (signal) =>
+      connection.client(Driver).HasStarted({ name }, { signal }),
+    );
   } catch {
     return null;
   } finally {
-    timer.cancel();
     connection.close();
   }
 }
@@ -177,7 +179,11 @@ async function join(
   for (let tries = 0; ; tries++) {
     const connection = connect(members[tries % members.length] ?? "");
     try {
-      const { group, peer, refusal } = await connection.client(Driver).Join({ name, url });
+      const { group, peer, refusal } = await withTimeLimit(
+        env.clock,
+        { ms: joinMsMax, outer: signal },
+        (limit) => connection.client(Driver).Join({ name, url }, { signal: limit }),
+      );
       if (refusal !== "") throw new IoError("refused", refusal);
       return { group: Number(group), peer: Number(peer) };
     } catch (error) {
