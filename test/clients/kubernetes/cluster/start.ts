@@ -69,7 +69,8 @@ export async function startCluster(signal: AbortSignal): Promise<RunningCluster>
       await exited;
     };
     const enter = shellWords(["nsenter", ...namespacesOf(child.pid as number)]);
-    const script = `#!/bin/sh\nexec ${enter} --wd="$PWD" ${shellWords(clean)} "$@"\n`;
+    // nsenter's --wd opens the directory outside the mount namespace, where getcwd cannot name it.
+    const script = `#!/bin/sh\nexec ${enter} env --chdir="$PWD" ${shellWords(clean)} "$@"\n`;
     await writeFile(files.enter, script, { mode: 0o700 });
 
     const isReady = await Promise.race([
