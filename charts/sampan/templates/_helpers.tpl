@@ -84,6 +84,7 @@ left out. `$` is doubled, because Kubernetes expands $(NAME).
 {{- $image := .Values.image -}}
 {{- $repository := required "image.repository is not set: build the image from the Containerfile, push it to a registry, and pass --set image.repository=REGISTRY/NAME" $image.repository -}}
 {{- $tag := include "sampan.text" $image.tag -}}
+{{- if contains "://" $repository }}{{ fail "image.repository is a URL: remove the scheme, as in registry.example.com/tools/sampan" }}{{ end -}}
 {{- if regexMatch "[:@][^/]*$" $repository -}}
   {{- if or $tag $image.digest }}{{ fail "image.repository includes a tag or digest: remove it, or unset image.tag and image.digest" }}{{ end -}}
   {{- $repository -}}

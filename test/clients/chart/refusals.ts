@@ -7,6 +7,7 @@ const route = "expose.type=route,expose.host=r.test";
 export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
   ["image.repository=", /build the image/],
   ["image.repository=r.test/sampan:1,image.tag=2", /includes a tag/],
+  ["image.repository=https://r.test/sampan", /remove the scheme/],
   ["registry.enabled=false", /nothing to install/],
   ["registry.replica=2", /replica/],
   ["registry.replicas=null", /replicas/],

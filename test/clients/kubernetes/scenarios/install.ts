@@ -52,6 +52,11 @@ export const scenario: Scenario = async (cluster) => {
     await expectPortal(url);
     assert.match(await cluster.sampan({ ...admin, url }, "project", "list"), /team-a/);
   });
+  await check("helm upgrade refuses another password, which would not log in", async () => {
+    const registry = { adminPassword: "another-password" };
+    await assert.rejects(cluster.installChart(release, { registry }), /differs from the first/);
+    assert.deepEqual(await cluster.readSecret(name), secret);
+  });
   await check("an image is pushed", () => pushImage(image.source, reference, robot));
   const pull = { image: reference, node: nodes[0].name };
   await check("a pod with a pull secret runs the image", async () => {
