@@ -102,7 +102,7 @@ insecureListen is for the metrics port; with TLS, the gRPC port still requires a
 {{- $ := first . -}}
 {{- $component := index . 1 -}}
 {{- $part := get $.Values.kv $component -}}
-{{- $settings := merge (last .) (dict "data" "/var/lib/sampan/data" "statusListen" ":20180" "insecureListen" true "logLevel" $.Values.logLevel) -}}
+{{- $settings := merge (last .) (dict "data" "/var/lib/sampan/data" "insecureListen" true "logLevel" $.Values.logLevel) -}}
 {{- if $.Values.kv.tls.enabled }}
   {{- $settings = merge $settings (dict "tlsCa" "/etc/sampan/kv-tls/ca.crt" "tlsCertificate" "/etc/sampan/kv-tls/tls.crt" "tlsKey" "/etc/sampan/kv-tls/tls.key") }}
 {{- end }}

@@ -17,7 +17,7 @@
       containers:
         - name: pd
           args: [serve, pd, --name=$(POD_NAME)]
-          {{- $settings := dict "pdListen" ":2379" "initialCluster" (include "sampan.kv.members" .) "replicas" .Values.kv.regionReplicas }}
+          {{- $settings := dict "pdListen" ":2379" "pdStatusListen" ":20180" "initialCluster" (include "sampan.kv.members" .) "replicas" .Values.kv.regionReplicas }}
           {{- include "sampan.kv.container" (append $pd $settings) | nindent 10 }}
       volumes: {{- include "sampan.kv.volumes" . | nindent 8 }}
 {{- end }}

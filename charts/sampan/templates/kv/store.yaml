@@ -30,7 +30,7 @@
             {{- if .Values.kv.store.zoneLabels }}
             - --config=/tmp/labels.yaml
             {{- end }}
-          {{- $settings := dict "storeListen" ":20160" "pd" (include "sampan.kv.endpoints" .) }}
+          {{- $settings := dict "storeListen" ":20160" "statusListen" ":20180" "pd" (include "sampan.kv.endpoints" .) }}
           {{- include "sampan.kv.container" (append $store $settings) | nindent 10 }}
       volumes:
         {{- include "sampan.kv.volumes" . | nindent 8 }}

@@ -100,11 +100,7 @@ const pdSettings = {
   },
   pdListen,
   pdAddress: kvSettings.pdAddress,
-  statusListen: {
-    ...kvSettings.statusListen,
-    description: "Address for metrics and health checks.",
-    default: "off",
-  },
+  pdStatusListen: kvSettings.pdStatusListen,
   name,
   initialCluster,
   join,

@@ -31,11 +31,18 @@ export function resolveKvConfig(
   }
   const unusable = advertisedProblem(config, origins);
   if (unusable !== null) return err([unusable]);
-  const { statusListen: status } = config;
-  if (status !== null && status !== "auto" && !isLoopback(status.host) && !config.insecureListen) {
-    const what = `${formatAddress(status)} would expose metrics to the network without authentication`;
-    const remedy = `use 127.0.0.1 or off, or set ${flagOf("insecureListen")} if that network is trusted`;
-    return err([`${origins.get("statusListen")}: ${what}; ${remedy}`]);
+  for (const name of ["statusListen", "pdStatusListen"] as const) {
+    const status = config[name];
+    if (
+      status !== null &&
+      status !== "auto" &&
+      !isLoopback(status.host) &&
+      !config.insecureListen
+    ) {
+      const what = `${formatAddress(status)} would expose metrics to the network without authentication`;
+      const remedy = `use 127.0.0.1 or off, or set ${flagOf("insecureListen")} if that network is trusted`;
+      return err([`${origins.get(name)}: ${what}; ${remedy}`]);
+    }
   }
   const open = config.tlsCa !== null ? [] : openPorts(config);
   if (open.length > 0 && !config.insecureListen) {

@@ -94,7 +94,11 @@ export const kvSettings = {
     description:
       "Address for metrics, health checks and the store's configuration. The store's gRPC port " +
       "serves them too. `auto` is port 20180 if the store listens on loopback and that port is " +
-      "free, and off for `sampan serve pd`.",
+      "free.",
+  }),
+  pdStatusListen: setting(orOff(address), {
+    default: "off",
+    description: "Address for the health checks of a PD member.",
   }),
   tlsCertificate: optional(file, {
     absent: "no TLS",

@@ -73,7 +73,10 @@ export function unusedByStore(config: KvConfig): string[] {
   const hasOwnPd = config.pd === null;
   const { regionMaxKeys, regionMaxSize, regionSplitKeys, regionSplitSize } = config;
   return [
-    ...unused(["name", "initialCluster", "join"], "it applies only to sampan serve pd"),
+    ...unused(
+      ["name", "initialCluster", "join", "pdStatusListen"],
+      "it applies only to sampan serve pd",
+    ),
     ...unused(
       hasOwnPd ? [] : ["pdListen", "pdAddress", "replicas", "storeDownTime"],
       "this store uses the PD given by --pd; set it there",
@@ -100,6 +103,7 @@ export function unusedByPd(config: KvConfig): string[] {
       "labels",
       "storeListen",
       "storeAddress",
+      "statusListen",
       "apiVersion",
       "regionMaxSize",
       "regionSplitSize",

@@ -11,7 +11,7 @@ import type { KvConfig } from "../config/kv-config.ts";
 import { listen } from "../http/listener.ts";
 
 export interface PdStatusDeps {
-  readonly config: Pick<KvConfig, "name" | "statusListen">;
+  readonly config: Pick<KvConfig, "name" | "pdStatusListen">;
   readonly life: Health;
   /** Returns null while the member waits for the others at its first start. */
   readonly member: () => PdMember | null;
@@ -26,8 +26,8 @@ export async function openPdStatusPort(
   { config, life, member }: PdStatusDeps,
   closers: Closers,
 ): Promise<void> {
-  const { statusListen: address } = config;
-  if (address === null || address === "auto") return;
+  const { pdStatusListen: address } = config;
+  if (address === null) return;
   let hasCaughtUp = false;
   const health: Health = {
     phase: () => (life.phase() === "ready" && !hasCaughtUp ? "waiting" : life.phase()),
@@ -47,7 +47,7 @@ export async function openPdStatusPort(
     { health, debug, pages: {}, refresh: async () => undefined },
     { title: "sampan pd", loopbackOnly: isLoopback(address.host) },
   );
-  const opened = await listen(env, server, { address, flag: "--status-listen" });
+  const opened = await listen(env, server, { address, flag: "--pd-status-listen" });
   if (!opened.ok) throw new IoError("cannot-listen", opened.error);
   closers.add("status port", () => opened.value.drain(drainMs));
 }

@@ -189,7 +189,9 @@ test("kv: a PD member is ready only while it is part of a quorum", async () => {
       name,
       initialCluster,
       pdListen: addresses[name],
-      statusListen,
+      pdStatusListen: statusListen,
+      // A store's setting from a shared file must not make PD take that port.
+      statusListen: addresses[name],
       drainTimeout: "0s",
     };
     const resolved = resolveKvConfig([readFlags(flags, kvSettings)]);
