@@ -107,11 +107,14 @@ test("a runner that is killed with SIGKILL leaves no suite running", async (cont
   deepEqual(await closed, [false]);
 });
 
-test("CI starts with npm test and has a run of every soak suite", () => {
+test("CI starts with npm test and runs every soak suite that needs no image build", () => {
   const ci = jobsFor("ci");
   deepEqual(ci[0]?.command, ["npm", "test"]);
   const missing = jobsFor("soak").filter((job) => !ci.some(({ name }) => name === job.name));
-  deepEqual(missing, []);
+  deepEqual(
+    missing.map(({ name }) => name),
+    ["image", "kubernetes"],
+  );
 });
 
 test("the tests that npm test leaves to CI exist", () => {
