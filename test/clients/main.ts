@@ -50,7 +50,7 @@ const clients = Object.values(parts).flat();
 const optionalClients = clients.filter((client) => client.mayBeMissing);
 const usage = `usage: npm run clients -- [NAME… | --part PART] [--except NAME] [--way WAY]
                           [--short] [--require] [--install | --install-only] [--registry HOST:PORT]
-       npm run clients -- package [--global-git]
+       npm run clients -- package [--short | --global-git]
        npm run clients -- kubernetes [SCENARIO…] [--help]
 
 Clients: ${clients.map((client) => client.name).join(", ")}.

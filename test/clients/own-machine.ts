@@ -31,12 +31,15 @@ export function canHaveOwnMachine(): boolean {
   return process.getuid?.() === 0 && isInstalled("unshare") && isInstalled("ip");
 }
 
-// The overlay's upper layer is a tmpfs, because the directory may itself be on an overlay.
+// The overlay's upper layer is a tmpfs, because the directory may itself be on an overlay. podman,
+// containerd and runc store state in /run and /dev/shm, which parallel runs must not share.
 const setUp = `
 set -e
 mount -t tmpfs tmpfs "$1"
 mkdir "$1/upper" "$1/work"
 mount -t overlay overlay -o "lowerdir=/etc,upperdir=$1/upper,workdir=$1/work" /etc
+mount -t tmpfs -o mode=755 tmpfs /run
+mount -t tmpfs tmpfs /dev/shm
 ip link set lo up
 ip address add ${registryAddress}/32 dev lo
 printf '127.0.0.1 localhost\\n${registryAddress} ${registryName}\\n' >/etc/hosts

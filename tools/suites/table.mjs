@@ -74,7 +74,12 @@ const suites = [
     soak: "",
   })),
   // Installs from a tarball and from git, outside the clone.
-  { name: "clients-package", command: "npm run --silent clients -- package", soak: "--global-git" },
+  {
+    name: "clients-package",
+    command: "npm run --silent clients -- package",
+    ci: "--short",
+    soak: "--global-git",
+  },
   { name: "clients-kv", command: `${clients} kv`, soak: "" },
 
   // The cluster grows from one store to five and shrinks to three under load.

@@ -14,8 +14,9 @@ import { checkLibrary } from "./library.ts";
 import { checkScan } from "./scan.ts";
 import { checkPushAndPull, checkWithoutAddon } from "./servers.ts";
 
-const usage = `usage: npm run clients -- package [--global-git]
+const usage = `usage: npm run clients -- package [--short | --global-git]
 
+  --short       install the tarball into the project, which saves a second build from git
   --global-git  also test a global install from git, which takes about a minute more
 `;
 
@@ -31,7 +32,15 @@ try {
   // One check runs as another user.
   await chmod(folder, 0o755);
   const repository = await installing.snapshotRepository(folder);
-  await Promise.all([fromTarball(repository), fromGit(repository)]);
+  const packing = check("npm pack works in a clean clone", () =>
+    installing.pack(folder, repository),
+  );
+  await Promise.all([
+    packing.then(fromTarball),
+    options.short
+      ? packing.then((tarball) => intoProject("the tarball", tarball))
+      : intoProject("a git URL", `git+file://${repository}`),
+  ]);
   if (options["global-git"]) await globallyFromGit(repository);
 } finally {
   await run("chmod", ["-R", "u+w", folder]);
@@ -41,10 +50,7 @@ console.log(`${score.passed} passed, ${score.failed} failed, ${score.skipped} sk
 process.exitCode = score.failed === 0 && !isInterrupted ? 0 : 1;
 
 /** A global install without install scripts. The addon does not exist until the last two checks. */
-async function fromTarball(repository: string): Promise<void> {
-  const tarball = await check("npm pack works in a clean clone", () =>
-    installing.pack(folder, repository),
-  );
+async function fromTarball(tarball: string | null): Promise<void> {
   if (tarball === null) return;
   await check("the tarball has no tests, local paths or registry hosts, and is private", () =>
     contents.checkTarball(folder, tarball),
@@ -64,16 +70,17 @@ async function fromTarball(repository: string): Promise<void> {
 }
 
 /** An install as a project's dependency, with install scripts. */
-async function fromGit(repository: string): Promise<void> {
-  const installed = await check("a git URL installs into a project", () =>
-    installing.installInProject(join(folder, "git"), `git+file://${repository}`),
+async function intoProject(kind: string, source: string | null): Promise<void> {
+  if (source === null) return;
+  const installed = await check(`${kind} installs into a project`, () =>
+    installing.installInProject(join(folder, "project"), source),
   );
   if (installed === null) return;
   const checks: Checks = {
-    "git: cookie has the pinned version": contents.checkCookie,
-    "git: sampan up needs no compiler, and an image is pushed and pulled": checkPushAndPull,
-    "git: an image is scanned": checkScan,
-    "git: a program that imports the TiKV client type-checks and runs": checkLibrary,
+    "project: cookie has the pinned version": contents.checkCookie,
+    "project: sampan up needs no compiler, and an image is pushed and pulled": checkPushAndPull,
+    "project: an image is scanned": checkScan,
+    "project: a program that imports the TiKV client type-checks and runs": checkLibrary,
   };
   for (const [name, body] of Object.entries(checks)) await check(name, () => body(installed));
 }
@@ -109,10 +116,10 @@ async function check<T>(name: string, body: () => Promise<T>): Promise<T | null>
   }
 }
 
-function readOptions(): { readonly "global-git"?: boolean } {
+function readOptions(): { readonly short?: boolean; readonly "global-git"?: boolean } {
   try {
     const flag = { type: "boolean" } as const;
-    const { values } = parseArgs({ options: { "global-git": flag, help: flag } });
+    const { values } = parseArgs({ options: { short: flag, "global-git": flag, help: flag } });
     if (values.help !== true) return values;
     process.stdout.write(usage);
     return process.exit(0);
