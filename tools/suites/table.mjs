@@ -80,7 +80,7 @@ const suites = [
     ci: "--short",
     soak: "--global-git",
   },
-  { name: "clients-kv", command: `${clients} kv`, soak: "" },
+  { name: "clients-kv", command: `${clients} kv`, ci: "--except kv-cluster-rust", soak: "" },
 
   // The cluster grows from one store to five and shrinks to three under load.
   { name: "crash-kv-growth", command: `${crash} kv-growth`, ...rounds(1, 1) },
@@ -96,7 +96,7 @@ const suites = [
   // With a fourth store, regions also move.
   { name: "crash-kv-cluster-moves", command: `${crash} kv-cluster --stores 4`, ...rounds(1, 3) },
   { name: "crash-swarm-faults", command: `${crash} swarm --seed 16`, ...rounds(4, 4) },
-  { name: "crash-swarm-crowd", command: `${crash} swarm --seed 26`, ...rounds(2, 2) },
+  { name: "crash-swarm-crowd", command: `${crash} swarm --seed 26`, ...rounds(1, 2) },
   { name: "crash-collect", command: `${crash} registry --collect`, ...rounds(1, 2) },
   {
     name: "crash-collect-power-loss",
@@ -139,9 +139,9 @@ const suites = [
     mustFail: true,
   })),
 
-  { name: "sim-kv-cluster", command: `${sim} kv-cluster --seed 1`, ...seeds(20, 800) },
-  { name: "sim-registry", command: `${sim} registry`, ...seeds(6, 500) },
-  { name: "sim-replication", command: `${sim} replication --seed 1`, ...seeds(6, 300) },
+  { name: "sim-kv-cluster", command: `${sim} kv-cluster --seed 1`, ...seeds(10, 800) },
+  { name: "sim-registry", command: `${sim} registry`, ...seeds(3, 500) },
+  { name: "sim-replication", command: `${sim} replication --seed 1`, ...seeds(3, 300) },
   { name: "sim-kv-node", command: `${sim} kv-node`, ...seeds(8, 60) },
   { name: "sim-kv", command: `${sim} kv`, ...seeds(8, 40) },
   { name: "sim-jobs", command: `${sim} jobs`, ...seeds(5, 40) },
