@@ -19,7 +19,7 @@ export async function containersEnvironment(bench: Bench): Promise<Record<string
     await mkdir(at(name), { recursive: true, mode: 0o700 });
   await writeFile(at("auth.json"), JSON.stringify({ auths: {} }));
   await writeFile(at("storage.conf"), storageConf(folder));
-  await writeFile(at("containers.conf"), containersConf);
+  await writeFile(at("containers.conf"), containersConf(folder));
   await writeFile(at("registries.conf"), registriesConf(bench));
   return {
     HOME: at("home"),
@@ -41,13 +41,20 @@ graphroot = "${join(folder, "storage")}"
 }
 
 // podman's default ulimits may be forbidden in a CI container, and crun rejects hybrid cgroups.
-const containersConf = `[containers]
+// `podman system reset` deletes tmp_dir and the networks, so parallel suites must not share them.
+function containersConf(folder: string): string {
+  return `[containers]
 default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
 [engine]
 runtime = "runc"
 cgroup_manager = "cgroupfs"
 events_logger = "file"
+tmp_dir = "${join(folder, "libpod")}"
+lock_type = "file"
+[network]
+network_config_dir = "${join(folder, "networks")}"
 `;
+}
 
 // For the commands that have no option for plain HTTP.
 function registriesConf({ registry }: Bench): string {
