@@ -102,6 +102,11 @@ export const areas: readonly Area[] = [
     why: "signatures must be verifiable in any registry",
   },
   {
+    path: "packages/backup",
+    values: ["packages/oci", "packages/env"],
+    why: "the backup format must not depend on the kind of store",
+  },
+  {
     path: "packages/p2p/src/core",
     values: ["packages/oci/src/model"],
     why: pureNote,
@@ -134,6 +139,11 @@ export const areas: readonly Area[] = [
     values: ["packages/env"],
     types: ["packages/kv/src/core"],
     why: "the interface must not depend on an implementation",
+  },
+  {
+    path: "packages/kv/src/postgres",
+    values: ["packages/kv/src/txn", "packages/env"],
+    why: "it is an independent implementation of the transaction interface",
   },
   {
     path: "packages/kv/src/timestamps",
@@ -232,6 +242,7 @@ export const areas: readonly Area[] = [
     values: [
       "packages/oci",
       "packages/env",
+      "packages/backup",
       "packages/kv/src/txn",
       "packages/scanner",
       "packages/trust",
@@ -247,6 +258,7 @@ export const areas: readonly Area[] = [
     path: "packages/server",
     values: [
       "packages/portal/src/files.ts",
+      "packages/backup",
       "packages/env",
       "packages/oci",
       "packages/kv",
@@ -281,6 +293,18 @@ export const areas: readonly Area[] = [
       "packages/trust",
     ],
     why: "these commands must work with any registry",
+  },
+  {
+    path: "packages/cli/src/backup",
+    values: [
+      "packages/backup",
+      "packages/cli",
+      "packages/env",
+      "packages/oci/src/remote",
+      "packages/registry/src/schema",
+      "packages/server",
+    ],
+    why: "a backup reads the registry over HTTP, and a restore is a role of the server",
   },
   {
     path: "packages/cli/src/kubernetes",

@@ -55,6 +55,16 @@ export interface Store {
   close(): Promise<void>;
 }
 
+/** For backups, which may read for longer than `snapshotAgeMsMax`. */
+export interface LongSnapshots {
+  /**
+   * Opens a snapshot of the latest state that does not expire. Old versions accumulate until it is
+   * released, or until a few minutes after its process has ended. If the store could not retain
+   * them, reads fail with `snapshot-too-old`; they never return an incomplete state.
+   */
+  longSnapshot(): Promise<Snapshot>;
+}
+
 export type Outcome<T> =
   | {
       readonly type: "committed";

@@ -173,6 +173,7 @@ export const featureBytes = {
   proxyCache: 14,
   tagVersions: 15,
   preheat: 16,
+  backup: 17,
 } as const;
 
 /**

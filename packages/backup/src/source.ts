@@ -1,0 +1,60 @@
+// What a backup reads. A source gives records, files and blobs without their meaning, so a backup
+// does not depend on the kind of store that it came from.
+
+export interface BackupSource {
+  /** Fixes one point in time. Throws `IoError`. The caller must close the session. */
+  open(signal: AbortSignal): Promise<BackupSession>;
+}
+
+export interface BackupSession {
+  readonly origin: Origin;
+  /** Yields everything as of the session's point in time, in bounded batches. May be called once. */
+  items(): AsyncIterable<readonly Item[]>;
+  /**
+   * Reads a blob that `items` listed, which stays available until `close`. Calls may overlap.
+   * Throws `IoError` with the code `not-found` if the source has lost it.
+   */
+  readBlob(blob: BlobItem): Promise<AsyncIterable<Uint8Array>>;
+  /** Idempotent. */
+  close(): Promise<void>;
+}
+
+export interface Origin {
+  readonly kind: "registry" | "kv";
+  /** Identifies the installation, so that one destination does not mix the backups of two. */
+  readonly installation: string;
+  /** The version of Sampan. */
+  readonly version: string;
+  /** The format version of the records. */
+  readonly recordFormat: number;
+  /** The store's timestamp of the point in time, in decimal. */
+  readonly timestamp: string;
+  /** The same time in milliseconds since the epoch. */
+  readonly timeMs: number;
+}
+
+export type Item = RecordItem | FileItem | BlobItem;
+
+export interface RecordItem {
+  readonly type: "record";
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/** A small file of the data directory, such as a key of the P2P cluster. */
+export interface FileItem {
+  readonly type: "file";
+  /** Relative, with forward slashes. */
+  readonly path: string;
+  readonly content: Uint8Array;
+}
+
+/** Several items may have the same digest. A backup stores their content once. */
+export interface BlobItem {
+  readonly type: "blob";
+  /** `sha256:…` or `sha512:…`. */
+  readonly digest: string;
+  readonly bytes: number;
+  /** The name by which the records refer to the content. */
+  readonly location: string;
+}
