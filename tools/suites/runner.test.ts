@@ -107,13 +107,13 @@ test("a runner that is killed with SIGKILL leaves no suite running", async (cont
   deepEqual(await closed, [false]);
 });
 
-test("CI starts with npm test and runs every soak suite that needs no image build", () => {
+test("CI starts with npm test and leaves only image builds and variants of its suites to soak", () => {
   const ci = jobsFor("ci");
   deepEqual(ci[0]?.command, ["npm", "test"]);
   const missing = jobsFor("soak").filter((job) => !ci.some(({ name }) => name === job.name));
   deepEqual(
     missing.map(({ name }) => name),
-    ["image", "kubernetes"],
+    ["image", "kubernetes", "crash-kv-cluster-moves", "crash-swarm-crowd", "crash-collect"],
   );
 });
 

@@ -44,6 +44,12 @@ export const seedTests = [
 
 /** @type {(ci: number, soak: number) => Pick<Suite, "ci" | "soak">} */
 const rounds = (ci, soak) => ({ ci: `--rounds ${ci}`, soak: `--rounds ${soak}` });
+/**
+ * For a variant of a suite that CI runs in another form.
+ *
+ * @type {(soak: number) => Pick<Suite, "soak" | "soakOnly">}
+ */
+const soakRounds = (soak) => ({ soak: `--rounds ${soak}`, soakOnly: true });
 /** @type {(ci: number, soak: number) => Pick<Suite, "ci" | "soak">} */
 const seeds = (ci, soak) => ({ ci: `--count ${ci}`, soak: `--count ${soak}` });
 
@@ -56,7 +62,13 @@ const suites = [
   // This also installs the packages and builds, which the other suites rely on.
   { name: "test", command: "npm test", soak: "", soakEnvironment: "SAMPAN_SOAK=1", alone: true },
   // Takes minutes on a new machine and no time afterwards, as clients are cached outside the clone.
-  { name: "clients-install", command: `${clients} --install-only`, soak: "", alone: true },
+  {
+    name: "clients-install",
+    command: `${clients} --install-only`,
+    ci: "--except kv-java",
+    soak: "",
+    alone: true,
+  },
   // Builds the container image, and runs it with podman and Docker Compose.
   { name: "image", command: "npm run --silent clients -- image", soak: "", soakOnly: true },
   // Installs the Helm chart on a cluster with two nodes. Skipped without root, cgroup v1 or micromamba.
@@ -80,7 +92,12 @@ const suites = [
     ci: "--short",
     soak: "--global-git",
   },
-  { name: "clients-kv", command: `${clients} kv`, ci: "--except kv-cluster-rust", soak: "" },
+  {
+    name: "clients-kv",
+    command: `${clients} kv`,
+    ci: "--except kv-cluster-rust --except kv-java",
+    soak: "",
+  },
 
   // The cluster grows from one store to five and shrinks to three under load.
   { name: "crash-kv-growth", command: `${crash} kv-growth`, ...rounds(1, 1) },
@@ -90,14 +107,14 @@ const suites = [
   {
     name: "crash-registry-cluster",
     command: `${crash} registry-cluster --seed 9`,
-    ...rounds(4, 4),
+    ...rounds(2, 4),
   },
   { name: "crash-kv-cluster", command: `${crash} kv-cluster`, ...rounds(2, 7) },
   // With a fourth store, regions also move.
-  { name: "crash-kv-cluster-moves", command: `${crash} kv-cluster --stores 4`, ...rounds(1, 3) },
-  { name: "crash-swarm-faults", command: `${crash} swarm --seed 16`, ...rounds(4, 4) },
-  { name: "crash-swarm-crowd", command: `${crash} swarm --seed 26`, ...rounds(1, 2) },
-  { name: "crash-collect", command: `${crash} registry --collect`, ...rounds(1, 2) },
+  { name: "crash-kv-cluster-moves", command: `${crash} kv-cluster --stores 4`, ...soakRounds(3) },
+  { name: "crash-swarm-faults", command: `${crash} swarm --seed 16`, ...rounds(2, 4) },
+  { name: "crash-swarm-crowd", command: `${crash} swarm --seed 26`, ...soakRounds(2) },
+  { name: "crash-collect", command: `${crash} registry --collect`, ...soakRounds(2) },
   {
     name: "crash-collect-power-loss",
     command: `${crash} registry --collect --power-loss`,
@@ -139,7 +156,7 @@ const suites = [
     mustFail: true,
   })),
 
-  { name: "sim-kv-cluster", command: `${sim} kv-cluster --seed 1`, ...seeds(10, 800) },
+  { name: "sim-kv-cluster", command: `${sim} kv-cluster --seed 1`, ...seeds(6, 800) },
   { name: "sim-registry", command: `${sim} registry`, ...seeds(3, 500) },
   { name: "sim-replication", command: `${sim} replication --seed 1`, ...seeds(3, 300) },
   { name: "sim-kv-node", command: `${sim} kv-node`, ...seeds(8, 60) },
