@@ -1,0 +1,4 @@
+// Starts a real PostgreSQL server for tests, in a temporary directory and on a loopback port.
+
+export { findPostgres, postgresMissing } from "./programs.ts";
+export { type PostgresOptions, startPostgres, type TestPostgres } from "./server.ts";
