@@ -35,6 +35,7 @@ import { vexNoun } from "./admin/vex.ts";
 import { addCopy } from "./artifact/copy-options.ts";
 import { addKeygen } from "./artifact/keygen.ts";
 import { addSignAndVerify } from "./artifact/signing-options.ts";
+import { addBackup } from "./backup/backup.ts";
 import { addCompletion } from "./completion.ts";
 import { CommandFailure } from "./failure.ts";
 import { addGet, defineGet } from "./get/get.ts";
@@ -148,6 +149,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   program.commandsGroup("Administration:");
   const upkeep = [quotaNoun, gcNoun, storeNoun, jobNoun, auditNoun, configNoun, registryNoun];
   for (const noun of upkeep) addNoun(program, terminal, noun);
+  addBackup(program, terminal);
   addNoun(program, terminal, replicationNoun);
   for (const noun of [preheatPolicyNoun, preheatInstanceNoun]) addNoun(program, terminal, noun);
   addNoun(program, terminal, scannerNoun);

@@ -14,6 +14,9 @@ const secretNouns = {
   s3AccessKey: "S3 access key",
   s3SecretKey: "S3 secret key",
   preheatToken: "preheat token",
+  backupPassphrase: "backup passphrase",
+  backupS3AccessKey: "S3 access key for backups",
+  backupS3SecretKey: "S3 secret key for backups",
 } as const;
 
 export type SecretName = keyof typeof secretNouns;

@@ -3,6 +3,11 @@
 
 import { parseSecret } from "@sampan/env/parse";
 import { feedLocation, optInEcosystems } from "./advisory-feed.ts";
+import {
+  backupPassphraseSettings,
+  backupS3Settings,
+  backupScheduleSettings,
+} from "./backup-settings.ts";
 import { blobLocation, region } from "./blob-location.ts";
 import {
   address,
@@ -268,6 +273,9 @@ export const settings = {
       "A request to S3 is retried after its connection was idle for this long. Writes of 1 MiB or " +
       "more get four times as long, because socket buffers hide their progress.",
   }),
+  ...backupScheduleSettings,
+  ...backupPassphraseSettings,
+  ...backupS3Settings,
   supernodeListen: setting(orOff(orAuto(address)), {
     default: "auto",
     description:

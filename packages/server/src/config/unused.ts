@@ -39,6 +39,10 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
       config.advisoryFeed === null ? ["advisoryUpdateInterval"] : [],
       "advisoryFeed is off",
     ),
+    ...unused(
+      config.backupTo === null ? settingNames.filter((name) => name.startsWith("backup")) : [],
+      "backupTo is off",
+    ),
     ...unused(config.blobs === null ? [] : ["blobPageCache"], "the blobs are in S3"),
     ...unused(
       ["warn", "error"].includes(config.logLevel) ? ["accessLog"] : [],

@@ -1,0 +1,120 @@
+// Combines a backup location with its settings and secrets, and rejects a destination that would be
+// lost together with the data that it protects.
+
+import { readFile, realpath } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import { err, ok, type Result } from "@sampan/env";
+import { type BackupLocation, backupS3Settings, formatBackupLocation } from "./backup-settings.ts";
+import { formatBucketLocation } from "./blob-location.ts";
+import { readSecretSetting } from "./secret-file.ts";
+import type { Config, SettingName } from "./settings.ts";
+
+export {
+  type BackupLocation,
+  backupCount,
+  backupLocation,
+  formatBackupLocation,
+} from "./backup-settings.ts";
+
+/** The settings for a backup location in S3. */
+export const backupS3SettingNames = Object.keys(backupS3Settings) as readonly SettingName[];
+export const backupPassphraseSettingNames = ["backupPassphrase", "backupPassphraseFile"] as const;
+
+export interface BackupBucket {
+  readonly bucket: string;
+  /** Empty, or ends with a slash. */
+  readonly prefix: string;
+  readonly region: string;
+  readonly endpoint: string | null;
+  readonly pathStyle: boolean;
+  /** Null selects the AWS credential chain. */
+  readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string } | null;
+}
+
+export interface BackupAccess {
+  /** The location, for messages. */
+  readonly name: string;
+  readonly destination: { readonly directory: string } | BackupBucket;
+  readonly passphrase: string | null;
+}
+
+/** Reads the secrets that a location needs. The error is one line for the operator. */
+export async function readBackupAccess(
+  config: Config,
+  location: BackupLocation,
+): Promise<Result<BackupAccess, string>> {
+  const passphrase = await readSecretSetting(config, "backupPassphrase");
+  if (!passphrase.ok) return passphrase;
+  const common = { name: formatBackupLocation(location), passphrase: passphrase.value };
+  if ("directory" in location) return ok({ ...common, destination: location });
+
+  const accessKey = await readSecretSetting(config, "backupS3AccessKey");
+  if (!accessKey.ok) return accessKey;
+  const secretKey = await readSecretSetting(config, "backupS3SecretKey");
+  if (!secretKey.ok) return secretKey;
+  if ((accessKey.value === null) !== (secretKey.value === null)) {
+    const missing = accessKey.value === null ? "ACCESS" : "SECRET";
+    return err(
+      `${common.name} needs an access key and a secret key; set SAMPAN_BACKUP_S3_${missing}_KEY ` +
+        `or --backup-s3-${missing.toLowerCase()}-key-file too`,
+    );
+  }
+  const destination: BackupBucket = {
+    ...location,
+    region: config.backupS3Region,
+    endpoint: config.backupS3Endpoint,
+    pathStyle: config.backupS3PathStyle ?? config.backupS3Endpoint !== null,
+    credentials:
+      accessKey.value === null || secretKey.value === null
+        ? null
+        : { accessKeyId: accessKey.value, secretAccessKey: secretKey.value },
+  };
+  return ok({ ...common, destination });
+}
+
+/**
+ * Returns an error message if new backups must not be written to `location`, or null. A data
+ * directory is recognized by its FORMAT file, so it need not be the one in `config`.
+ */
+export async function checkBackupDestination(
+  config: Pick<Config, "blobs" | "s3Endpoint" | "backupS3Endpoint">,
+  location: BackupLocation,
+): Promise<string | null> {
+  const name = formatBackupLocation(location);
+  if ("directory" in location) {
+    const data = await enclosingDataDirectory(location.directory);
+    if (data === null) return null;
+    return (
+      `cannot back up to ${name}: it is inside the data directory ${data} and would be lost ` +
+      "with it; choose a directory on another disk"
+    );
+  }
+  const { blobs } = config;
+  if (blobs?.bucket !== location.bucket || config.s3Endpoint !== config.backupS3Endpoint) {
+    return null;
+  }
+  if (!location.prefix.startsWith(blobs.prefix) && !blobs.prefix.startsWith(location.prefix)) {
+    return null;
+  }
+  return (
+    `cannot back up to ${name}: it overlaps ${formatBucketLocation(blobs)}, where the registry ` +
+    "stores and deletes its blobs; choose another bucket or prefix"
+  );
+}
+
+async function enclosingDataDirectory(path: string): Promise<string | null> {
+  for (let current = await withoutLinks(path); ; current = dirname(current)) {
+    const format = await readFile(join(current, "FORMAT"), "utf8").catch(() => "");
+    if (/"format":\s*"sampan-(data|agent|kv)"/.test(format)) return current;
+    if (dirname(current) === current) return null;
+  }
+}
+
+/** Resolves the symbolic links in the part of an absolute path that exists. */
+async function withoutLinks(path: string): Promise<string> {
+  try {
+    return await realpath(path);
+  } catch {
+    return dirname(path) === path ? path : join(await withoutLinks(dirname(path)), basename(path));
+  }
+}
