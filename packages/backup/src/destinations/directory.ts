@@ -1,0 +1,141 @@
+// A destination in a directory. A file is written under `.partial/`, synced and then renamed.
+
+import { randomUUID } from "node:crypto";
+import { mkdir, open, opendir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
+import { dirname, join, resolve } from "node:path";
+import { errorCode, errorMessage, IoError } from "@sampan/env";
+import type { Destination, SizedStream } from "./destination.ts";
+
+const partialFolder = ".partial";
+/** File systems and file servers create these at the top of a volume. */
+const ignoredNames = [partialFolder, "lost+found", ".snapshot", ".zfs", ".DS_Store"];
+/** The layout has no folder deeper than `blobs/sha256/ab`. */
+const folderDepthMax = 3;
+const readBytes = 256 * 1024;
+
+/** The directory is created by the first write. */
+export function createDirectoryDestination(directory: string): Destination {
+  const root = resolve(directory);
+
+  async function write(path: string, content: Uint8Array | SizedStream): Promise<void> {
+    const target = join(root, path);
+    if (content instanceof Uint8Array && content.byteLength === 0) {
+      // An empty file cannot be partial. It needs no space, so a full disk can still be locked.
+      await inFolder(target, () => writeFile(target, "", { mode: 0o600 }));
+      return;
+    }
+    const partial = join(root, partialFolder, randomUUID());
+    const file = await inFolder(partial, () => open(partial, "wx", 0o600));
+    try {
+      try {
+        await writeFile(file, content instanceof Uint8Array ? content : content.stream);
+        await file.sync();
+      } finally {
+        await file.close();
+      }
+      await inFolder(target, () => rename(partial, target));
+    } catch (error) {
+      await rm(partial, { force: true });
+      throw error;
+    }
+  }
+
+  async function read(path: string): Promise<AsyncIterable<Uint8Array> | null> {
+    const file = await unlessAbsent(open(join(root, path), "r"));
+    if (file === null) return null;
+    return (async function* () {
+      try {
+        yield* file.createReadStream({ highWaterMark: readBytes });
+      } catch (error) {
+        throw explain("read", path, error);
+      }
+    })();
+  }
+
+  async function* list(folder: string): AsyncGenerator<string> {
+    try {
+      for await (const entry of (await unlessAbsent(opendir(join(root, folder)))) ?? []) {
+        if (ignoredNames.includes(entry.name)) continue;
+        if (entry.isDirectory()) yield* list(`${folder}${entry.name}/`);
+        else yield `${folder}${entry.name}`;
+      }
+    } catch (error) {
+      throw explain("list", folder, error);
+    }
+  }
+
+  async function remove(path: string): Promise<void> {
+    await rm(join(root, path), { force: true });
+    // The folder of a backup goes with its last file. Removing it fails while it has others.
+    if (/^backups\/.+\//.test(path)) await rmdir(dirname(join(root, path))).catch(() => undefined);
+  }
+
+  async function syncFolder(folder: string, depth: number): Promise<void> {
+    if (depth < folderDepthMax) {
+      for await (const entry of (await unlessAbsent(opendir(folder))) ?? []) {
+        if (!entry.isDirectory() || ignoredNames.includes(entry.name)) continue;
+        await syncFolder(join(folder, entry.name), depth + 1);
+      }
+    }
+    const handle = await unlessAbsent(open(folder, "r"));
+    try {
+      await handle?.sync();
+    } catch (error) {
+      // Some network file systems cannot sync a directory.
+      if (errorCode(error) !== "EINVAL" && errorCode(error) !== "ENOTSUP") throw error;
+    } finally {
+      await handle?.close();
+    }
+  }
+
+  function explain(operation: string, path: string, error: unknown): unknown {
+    // Anything else was thrown by the content, and is not a failure of this directory.
+    if (typeof error !== "object" || error === null || !("syscall" in error)) return error;
+    const what = `cannot ${operation} ${join(root, path)}`;
+    const code = errorCode(error);
+    if (code === "ENOSPC" || code === "EDQUOT") {
+      const remedy = "free some space or delete old backups, then run the command again";
+      return new IoError("disk-full", `${what}: the destination is full; ${remedy}`, error);
+    }
+    return new IoError("io", `${what}: ${errorMessage(error)}`, error);
+  }
+
+  function explained<T>(operation: string, path: string, work: Promise<T>): Promise<T> {
+    return work.catch((error: unknown) => Promise.reject(explain(operation, path, error)));
+  }
+
+  return {
+    name: root,
+    write: (path, content) => explained("write", path, write(path, content)),
+    read: (path) => explained("read", path, read(path)),
+    size: async (path) =>
+      (await explained("read", path, unlessAbsent(stat(join(root, path)))))?.size ?? null,
+    list,
+    remove: (path) => explained("remove", path, remove(path)),
+    sync: () => explained("sync", "", syncFolder(root, 0)),
+    removePartialWrites: () =>
+      explained(
+        "remove",
+        partialFolder,
+        rm(join(root, partialFolder), { recursive: true, force: true }),
+      ),
+    close: () => undefined,
+  };
+}
+
+/** Calls `create` again after making the folder of `path`, if that was missing. */
+async function inFolder<T>(path: string, create: () => Promise<T>): Promise<T> {
+  try {
+    return await create();
+  } catch (error) {
+    if (errorCode(error) !== "ENOENT") throw error;
+    await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+    return await create();
+  }
+}
+
+function unlessAbsent<T>(work: Promise<T>): Promise<T | null> {
+  return work.catch((error: unknown) =>
+    errorCode(error) === "ENOENT" ? null : Promise.reject(error),
+  );
+}
