@@ -8,6 +8,7 @@ export * from "./allowlist.ts";
 export { type ApiErrors, apiBase, arrayOf, errorsSchema } from "./api.ts";
 export * from "./artifact.ts";
 export * from "./artifact-extras.ts";
+export * from "./backup.ts";
 export * from "./configuration.ts";
 export * from "./event.ts";
 export * from "./immutable.ts";

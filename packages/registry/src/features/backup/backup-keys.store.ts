@@ -1,0 +1,50 @@
+// The keys of backups, after `featurePrefix("backup", kind)`, and the list of records that a backup
+// leaves out. Every key of this feature describes one installation, so none of them is backed up.
+//
+//   1  id:text                      hold of a running backup (holds.store.ts)
+//   2  startTs:u64 location:text    (empty) bytes to delete when no older hold remains
+//   3                               the incarnation (origin.store.ts)
+//   16 to 31                        where the blobs are
+//   32 to 47                        a restore in progress
+//   48 to 63                        the schedule
+
+import type { Entry, Key, Range, Timestamp } from "@sampan/kv/txn";
+import type { BlobLocation } from "../../blobs/blobs.ts";
+import { decodeLocation } from "../../content/locations.ts";
+import { textSegment, u8Segment, u64Segment } from "../../meta/key-segments.ts";
+import { bytes, featureBytes, featurePrefix, keyPrefixes, under } from "../../meta/keys.ts";
+
+const holdPrefix = featurePrefix("backup", 1);
+const deferredPrefix = featurePrefix("backup", 2);
+
+export const holdKey = (id: string): Key => bytes(holdPrefix + textSegment(id));
+export const holdsRange = (): Range => under(holdPrefix);
+export const incarnationKey = (): Key => bytes(featurePrefix("backup", 3));
+
+export function deferredKey(startTs: Timestamp, location: BlobLocation): Key {
+  return bytes(deferredPrefix + u64Segment(startTs) + textSegment(location));
+}
+
+/** The deletions that were deferred before `beforeTs`, or all if it is null. */
+export function deferredRange(beforeTs: Timestamp | null): Range {
+  const all = under(deferredPrefix);
+  if (beforeTs === null) return all;
+  return { start: all.start, end: bytes(deferredPrefix + u64Segment(beforeTs)) };
+}
+
+/**
+ * The leases of jobs, replication and advisory updates are backed up: their expiry is what makes a
+ * registry take over the interrupted work.
+ */
+const omittedPrefixes: readonly string[] = [
+  keyPrefixes.feature + u8Segment(featureBytes.backup),
+  keyPrefixes.upload,
+  keyPrefixes.sequencerLease,
+];
+
+/** Returns false for a record that is meaningful only in the installation that wrote it. */
+export function isBackedUp({ key, value }: Entry): boolean {
+  const start = String.fromCharCode(...key.subarray(0, 3));
+  if (start.startsWith(keyPrefixes.location)) return decodeLocation(value).type !== "upload";
+  return !omittedPrefixes.some((prefix) => start.startsWith(prefix));
+}
