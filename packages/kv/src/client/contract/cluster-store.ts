@@ -3,6 +3,8 @@
 
 import { type Env, IoError, unreachable } from "@sampan/env";
 import { physicalMs } from "../../core/index.ts";
+import { KeyedMutex } from "../../txn/keyed-mutex.ts";
+import { withLists } from "../../txn/lists-by-scan.ts";
 import { OpenSnapshot } from "../../txn/open-snapshot.ts";
 import { type StoredView, transactionTooOld } from "../../txn/open-transaction.ts";
 import {
@@ -25,8 +27,6 @@ import { TransactionError } from "../transaction-error.ts";
 import { View } from "../view.ts";
 import { ClusterTransaction } from "./cluster-transaction.ts";
 import { runCollection } from "./collection.ts";
-import { KeyedMutex } from "./keyed-mutex.ts";
-import { withLists } from "./lists-by-scan.ts";
 import { readSafePoint } from "./safe-point.ts";
 
 export interface ClusterStoreDeps extends TransactionDeps {

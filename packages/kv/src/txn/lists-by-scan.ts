@@ -1,9 +1,9 @@
-// Implements a snapshot's list operations with ordinary scans, since TiKV has no calls for them.
+// Implements a snapshot's list operations with ordinary scans, for stores without calls for them.
 
-import { countByScan } from "../../txn/count-by-scan.ts";
-import type { ListedView } from "../../txn/open-snapshot.ts";
-import type { StoredView } from "../../txn/open-transaction.ts";
-import { keyName } from "../../txn/write-buffer.ts";
+import { countByScan } from "./count-by-scan.ts";
+import type { ListedView } from "./open-snapshot.ts";
+import type { StoredView } from "./open-transaction.ts";
+import { keyName } from "./write-buffer.ts";
 
 export function withLists(view: StoredView): ListedView {
   return {
