@@ -19,8 +19,8 @@ export function addResetPassword(user: Command, terminal: Terminal): void {
     .summary("reset a password while the server is stopped")
     .description(
       "Reset a user's password without the old one. This writes directly to the data " +
-        "directory on this machine, or to the cluster that stores its metadata, so the server " +
-        "must be stopped. Without --password-stdin, a password is generated. A disabled user " +
+        "directory on this machine, or to the database or cluster that stores its metadata, so " +
+        "the server must be stopped. Without --password-stdin, a password is generated. A disabled user " +
         "is enabled.",
     )
     .option("--password-stdin", "read the new password from standard input")
@@ -28,7 +28,14 @@ export function addResetPassword(user: Command, terminal: Terminal): void {
     .addHelpText("after", examples)
     .action((name: string, options: ResetOptions) => resetPassword(terminal, name, options));
   rejectSecretFlag(reset, "--password", "with --password-stdin");
-  addSettings(reset, ["data", "store", "storeCa", "storeCertificate", "storeKey"]);
+  addSettings(reset, [
+    "data",
+    "store",
+    "storePasswordFile",
+    "storeCa",
+    "storeCertificate",
+    "storeKey",
+  ]);
 }
 
 const examples = `

@@ -175,10 +175,18 @@ const embeddedKvSchema = {
 } as const;
 export type ApiEmbeddedKv = XStatic<typeof embeddedKvSchema>;
 
+/** The counts are those of the registry that responds. */
+const postgresKvSchema = {
+  type: "object",
+  required: ["address", "open_connections", "open_transactions"],
+  properties: { address: text, open_connections: integer, open_transactions: integer },
+} as const;
+export type ApiPostgresKv = XStatic<typeof postgresKvSchema>;
+
 /** A server sets exactly one of the properties. */
 export const kvStatusSchema = {
   type: "object",
-  properties: { embedded: embeddedKvSchema, cluster: kvClusterSchema },
+  properties: { embedded: embeddedKvSchema, cluster: kvClusterSchema, postgres: postgresKvSchema },
 } as const;
 export type ApiKvStatus = XStatic<typeof kvStatusSchema>;
 

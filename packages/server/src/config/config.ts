@@ -18,7 +18,12 @@ export { type Address, formatAddress } from "./kind.ts";
 export { type Environment, type Layer, readEnvironment, readFlags } from "./layer.ts";
 export { readRegistrySecrets, readSecretFile } from "./secret-file.ts";
 export { type Config, type SettingName, settingNames, settings } from "./settings.ts";
-export { type ClusterLocation, formatClusterLocation } from "./store-location.ts";
+export {
+  type ClusterLocation,
+  formatClusterLocation,
+  formatStoreLocation,
+  type StoreLocation,
+} from "./store-location.ts";
 export { environmentNameOf, flagOf, type SettingsTable } from "./table.ts";
 
 /** @deprecated Use `BucketLocation`. */
@@ -44,7 +49,14 @@ export function resolveConfig(layers: readonly Layer[]): Result<ResolvedConfig, 
   const config: Config = values;
   const broken = rules.map((rule) => rule(config, origins)).filter((problem) => problem !== null);
   if (broken.length > 0) return err(broken);
-  return ok({ config, warnings: [...warnings, ...plainHttpWarning(config)] });
+  return ok({
+    config,
+    warnings: [
+      ...warnings,
+      ...plainHttpWarning(config),
+      ...visiblePasswordWarning(config, origins),
+    ],
+  });
 }
 
 export function isLoopback(host: string): boolean {
@@ -129,7 +141,27 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
   ({ store }, origins) => {
     const given = store === null ? storeSettings.find((name) => origins.has(name)) : undefined;
     if (given === undefined) return null;
-    return `${originOf(origins, given)}: has no effect with the embedded store; set --store tikv://…`;
+    return `${originOf(origins, given)}: has no effect with the embedded store; set --store postgres://… or tikv://…`;
+  },
+  ({ store }, origins) => {
+    const given = origins.get("storePassword") ?? origins.get("storePasswordFile");
+    if (given === undefined) return null;
+    if (store === null || "endpoints" in store) {
+      return `${given}: has no effect without PostgreSQL; set --store postgres://…`;
+    }
+    if (!store.hasPassword) return null;
+    return `${given}: cannot be combined with the password in ${originOf(origins, "store")}; remove one of them`;
+  },
+  ({ store, storeCa, storeCertificate }, origins) => {
+    if (store === null || "endpoints" in store || storeCa === null) return null;
+    const { parameters } = store;
+    const replaced = ["sslrootcert", ...(storeCertificate === null ? [] : ["sslcert", "sslkey"])];
+    const mode = parameters.get("sslmode") ?? "";
+    const conflict = ["disable", "allow", "prefer"].includes(mode)
+      ? `sslmode=${mode}`
+      : replaced.find((name) => parameters.has(name));
+    if (conflict === undefined) return null;
+    return `${originOf(origins, "storeCa")}: cannot be combined with ${conflict} in ${originOf(origins, "store")}; remove one of them`;
   },
   ({ storeCa, storeCertificate, storeKey }, origins) => {
     if ((storeCertificate === null) !== (storeKey === null)) {
@@ -155,6 +187,15 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
 
 const storeSettings = ["storeCa", "storeCertificate", "storeKey"] as const;
 const s3Settings = settingNames.filter((name) => name.startsWith("s3"));
+
+function visiblePasswordWarning({ store }: Config, origins: Origins): string[] {
+  const hasPassword = store !== null && "hasPassword" in store && store.hasPassword;
+  if (!hasPassword || origins.get("store") !== flagOf("store")) return [];
+  return [
+    "--store contains a password, which other users of this machine can see; " +
+      `set ${formsOf("storePassword")} instead`,
+  ];
+}
 
 function plainHttpWarning(config: Config): string[] {
   const { externalUrl, insecureListen, listen } = config;

@@ -30,6 +30,8 @@ export interface Kind<Value> {
   parse(text: string): Result<Value, string>;
   /** Returns a clause like that of `parse` if a valid value is probably a mistake. */
   warn?(text: string): string | null;
+  /** If true, messages do not quote the text. */
+  mayHoldSecret?(text: string): boolean;
 }
 
 export const address: Kind<Address> = {

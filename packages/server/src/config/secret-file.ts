@@ -11,6 +11,7 @@ const secretFileBytesMax = 16 * 1024;
 /** The secret settings, with their names in errors. Each has a twin whose name ends in `File`. */
 const secretNouns = {
   adminPassword: "admin password",
+  storePassword: "database password",
   s3AccessKey: "S3 access key",
   s3SecretKey: "S3 secret key",
   preheatToken: "preheat token",

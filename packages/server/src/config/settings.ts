@@ -182,22 +182,32 @@ export const settings = {
   store: setting(storeLocation, {
     default: "embedded",
     description:
-      "Where to store the registry's metadata. `embedded` uses the data directory. A `tikv://` " +
-      "URL lists the PD endpoints of a TiKV cluster or of `sampan kv up`, and a keyspace for " +
-      "API V2. Several registries can share a cluster if they also share `blobs` in S3. Fixed " +
-      "at the first start; changing it does not move the metadata.",
+      "Where to store the registry's metadata. `embedded` uses the data directory. A " +
+      "`postgres://` URL names a PostgreSQL database. A `tikv://` URL lists the PD endpoints of " +
+      "a TiKV cluster or of `sampan kv up`, and a keyspace for API V2. Several registries can " +
+      "share a database or a cluster if they also share `blobs` in S3. Fixed at the first " +
+      "start; changing it does not move the metadata.",
   }),
   storeWait: setting(duration({ min: "0s", max: "24h" }), {
     default: "10s",
-    description: "How long to wait at startup for the metadata cluster to respond.",
+    description: "How long to wait at startup for the database or cluster to respond.",
+  }),
+  storePassword: optional(secret({ min: 1, max: 4_096 }), {
+    absent: "the password in the URL, or `PGPASSWORD`",
+    description: "Password of the PostgreSQL user.",
+    flag: false,
+  }),
+  storePasswordFile: optional(file, {
+    absent: "none",
+    description: "File that contains the password of the PostgreSQL user. It is read at startup.",
   }),
   storeCa: optional(file, {
-    absent: "no TLS to the cluster",
-    description: "Trusted CA certificates for TLS to the metadata cluster. A PEM file.",
+    absent: "no TLS to a cluster; `sslmode` decides for PostgreSQL",
+    description: "Trusted CA certificates for TLS to the database or cluster. A PEM file.",
   }),
   storeCertificate: optional(file, {
     absent: "no mutual TLS",
-    description: "Client certificate for mutual TLS to the metadata cluster. A PEM file.",
+    description: "Client certificate for mutual TLS to the database or cluster. A PEM file.",
   }),
   storeKey: optional(file, {
     absent: "no mutual TLS",

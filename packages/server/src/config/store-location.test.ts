@@ -1,11 +1,11 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { formatClusterLocation, storeLocation } from "./store-location.ts";
+import { formatStoreLocation, storeLocation } from "./store-location.ts";
 
 test("a metadata location is the data directory, or a cluster with or without keyspace", () => {
   const check = (text: string, expected: string | null): void => {
     const parsed = storeLocation.parse(text);
-    const said = parsed.ok ? parsed.value && formatClusterLocation(parsed.value) : parsed.error;
+    const said = parsed.ok ? parsed.value && formatStoreLocation(parsed.value) : parsed.error;
     equal(said, expected, text);
   };
   check("embedded", null);

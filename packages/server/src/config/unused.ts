@@ -34,7 +34,7 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
       config.preheatListen === null ? ["preheatToken", "preheatTokenFile"] : [],
       "preheatListen is off",
     ),
-    ...unused(config.store === null ? [] : ["cacheSize"], "the metadata is in a cluster"),
+    ...unused(config.store === null ? [] : ["cacheSize"], "the metadata is in a shared store"),
     ...unused(
       config.advisoryFeed === null ? ["advisoryUpdateInterval"] : [],
       "advisoryFeed is off",

@@ -48,5 +48,6 @@ function read(setting: Setting<unknown>, given: Given, problems: string[]): unkn
 }
 
 function describe({ kind }: Setting<unknown>, { text, where }: Given): string {
-  return `${where}: ${kind.name === "secret" ? "the value" : JSON.stringify(text.slice(0, 80))}`;
+  const isSecret = kind.name === "secret" || kind.mayHoldSecret?.(text) === true;
+  return `${where}: ${isSecret ? "the value" : JSON.stringify(text.slice(0, 80))}`;
 }

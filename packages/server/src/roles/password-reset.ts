@@ -8,7 +8,7 @@ import { openRecords } from "../storage/records.ts";
 
 export interface PasswordReset {
   readonly dataDirectory: string;
-  /** Locates the metadata store. Without `store`, the cluster recorded in the directory is used. */
+  /** Locates the metadata store. Without `store`, the one recorded in the directory is used. */
   readonly config: Config;
   /** The version of Sampan. */
   readonly version: string;

@@ -10,7 +10,7 @@ import {
   type Config,
   formatAddress,
   formatBucketLocation,
-  formatClusterLocation,
+  formatStoreLocation,
   type SettingName,
   settingNames,
   settings,
@@ -84,7 +84,8 @@ function describeSetting(config: Config, name: SettingName): string {
     default:
       if (typeof value !== "object") return String(value);
       if ("bucket" in value) return formatBucketLocation(value);
-      if ("endpoints" in value) return formatClusterLocation(value);
+      if ("endpoints" in value || "withoutPassword" in value) return formatStoreLocation(value);
+      if ("directory" in value) return value.directory;
       return "port" in value
         ? formatAddress(value)
         : [...value].map(formatEntry).join(", ") || "none";

@@ -116,7 +116,7 @@ test("a full disk stops the start before any record is migrated", async (context
 test("a store without checkpoints is migrated with a warning", async (context) => {
   const data = await oldDataDirectory(context);
   deepEqual(await data.start({ checkpoint: null }), prepared);
-  match(data.log(), /no checkpoint is taken on a cluster/);
+  match(data.log(), /no checkpoint is taken on a shared store/);
   equal((await readdir(data.path)).includes("checkpoints"), false);
   deepEqual(await data.format(), data.currentFormat);
 });

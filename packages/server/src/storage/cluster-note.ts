@@ -1,4 +1,4 @@
-// Records which cluster holds a data directory's metadata. If the registry started with another
+// Records which cluster or database holds a data directory's metadata. If the registry started with another
 // store, its images would appear to be gone.
 //
 //   DIR/STORE   {"place":"tikv://…","cluster":"…","instance":"…"}; if missing, metadata is in DIR/kv
@@ -6,13 +6,14 @@
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { errorCode, IoError } from "@sampan/env";
-import { type ClusterLocation, storeLocation } from "../config/store-location.ts";
+import { type StoreLocation, storeLocation } from "../config/store-location.ts";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
 import { writeFileDurably } from "../data-directory/durable-file.ts";
 
 export interface ClusterNote {
+  /** The `store` setting, without a password. */
   readonly place: string;
-  /** The cluster ID and the keyspace. Unlike the address, these never change. */
+  /** The cluster ID and the keyspace, or the database's ID. Unlike the address, it never changes. */
   readonly cluster: string;
   /** Identifies this registry among those that share the cluster. */
   readonly instance: string;
@@ -36,10 +37,10 @@ export async function readClusterNote({
 }
 
 /**
- * Returns the recorded cluster, for commands that run without `--store`. Null means the embedded
+ * Returns the recorded location, for commands that run without `--store`. Null means the embedded
  * store.
  */
-export async function recordedLocation(path: string): Promise<ClusterLocation | null> {
+export async function recordedLocation(path: string): Promise<StoreLocation | null> {
   const note = await readClusterNote({ path });
   const place = note === null ? null : storeLocation.parse(note.place);
   return place?.ok === true ? place.value : null;

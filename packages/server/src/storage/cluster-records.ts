@@ -1,7 +1,7 @@
 // Opens a registry's metadata in a TiKV cluster. The data directory records the cluster and holds
 // the local state: keys, caches, and blobs unless they are in S3.
 
-import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import {
   type ClusterStore,
   createGrpcTransport,
@@ -16,20 +16,11 @@ import {
   formatAddress,
   formatClusterLocation,
 } from "../config/config.ts";
-import {
-  type DataDirectory,
-  type DataDirectoryOptions,
-  openDataDirectory,
-} from "../data-directory/data-directory.ts";
+import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
 import { readPem } from "../http/key-pair.ts";
-import {
-  type ClusterNote,
-  holdsAnything,
-  nameOfCluster,
-  readClusterNote,
-  writeClusterNote,
-} from "./cluster-note.ts";
+import { nameOfCluster } from "./cluster-note.ts";
 import type { RecordStore, Records } from "./records.ts";
+import { openWhenUp, recordSharedStore } from "./shared-store.ts";
 import { probeStore } from "./store-probe.ts";
 
 export interface ClusterRecordsOptions {
@@ -55,14 +46,15 @@ export async function openClusterRecords(
   if (!directory.ok) return directory;
   closers.add("data directory", () => directory.value.release());
   try {
-    const client = await connectWhenUp(env, { config, place, signal });
+    const wait = { kind: "cluster", waitMs: config.storeWait, signal } as const;
+    const client = await openWhenUp(env, wait, () => connectAndProbe(env, config, place));
     closers.add("connections to the cluster", () => client.close());
     const store = client.store();
     closers.add("store", () => store.close());
-    const { instance, cluster } = await recordCluster(env, {
-      directory: directory.value,
-      client,
-      place,
+    const { instance, cluster } = await recordSharedStore(env, directory.value, {
+      kind: "cluster",
+      place: formatClusterLocation(place),
+      cluster: nameOfCluster(client.clusterId, place.keyspace),
     });
     return ok({
       directory: directory.value,
@@ -85,28 +77,19 @@ export async function openClusterRecords(
   }
 }
 
-/**
- * Waits for a cluster that may still be starting. It reads a key, so that an unusable cluster is not
- * recorded in the directory.
- */
-async function connectWhenUp(
+/** Reads a key, so that an unusable cluster is not recorded in the directory. */
+async function connectAndProbe(
   env: Env,
-  { config, place, signal }: Omit<ClusterRecordsOptions, "data">,
+  config: Config,
+  place: ClusterLocation,
 ): Promise<KvClient> {
-  const deadlineMs = env.clock.monotonic() + config.storeWait;
-  for (let isLogged = false; ; isLogged = true) {
-    let client: KvClient | null = null;
-    try {
-      client = await connect(env, config, place);
-      await probeStore(client.store());
-      return client;
-    } catch (error) {
-      await client?.close();
-      const isOver = signal?.aborted === true || env.clock.monotonic() >= deadlineMs;
-      if (isOver || errorCode(error) !== "unavailable") throw error;
-      const reason = errorMessage(error);
-      if (!isLogged) env.log.warn("waiting for the metadata cluster", { reason });
-    }
+  const client = await connect(env, config, place);
+  try {
+    await probeStore(client.store());
+    return client;
+  } catch (error) {
+    await client.close();
+    throw error;
   }
 }
 
@@ -142,47 +125,6 @@ async function readPemBytes(path: string): Promise<Buffer> {
   const pem = await readPem(path);
   if (!pem.ok) throw new IoError("unreadable-file", pem.error);
   return Buffer.from(pem.value);
-}
-
-interface RecordClusterDeps {
-  readonly directory: DataDirectory;
-  readonly client: KvClient;
-  readonly place: ClusterLocation;
-}
-
-/** Records the cluster in the directory. Throws if the directory's metadata is elsewhere. */
-async function recordCluster(
-  env: Env,
-  { directory, client, place }: RecordClusterDeps,
-): Promise<ClusterNote> {
-  const cluster = nameOfCluster(client.clusterId, place.keyspace);
-  const known = await readClusterNote(directory);
-  if (known === null && (await holdsAnything(directory.kv))) {
-    throw new IoError(
-      "refused",
-      `the metadata of ${directory.path} is in ${directory.kv}; start without --store, or convert ` +
-        `it to a cluster with sampan kv adopt ${directory.path}`,
-    );
-  }
-  if (known === null && (await holdsAnything(directory.blobs))) {
-    // Metadata that does not reference these blobs would get them deleted.
-    throw new IoError(
-      "refused",
-      `${directory.blobs} contains blobs, but their metadata is missing; mount its disk, ` +
-        "or rerun sampan kv adopt if it was interrupted",
-    );
-  }
-  if (known !== null && known.cluster !== cluster) {
-    throw new IoError(
-      "refused",
-      `the metadata of ${directory.path} is in another cluster, last seen at ${known.place}; ` +
-        "correct --store, or choose another directory with --data",
-    );
-  }
-  const instance = known?.instance ?? env.random.uuid();
-  const note = { place: formatClusterLocation(place), cluster, instance };
-  if (known?.place !== note.place) await writeClusterNote(directory, note);
-  return note;
 }
 
 function asRecordStore(store: ClusterStore): RecordStore {

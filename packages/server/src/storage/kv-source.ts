@@ -1,4 +1,4 @@
-// Reports the state of the metadata store, embedded or in a cluster, to the management API.
+// Reports the state of the metadata store to the management API.
 
 import { statfs } from "node:fs/promises";
 import type { ClusterHealth, StoreHealth } from "@sampan/kv/client";
@@ -7,7 +7,8 @@ import type { ApiKvStore } from "@sampan/registry/schema";
 import type { Records } from "./records.ts";
 
 export function createKvSource(records: Records): KvSource {
-  const { clusterHealth } = records;
+  const { clusterHealth, database } = records;
+  if (database !== undefined) return { read: async () => postgresReport(database) };
   if (clusterHealth === null) return { read: () => embeddedReport(records) };
   return { read: async () => clusterReport(await clusterHealth()) };
 }
@@ -23,6 +24,16 @@ async function embeddedReport({ directory, store }: Records): Promise<KvReport> 
     pending_commits: stats.commitsPending,
   };
   return { status: { embedded }, stores: [] };
+}
+
+function postgresReport(database: NonNullable<Records["database"]>): KvReport {
+  const stats = database.stats();
+  const postgres = {
+    address: database.address,
+    open_connections: stats.connectionsOpen,
+    open_transactions: stats.transactionsOpen,
+  };
+  return { status: { postgres }, stores: [] };
 }
 
 function clusterReport({ clusterId, members, regions, stores }: ClusterHealth): KvReport {

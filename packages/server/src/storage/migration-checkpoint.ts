@@ -21,7 +21,7 @@ export async function checkpointBeforeMigration(
 ): Promise<void> {
   if (checkpoint === null) {
     log.warn(
-      "no checkpoint is taken on a cluster: only a backup of the cluster can undo this migration; " +
+      "no checkpoint is taken on a shared store: only a backup can undo this migration; " +
         "registries of the previous release must be stopped",
     );
     return;

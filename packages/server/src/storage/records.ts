@@ -1,7 +1,8 @@
-// A registry's metadata store, embedded or in a cluster, together with its local data directory.
+// A registry's metadata store, embedded or shared, together with its local data directory.
 
 import type { Env, Result } from "@sampan/env";
 import type { ClusterHealth } from "@sampan/kv/client";
+import type { PostgresStore } from "@sampan/kv/postgres";
 import type { Store } from "@sampan/kv/txn";
 import type { Config } from "../config/config.ts";
 import type { DataDirectory, DataDirectoryOptions } from "../data-directory/data-directory.ts";
@@ -12,12 +13,16 @@ export interface Records {
   readonly store: RecordStore;
   /** Identifies this registry among those that share the store. Stable across restarts. */
   readonly instance: string;
-  /** Identifies the cluster that other registries may share. Null for the embedded store. */
+  /** Identifies the store that other registries may share. Null for the embedded store. */
   readonly sharedBy: string | null;
-  /** Writes a consistent copy of the store to a new directory. Null on a cluster. */
+  /** Differs between a database and a copy of it, which have the same `sharedBy`. */
+  readonly fingerprint?: string;
+  /** Writes a consistent copy of the store to a new directory. Null for a shared store. */
   readonly checkpoint: ((directory: string) => Promise<void>) | null;
-  /** Queries PD. Null for the embedded store. */
+  /** Queries PD. Null unless the store is a cluster. */
   readonly clusterHealth: (() => Promise<ClusterHealth>) | null;
+  /** Set only for PostgreSQL. */
+  readonly database?: Pick<PostgresStore, "address" | "stats">;
   /** Returns rows for the debug page. */
   describe(): RecordRows;
   /** Waits for open transactions, then releases the directory. Idempotent. */
@@ -52,8 +57,11 @@ export async function openRecords(
 ): Promise<Result<Records, string>> {
   const { data, config, signal } = options;
   if (config.store === null) return openLocalStore(env, { data, cacheBytes: config.cacheSize });
-  // The cluster client is loaded on demand, to save memory and startup time with the embedded
-  // store.
+  // The clients are loaded on demand, to save memory and startup time with the other stores.
+  if ("url" in config.store) {
+    const { openPostgresRecords } = await import("./postgres-records.ts");
+    return openPostgresRecords(env, { data, config, location: config.store, signal });
+  }
   const { openClusterRecords } = await import("./cluster-records.ts");
   return openClusterRecords(env, { data, config, place: config.store, signal });
 }

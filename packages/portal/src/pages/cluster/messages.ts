@@ -72,6 +72,11 @@ export const { useText } = defineMessages(
     ofTotal: "of {{total}}",
     openTransactions: "Open transactions",
     pendingCommits: "Commits waiting for the disk",
+    postgres: "PostgreSQL",
+    openConnections: "Open connections",
+    postgresTitle: "This registry uses PostgreSQL",
+    postgresDescription:
+      "The counts are for this registry only. Monitor disk space and replication in the database.",
     embeddedTitle: "This registry uses the embedded store",
     embeddedDescription:
       "It runs in the registry's process and has one copy of the data, " +
@@ -170,6 +175,10 @@ export const { useText } = defineMessages(
     ofTotal: "共 {{total}}",
     openTransactions: "进行中的事务",
     pendingCommits: "等待写盘的提交",
+    postgres: "PostgreSQL",
+    openConnections: "打开的连接",
+    postgresTitle: "此仓库使用 PostgreSQL",
+    postgresDescription: "以上数量仅针对此仓库实例。请在数据库中监控磁盘空间和复制状态。",
     embeddedTitle: "此仓库使用内嵌存储",
     embeddedDescription: "它在仓库进程内运行，只有一份数据，因此没有 PD 成员、存储节点或 Region。",
     directory: "目录",

@@ -1,7 +1,7 @@
-// /admin/store: the health of the key-value store, embedded or in a cluster.
+// /admin/store: the health of the key-value store, embedded, in PostgreSQL or in a cluster.
 
 import { Badge, SimpleGrid, Stack, Text } from "@mantine/core";
-import type { ApiEmbeddedKv, ApiKvStatus } from "@sampan/registry/schema";
+import type { ApiEmbeddedKv, ApiKvStatus, ApiPostgresKv } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { useJson } from "../../api/queries.ts";
 import { CopyLine } from "../../components/code.tsx";
@@ -16,20 +16,43 @@ import { DiskUsage, HealthStat } from "./store-values.tsx";
 export function StorePage(): ReactNode {
   const t = useText();
   const status = useJson<ApiKvStatus>("/system/kv", live);
-  const kind = status.data && <Badge>{t(status.data.cluster ? "cluster" : "embedded")}</Badge>;
+  const kind = status.data && <Badge>{t(kindOf(status.data))}</Badge>;
   return (
     <>
       <PageHeader title={t("storeTitle")} description={t("storeDescription")} badges={kind} />
       <Loaded query={status}>
-        {({ cluster, embedded }) =>
-          cluster ? (
-            <ClusterOverview cluster={cluster} />
-          ) : (
-            embedded && <Embedded store={embedded} />
-          )
-        }
+        {({ cluster, embedded, postgres }) => (
+          <>
+            {cluster && <ClusterOverview cluster={cluster} />}
+            {postgres && <Postgres store={postgres} />}
+            {embedded && <Embedded store={embedded} />}
+          </>
+        )}
       </Loaded>
     </>
+  );
+}
+
+function kindOf({ cluster, postgres }: ApiKvStatus): "cluster" | "postgres" | "embedded" {
+  if (cluster) return "cluster";
+  return postgres ? "postgres" : "embedded";
+}
+
+function Postgres({ store }: { readonly store: ApiPostgresKv }): ReactNode {
+  const t = useText();
+  const { number } = useFormats();
+  return (
+    <Stack gap="lg">
+      <SimpleGrid cols={{ base: 2, md: 4 }}>
+        <Stat label={t("openConnections")} value={number(store.open_connections)} />
+        <Stat label={t("openTransactions")} value={number(store.open_transactions)} />
+      </SimpleGrid>
+      <Section title={t("postgresTitle")} description={t("postgresDescription")}>
+        <Stack maw={640}>
+          <CopyLine text={store.address} />
+        </Stack>
+      </Section>
+    </Stack>
   );
 }
 

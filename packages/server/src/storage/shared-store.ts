@@ -1,0 +1,81 @@
+// The startup steps that TiKV and PostgreSQL have in common: wait for the store, and check that it
+// is the one that the data directory belongs to.
+
+import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import type { DataDirectory } from "../data-directory/data-directory.ts";
+import {
+  type ClusterNote,
+  holdsAnything,
+  readClusterNote,
+  writeClusterNote,
+} from "./cluster-note.ts";
+
+export type SharedStoreKind = "cluster" | "database";
+
+const attemptPauseMs = 250;
+
+/** Repeats `open` while it fails with `unavailable`, for up to `waitMs`. */
+export async function openWhenUp<Opened>(
+  env: Env,
+  wait: {
+    readonly kind: SharedStoreKind;
+    readonly waitMs: number;
+    readonly signal: AbortSignal | undefined;
+  },
+  open: () => Promise<Opened>,
+): Promise<Opened> {
+  const deadlineMs = env.clock.monotonic() + wait.waitMs;
+  for (let isLogged = false; ; isLogged = true) {
+    try {
+      return await open();
+    } catch (error) {
+      const isOver = wait.signal?.aborted === true || env.clock.monotonic() >= deadlineMs;
+      if (isOver || errorCode(error) !== "unavailable") throw error;
+      const reason = errorMessage(error);
+      if (!isLogged) env.log.warn(`waiting for the metadata ${wait.kind}`, { reason });
+      await env.clock.sleep(attemptPauseMs);
+    }
+  }
+}
+
+/** Records the store in the directory. Throws if the directory's metadata is elsewhere. */
+export async function recordSharedStore(
+  env: Env,
+  directory: DataDirectory,
+  { kind, place, cluster }: Omit<ClusterNote, "instance"> & { readonly kind: SharedStoreKind },
+): Promise<ClusterNote> {
+  const known = await readClusterNote(directory);
+  if (known === null && (await holdsAnything(directory.kv))) {
+    const move =
+      kind === "cluster"
+        ? `convert it to a cluster with sampan kv adopt ${directory.path}`
+        : "move it with sampan backup create and sampan backup restore";
+    throw new IoError(
+      "refused",
+      `the metadata of ${directory.path} is in ${directory.kv}; start without --store, or ${move}`,
+    );
+  }
+  if (known === null && (await holdsAnything(directory.blobs))) {
+    // Metadata that does not reference these blobs would get them deleted.
+    const otherwise =
+      kind === "cluster"
+        ? "rerun sampan kv adopt if it was interrupted"
+        : "choose another directory with --data";
+    throw new IoError(
+      "refused",
+      `${directory.blobs} contains blobs, but their metadata is missing; mount its disk, ` +
+        `or ${otherwise}`,
+    );
+  }
+  if (known !== null && known.cluster !== cluster) {
+    const other = known.place.startsWith("tikv:") ? "cluster" : "database";
+    throw new IoError(
+      "refused",
+      `the metadata of ${directory.path} is in another ${other}, last seen at ${known.place}; ` +
+        "correct --store, or choose another directory with --data",
+    );
+  }
+  const note = { place, cluster, instance: known?.instance ?? env.random.uuid() };
+  if (known?.place !== place) await writeClusterNote(directory, note);
+  return note;
+}
