@@ -34,6 +34,7 @@ const commands = {
   conformance: (args) => node(["test/dist/conformance/main.js", ...args]),
   soak: (args) => node(["tools/suites/main.mjs", "soak", ...args]),
   s3: (args) => node(["test/dist/s3/main.js", ...args]),
+  postgres: (args) => node(["test/dist/postgres/main.js", ...args]),
   stalls: (args) => node([...source, "test/stalls/main.ts", ...args]),
   bench: (args) => node(["bench/dist/main.js", ...args]),
 };

@@ -1,5 +1,5 @@
-// The transactional store for other packages' tests. SAMPAN_TEST_STORE selects `embedded`, or
-// `cluster` for a single node and its client on the given engine.
+// The transactional store for other packages' tests. SAMPAN_TEST_STORE selects `embedded`,
+// `cluster` for a single node and its client on the given engine, or `postgres`.
 
 import { type Env, IoError } from "@sampan/env";
 import { openEmbeddedStore } from "../../embedded/embedded.ts";
@@ -17,7 +17,11 @@ export async function openTestStore(env: Env, parts: { readonly engine: Engine }
   const chosen = process.env["SAMPAN_TEST_STORE"] ?? "embedded";
   if (chosen === "embedded") return openEmbeddedStore(env, parts, {});
   if (chosen === "cluster") return openClusterStore(env, parts);
-  throw new IoError("refused", `SAMPAN_TEST_STORE is embedded or cluster, not ${chosen}`);
+  if (chosen === "postgres") {
+    const { openSchemaOf } = await import("../../postgres/testing/test-schema.ts");
+    return openSchemaOf(env, parts.engine);
+  }
+  throw new IoError("refused", `SAMPAN_TEST_STORE is embedded, cluster or postgres, not ${chosen}`);
 }
 
 async function openClusterStore(env: Env, parts: { readonly engine: Engine }): Promise<Store> {

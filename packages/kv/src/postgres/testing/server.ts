@@ -51,7 +51,8 @@ export async function startPostgres(options: PostgresOptions = {}): Promise<Test
   const root = mkdtempSync(join(tmpdir(), "sampan-postgres-"));
   if (account !== null) chownSync(root, account.uid, account.gid);
   const data = join(root, "data");
-  const asServer = { ...account, cwd: root, env: { PATH: process.env["PATH"], LC_ALL: "C" } };
+  const { PATH, LD_LIBRARY_PATH } = process.env;
+  const asServer = { ...account, cwd: root, env: { PATH, LD_LIBRARY_PATH, LC_ALL: "C" } };
   const settings = {
     port: String(port),
     listen_addresses: host,
