@@ -16,6 +16,7 @@ import { openTimestampOracle, type TimestampOracle } from "../timestamps/timesta
 import { OpenSnapshot } from "../txn/open-snapshot.ts";
 import {
   attemptsMax,
+  type LongSnapshots,
   type Outcome,
   type Snapshot,
   type Store,
@@ -52,7 +53,7 @@ export interface EmbeddedStoreOptions {
   readonly valueCacheBytes?: number;
 }
 
-export interface EmbeddedStore extends Store {
+export interface EmbeddedStore extends Store, LongSnapshots {
   /** Runs GC periodically until the signal is aborted. Everything else works without it. */
   run(signal: AbortSignal): Promise<void>;
   /**
@@ -200,13 +201,22 @@ class OpenStore implements EmbeddedStore {
   async snapshot(at?: Timestamp): Promise<Snapshot> {
     this.#checkOpen();
     if (at !== undefined) this.#checkMoment(at);
-    const view = at === undefined ? this.#newView() : this.#view(at);
+    return this.#open(at === undefined ? this.#newView() : this.#view(at), snapshotAgeMsMax);
+  }
+
+  /** GC never passes a live reader, so the snapshot only needs to stay one. */
+  async longSnapshot(): Promise<Snapshot> {
+    this.#checkOpen();
+    return this.#open(this.#newView(), Number.POSITIVE_INFINITY);
+  }
+
+  #open(view: View, ageMsMax: number): Snapshot {
     const { live } = this.#parts;
     const { clock } = this.#env;
     const snapshot = new OpenSnapshot({
       clock,
       view,
-      expiresMs: clock.monotonic() + snapshotAgeMsMax,
+      expiresMs: clock.monotonic() + ageMsMax,
       isClosed: () => this.#closing !== null,
       onRelease: (released) => live.removeSnapshot(released),
     });

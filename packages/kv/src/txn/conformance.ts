@@ -9,6 +9,8 @@ import { limitConformance } from "./conformance/limits.ts";
 import { readConformance } from "./conformance/reads.ts";
 import type { Store } from "./txn.ts";
 
+export { longSnapshotConformance } from "./conformance/long-snapshots.ts";
+
 export interface StoreSubject {
   readonly store: Store;
   /** Advances the store's clock by `ms`. */

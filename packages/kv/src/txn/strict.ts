@@ -12,6 +12,7 @@ import { assert, type Env } from "@sampan/env";
 import { StrictTransaction, strictSnapshot } from "./strict-transaction.ts";
 import {
   attemptsMax,
+  type LongSnapshots,
   type Outcome,
   type Snapshot,
   type Store,
@@ -68,8 +69,17 @@ export const strictStorm: StrictRates = {
   lateCommitMsMax: 500,
 };
 
-/** Faults are drawn from `env.random`. Closing the strict store closes the inner one. */
-export function createStrictStore(env: Env, inner: Store, rates: StrictRates): Store {
+type InnerStore = Store & Partial<LongSnapshots>;
+
+/**
+ * Faults are drawn from `env.random`. Closing the strict store closes the inner one. `longSnapshot`
+ * may be called only if the inner store has it.
+ */
+export function createStrictStore(
+  env: Env,
+  inner: InnerStore,
+  rates: StrictRates,
+): Store & LongSnapshots {
   return new StrictStore(env, inner, rates);
 }
 
@@ -108,13 +118,13 @@ interface Call<T> {
  */
 const insideFn = new AsyncLocalStorage<ReadonlySet<StrictStore>>();
 
-class StrictStore implements Store {
+class StrictStore implements Store, LongSnapshots {
   readonly #env: Env;
-  readonly #inner: Store;
+  readonly #inner: InnerStore;
   readonly #rates: StrictRates;
   #snapshotsOpen = 0;
 
-  constructor(env: Env, inner: Store, rates: StrictRates) {
+  constructor(env: Env, inner: InnerStore, rates: StrictRates) {
     this.#env = env;
     this.#inner = inner;
     this.#rates = rates;
@@ -141,6 +151,16 @@ class StrictStore implements Store {
         "injected: the versions may have been garbage collected",
       );
     }
+    return this.#track(inner);
+  }
+
+  async longSnapshot(): Promise<Snapshot> {
+    this.#checkOutsideFn();
+    assert(this.#inner.longSnapshot !== undefined, "the inner store has no long snapshots");
+    return this.#track(await this.#inner.longSnapshot());
+  }
+
+  #track(inner: Snapshot): Snapshot {
     this.#snapshotsOpen += 1;
     const onRelease = (): void => {
       this.#snapshotsOpen -= 1;

@@ -9,6 +9,7 @@ import { OpenSnapshot } from "../../txn/open-snapshot.ts";
 import { type StoredView, transactionTooOld } from "../../txn/open-transaction.ts";
 import {
   attemptsMax,
+  type LongSnapshots,
   type Outcome,
   type Snapshot,
   type Store,
@@ -28,6 +29,7 @@ import { View } from "../view.ts";
 import { ClusterTransaction } from "./cluster-transaction.ts";
 import { runCollection } from "./collection.ts";
 import { readSafePoint } from "./safe-point.ts";
+import { keepServiceSafePoint, type ServiceSafePoint } from "./service-safe-point.ts";
 
 export interface ClusterStoreDeps extends TransactionDeps {
   readonly placement: Placement;
@@ -52,10 +54,11 @@ interface Lost {
   readonly on: Uint8Array | null;
 }
 
-export class ClusterStore implements Store {
+export class ClusterStore implements Store, LongSnapshots {
   readonly #env: Env;
   readonly #deps: ClusterStoreDeps;
   readonly #retryMutex: KeyedMutex;
+  readonly #safePoints = new Set<ServiceSafePoint>();
   #newestCommitTs: Timestamp = 0n;
   #inFlight = 0;
   #snapshotsOpen = 0;
@@ -94,22 +97,37 @@ export class ClusterStore implements Store {
     this.#checkOpen();
     const now = await this.#deps.timestamps.next();
     const ageMs = at === undefined ? 0 : await this.#ageOf(at, now);
+    // Versions are retained only this long, even if a snapshot still reads them.
+    const lifeMs = snapshotAgeMsMax - ageMs;
+    return this.#open({ readTs: at ?? now, isNewest: at === undefined }, lifeMs, null);
+  }
+
+  async longSnapshot(): Promise<Snapshot> {
+    this.#checkOpen();
+    const readTs = await this.#deps.timestamps.next();
+    const safePoint = await keepServiceSafePoint(this.#env, this.#deps, readTs);
+    if (this.#closing !== null) {
+      await safePoint.remove();
+      throw closed();
+    }
+    this.#safePoints.add(safePoint);
+    return this.#open({ readTs, isNewest: false }, Number.POSITIVE_INFINITY, safePoint);
+  }
+
+  #open(moment: ReadTimestamp, lifeMs: number, safePoint: ServiceSafePoint | null): Snapshot {
     const { clock } = this.#env;
     const options = { forMs: this.#deps.retryTimeoutMs };
-    const view = new View(this.#env, { ...this.#deps, options }, at ?? now);
-    const checkSafePoint = this.#watchSafePoint({
-      readTs: view.readTs,
-      isNewest: at === undefined,
-    });
+    const view = new View(this.#env, { ...this.#deps, options }, moment.readTs);
+    const checkSafePoint = this.#watchSafePoint(moment);
     this.#snapshotsOpen += 1;
     return new OpenSnapshot({
       clock,
       view: withLists(safePointView(withoutLockErrors(view), checkSafePoint)),
-      // Versions are retained only this long, even if a snapshot still reads them.
-      expiresMs: clock.monotonic() + snapshotAgeMsMax - ageMs,
+      expiresMs: clock.monotonic() + lifeMs,
       isClosed: () => this.#closing !== null,
       onRelease: () => {
         this.#snapshotsOpen -= 1;
+        void safePoint?.remove().then(() => this.#safePoints.delete(safePoint));
       },
     });
   }
@@ -214,6 +232,7 @@ export class ClusterStore implements Store {
       });
     }
     this.#isOver = true;
+    await Promise.all([...this.#safePoints].map((safePoint) => safePoint.remove()));
     await this.#deps.background.end();
   }
 
