@@ -10,8 +10,9 @@
 // `initialise` must have run on the store before the first request.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { BackupSource } from "@sampan/backup/source";
 import type { Env } from "@sampan/env";
-import type { Store } from "@sampan/kv/txn";
+import type { LongSnapshots, Store } from "@sampan/kv/txn";
 import { createManagement, type Management } from "./api-server.ts";
 import { createAuth } from "./auth/auth.ts";
 import type { BlobStore } from "./blobs/blobs.ts";
@@ -28,6 +29,7 @@ import {
   createPolicyViolationsFeature,
 } from "./features/artifacts/index.ts";
 import { createAuditFeature } from "./features/audit/index.ts";
+import { type BackupHost, createBackupFeature } from "./features/backup/index.ts";
 import { createConfigurationFeature } from "./features/configuration/index.ts";
 import { createGcFeature } from "./features/gc/index.ts";
 import { createImmutabilityFeature } from "./features/immutability/index.ts";
@@ -86,12 +88,14 @@ export {
 export { pathOf, takeOriginForm } from "./http/target.ts";
 
 export interface RegistryDeps {
-  readonly store: Store;
+  readonly store: Store & Partial<LongSnapshots>;
   readonly blobs: BlobStore;
   /** Opens the connections of replication. By default they use the network. */
   readonly connect?: Connect;
   /** Reports on the P2P network and the key-value store, for administrators. */
   readonly infrastructure?: Infrastructure | undefined;
+  /** Gives backups the files of the data directory. */
+  readonly backupHost?: BackupHost | undefined;
   /** The built-in provider of preheat policies. */
   readonly swarm?: PreheatSwarm | undefined;
 }
@@ -130,6 +134,8 @@ export interface Registry extends HttpHandler {
   readonly distribution: Distribution;
   /** Reads and writes a repository of this registry in process. */
   readonly localRepository: OpenLocalRepository;
+  /** Reads a backup in process. */
+  readonly backupSource: BackupSource;
   /** The operations of replication without HTTP, for tests and simulation. */
   readonly replication: Replication;
 }
@@ -147,6 +153,7 @@ export function createApiFeatures(
   given: StoreCheckDeps & {
     readonly localRepository?: OpenLocalRepository;
     readonly replication?: Feature;
+    readonly backup?: Feature;
     readonly infrastructure?: Infrastructure | undefined;
     readonly swarm?: PreheatSwarm | undefined;
   },
@@ -191,6 +198,7 @@ export function createApiFeatures(
     createUsersFeature(),
     createConfigurationFeature(),
     createGcFeature(env, deps, options),
+    given.backup ?? createBackupFeature(env, { ...deps, version: options.version }),
     createAuditFeature(env, deps),
   ];
   const preheat = createPreheatFeature(env, { ...deps, features }, options);
@@ -198,10 +206,19 @@ export function createApiFeatures(
 }
 
 export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
-  const { store, blobs } = deps;
+  const { store } = deps;
   const { version, externalUrl, uploadExpiryMs } = options;
   const auth = createAuth(env, { store }, { mode: options.auth === "none" ? "none" : "token" });
   const pulls = createPullsFeature(env, { store });
+  const backup = createBackupFeature(env, {
+    store,
+    blobs: deps.blobs,
+    host: deps.backupHost,
+    flush: () => pulls.counter.flush(),
+    version,
+  });
+  // Everything else deletes bytes through this store, which keeps those that a backup needs.
+  const { blobs } = backup;
   // The features supply the checks of /v2/, so they are created first. They hash only in jobs.
   const hash: StoreCheckDeps["hash"] = (body, algorithm) => services.hash(body, algorithm);
   const localRepository: OpenLocalRepository = (name, actor) =>
@@ -215,7 +232,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   );
   const { infrastructure, swarm } = deps;
   const featureDeps = { store, blobs, hash, localRepository, replication, infrastructure, swarm };
-  const features = [pulls, ...createApiFeatures(env, featureDeps, options)];
+  const features = [pulls, ...createApiFeatures(env, { ...featureDeps, backup }, options)];
   const checks = features.flatMap((feature) => feature.pullChecks ?? []);
   const proxyCache = createProxyCacheFeature(env, { store, blobs, auth, checks }, options);
   const services = createDistributionServices(
@@ -275,6 +292,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
 
   return {
     distribution,
+    backupSource: backup.source,
     replication: replication.replication,
     localRepository,
     handle,

@@ -74,6 +74,7 @@ export type LoginFailureReason = "wrong" | "disabled" | "expired" | "throttled" 
 export type ManagedResource =
   | "access-token"
   | "artifact-label"
+  | "backup"
   | "configuration"
   | "cve-allowlist"
   | "immutable-tag"

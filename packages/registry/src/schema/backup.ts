@@ -26,6 +26,8 @@ export const backupHoldSchema = {
     expires_in_seconds: { type: "integer" },
     /** The interval at which to renew it, which leaves time for several failed attempts. */
     renew_in_seconds: { type: "integer" },
+    /** `s3://BUCKET/PREFIX` if the registry's blobs are in S3. No backup may be written there. */
+    blob_location: { type: "string" },
   },
 } as const;
 export type ApiBackupHold = XStatic<typeof backupHoldSchema>;

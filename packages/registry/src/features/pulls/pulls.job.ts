@@ -2,7 +2,7 @@
 // crash loses the pulls of those seconds.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
@@ -20,6 +20,8 @@ export interface PulledBy {
 export interface PullCounter {
   /** Hot path. */
   note(repository: RepositoryName, digest: Digest, by: PulledBy | null): void;
+  /** Writes the pulls that were noted before the call. A failure is logged. */
+  flush(): Promise<void>;
   /** Runs until the signal is aborted, then writes the remaining pulls. */
   run(signal: AbortSignal): Promise<void>;
 }
@@ -58,7 +60,20 @@ export function createPullCounter(env: Env, { store }: { readonly store: Store }
     if (page.length > 0) await addPulls(store, page);
   }
 
+  const writes = new Mutex();
+  const flush = (): Promise<void> =>
+    writes.run(async () => {
+      try {
+        await write();
+        await log.write();
+      } catch (error) {
+        if (!(error instanceof IoError || error instanceof StoreError)) throw error;
+        env.log.warn("cannot update pull counts", { error: errorMessage(error) });
+      }
+    });
+
   return {
+    flush,
     note(repository, digest, by) {
       const actor = by?.actor ?? null;
       const tag = by?.tag ?? null;
@@ -81,13 +96,7 @@ export function createPullCounter(env: Env, { store }: { readonly store: Store }
     async run(signal) {
       while (!signal.aborted) {
         await sleepUnlessAborted(env.clock, writeMs, signal);
-        try {
-          await write();
-          await log.write();
-        } catch (error) {
-          if (!(error instanceof IoError || error instanceof StoreError)) throw error;
-          env.log.warn("cannot update pull counts", { error: errorMessage(error) });
-        }
+        await flush();
       }
     },
   };

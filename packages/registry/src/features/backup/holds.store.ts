@@ -1,0 +1,168 @@
+// The holds of running backups, and the deletions that wait for them.
+//
+// A backup commits its hold and then opens its snapshot. Whoever deletes bytes first commits the
+// removal of their record and then looks for holds. If the snapshot refers to the bytes, the removal
+// committed after the snapshot, so the deleter sees the hold. Neither side has to wait.
+//
+// A hold counts for as long as its record exists. An expired one is removed by a transaction that
+// conflicts with its renewal, so a successful renewal proves that the hold has never lapsed.
+
+import { type Env, err, ok, type Result } from "@sampan/env";
+import type { Key, Reader, Store, Timestamp, Transaction } from "@sampan/kv/txn";
+import type { BlobLocation } from "../../blobs/blobs.ts";
+import { checkBlobLocation } from "../../blobs/location.ts";
+import { createOutbox } from "../../events/outbox.ts";
+import { readFeatureKey } from "../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import {
+  deferredKey,
+  deferredRange,
+  holdKey,
+  holdsRange,
+  incarnationKey,
+} from "./backup-keys.store.ts";
+import { millisecondsOf, putMissingIds } from "./origin.store.ts";
+
+export const holdsMax = 16;
+export const holdLifeMs = 120_000;
+export const holdRenewMs = 15_000;
+
+const holdVersion = 1;
+
+interface HoldRecord {
+  /** The start timestamp of the transaction that created it, in decimal. */
+  readonly sinceTs: string;
+  /** By the store's clock, which all registries share. */
+  readonly expiresMs: number;
+}
+
+interface Hold extends HoldRecord {
+  readonly key: Key;
+}
+
+export const tooManyMessage =
+  `cannot start a backup: ${holdsMax} are running already; wait for one to end ` +
+  `(an interrupted one ends after ${holdLifeMs / 1000} s)`;
+
+/** Also writes the backup's entry in the audit log. */
+export function createHold(
+  env: Env,
+  store: Store,
+  { id, actor }: { readonly id: string; readonly actor: string },
+): Promise<Result<null, { readonly code: "too-many" } | CommitFailure>> {
+  const ids = { installation: env.random.uuid(), incarnation: env.random.uuid() };
+  return runTransaction<null, { readonly code: "too-many" }>(store, async (transaction) => {
+    // Creations queue on this key, so that together they cannot exceed the limit.
+    await transaction.lock([incarnationKey()], { hot: true });
+    if (await hasHold(transaction, id)) return ok(null);
+    if ((await listHolds(transaction)).length >= holdsMax) return err({ code: "too-many" });
+    await putMissingIds(transaction, ids);
+    putHold(transaction, id, String(transaction.startTs));
+    createOutbox(transaction, { actor, occurredMs: env.clock.now() }).add({
+      type: "managed",
+      resource: "backup",
+      operation: "create",
+      name: id,
+      project: null,
+    });
+    return ok(null);
+  });
+}
+
+export function renewHold(
+  store: Store,
+  id: string,
+): Promise<Result<null, { readonly code: "lapsed" } | CommitFailure>> {
+  return runTransaction<null, { readonly code: "lapsed" }>(store, async (transaction) => {
+    const value = await transaction.get(holdKey(id));
+    if (value === null) return err({ code: "lapsed" });
+    putHold(transaction, id, decodeJson<HoldRecord>(value, holdVersion).sinceTs);
+    return ok(null);
+  });
+}
+
+export function deleteHold(store: Store, id: string): Promise<Result<null, CommitFailure>> {
+  return deleteKeys(store, [holdKey(id)]);
+}
+
+export async function hasHold(reader: Reader, id: string): Promise<boolean> {
+  return (await reader.get(holdKey(id))) !== null;
+}
+
+export function lapsedMessage(id: string): string {
+  return (
+    `backup ${id} is no longer running: it was ended, or its hold was not renewed for ` +
+    `${holdLifeMs / 1000} s, so its blobs may have been deleted; run the backup again`
+  );
+}
+
+function putHold(transaction: Transaction, id: string, sinceTs: string): void {
+  const expiresMs = millisecondsOf(transaction.startTs) + holdLifeMs;
+  transaction.put(holdKey(id), encodeJson(holdVersion, { sinceTs, expiresMs }));
+}
+
+export async function listHolds(reader: Reader): Promise<Hold[]> {
+  const entries = await reader.scan(holdsRange(), { limit: holdsMax });
+  return entries.map(({ key, value }) => ({ key, ...decodeJson<HoldRecord>(value, holdVersion) }));
+}
+
+export async function listExpiredHolds(reader: Reader): Promise<Hold[]> {
+  const holds = await listHolds(reader);
+  return holds.filter(({ expiresMs }) => expiresMs < millisecondsOf(reader.startTs));
+}
+
+/** Returns the number of holds that were deleted. */
+export function deleteExpiredHolds(store: Store): Promise<Result<number, CommitFailure>> {
+  return runTransaction<number, never>(store, async (transaction) => {
+    const expired = await listExpiredHolds(transaction);
+    for (const { key } of expired) transaction.delete(key);
+    return ok(expired.length);
+  });
+}
+
+/** Queues the deletion of bytes whose records are already gone. */
+export function deferDeletions(
+  store: Store,
+  locations: readonly BlobLocation[],
+): Promise<Result<null, CommitFailure>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    for (const location of locations) {
+      transaction.put(deferredKey(transaction.startTs, location), new Uint8Array());
+    }
+    return ok(null);
+  });
+}
+
+export interface DueDeletion {
+  readonly key: Key;
+  readonly location: BlobLocation;
+}
+
+/**
+ * Lists the deletions that were deferred before the oldest hold was taken. No running backup refers
+ * to their bytes, so backups that overlap without a gap do not stop deletions for good.
+ */
+export async function listDueDeletions(reader: Reader, limit: number): Promise<DueDeletion[]> {
+  let oldestTs: Timestamp | null = null;
+  for (const hold of await listHolds(reader)) {
+    const sinceTs = BigInt(hold.sinceTs);
+    if (oldestTs === null || sinceTs < oldestTs) oldestTs = sinceTs;
+  }
+  const entries = await reader.scan(deferredRange(oldestTs), { limit, keysOnly: true });
+  return entries.map(({ key }) => {
+    const segments = readFeatureKey(key);
+    segments.u64();
+    return { key, location: checkBlobLocation(segments.text()) };
+  });
+}
+
+export function deleteKeys(
+  store: Store,
+  keys: readonly Key[],
+): Promise<Result<null, CommitFailure>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    for (const key of keys) transaction.delete(key);
+    return ok(null);
+  });
+}

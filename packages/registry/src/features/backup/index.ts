@@ -1,0 +1,37 @@
+// The registry as the source of a backup: over HTTP, and in process for the schedule.
+
+import type { Readable } from "node:stream";
+import type { BackupSource } from "@sampan/backup/source";
+import type { Env } from "@sampan/env";
+import type { BlobStore } from "../../blobs/blobs.ts";
+import type { Feature } from "../../management/feature.ts";
+import { withDeps } from "../../management/route.ts";
+import { backupRoutes } from "./backup.api.ts";
+import { deferringBlobs, runDeferredDeletions } from "./deferred-deletions.job.ts";
+import type { BackupDeps } from "./reading.job.ts";
+
+export type { BackupHost } from "./reading.job.ts";
+
+export interface BackupFeature extends Feature {
+  readonly source: BackupSource;
+  /** The blob store that the rest of the registry must use. */
+  readonly blobs: BlobStore;
+}
+
+export function createBackupFeature(env: Env, deps: BackupDeps): BackupFeature {
+  const streams = new Set<Readable>();
+  return {
+    routes: withDeps({ ...deps, streams }, backupRoutes),
+    loops: [{ run: (signal) => runDeferredDeletions(env, deps, signal) }],
+    endStreams() {
+      for (const stream of streams) stream.destroy();
+    },
+    source: {
+      async open(signal) {
+        const { openSession } = await import("./source.job.ts");
+        return openSession(env, deps, signal);
+      },
+    },
+    blobs: deferringBlobs(env, deps),
+  };
+}

@@ -1,0 +1,196 @@
+// Reads the records, files and blobs of a backup whose hold exists.
+
+import type { BlobItem, FileItem, Item } from "@sampan/backup/source";
+import { type Env, IoError } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
+import type { Entry, LongSnapshots, Reader, Store } from "@sampan/kv/txn";
+import { parseDigest } from "@sampan/oci/model";
+import { revalidateMs } from "../../auth/revalidation.ts";
+import type { BlobStore } from "../../blobs/blobs.ts";
+import { streamBlobBody } from "../../blobs/body-stream.ts";
+import { parseBlobLocation } from "../../blobs/location.ts";
+import { decodeBlob } from "../../content/blob-records.ts";
+import { decodeContent } from "../../content/content.ts";
+import { locateBlobs, readContents } from "../../content/contents.ts";
+import { keyAfter, keyPrefixes, readKey, under } from "../../meta/keys.ts";
+import { isStoreFailure } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import type { ApiBackupOrigin } from "../../schema/index.ts";
+import { readConfiguration } from "../configuration/configuration.store.ts";
+import { formatVersion } from "../system/installation.store.ts";
+import { isBackedUp } from "./backup-keys.store.ts";
+import { hasHold, holdRenewMs, lapsedMessage } from "./holds.store.ts";
+import { millisecondsOf, readIds } from "./origin.store.ts";
+
+/** What only the server knows. */
+export interface BackupHost {
+  /** Returns the files of the data directory that belong in a backup. */
+  readFiles(): Promise<readonly FileItem[]>;
+  /** `s3://BUCKET/PREFIX`, or null if the blobs are files. */
+  readonly blobLocation: string | null;
+}
+
+export interface BackupDeps {
+  /** Without long snapshots, the records must be read within the life of an ordinary one. */
+  readonly store: Store & Partial<LongSnapshots>;
+  readonly blobs: BlobStore;
+  readonly host?: BackupHost | undefined;
+  /** Writes what this process has buffered in memory. */
+  readonly flush?: () => Promise<void>;
+  readonly version: string;
+}
+
+export interface Reading {
+  readonly origin: ApiBackupOrigin;
+  /** May be called once. Closes the reading when it ends. */
+  items(): AsyncGenerator<Item[]>;
+  /** Releases the snapshot. Idempotent. */
+  close(): void;
+}
+
+/** A page is halved or doubled to stay near `pageBytes`, because some records are large. */
+const pageRecordsFirst = 64;
+const pageRecordsMax = 512;
+const pageBytes = 1024 * 1024;
+
+/** Fixes the backup's point in time. Throws `IoError` with the code `lapsed` without the hold. */
+export async function openReading(env: Env, deps: BackupDeps, id: string): Promise<Reading> {
+  const { store } = deps;
+  await awaitLastWrites(env, store);
+  await deps.flush?.();
+  const files = [...((await deps.host?.readFiles()) ?? [])];
+  const snapshot = await (store.longSnapshot?.() ?? store.snapshot());
+  const closed = new AbortController();
+  let hasLapsed = false;
+
+  function close(): void {
+    closed.abort();
+    snapshot.release();
+  }
+
+  /** A reader that has stalled or gone must not retain old versions for longer than its hold. */
+  async function closeAfterHold(): Promise<void> {
+    while (await sleepUnlessAborted(env.clock, holdRenewMs, closed.signal)) {
+      try {
+        hasLapsed = !(await withSnapshot(store, (reader) => hasHold(reader, id)));
+        if (hasLapsed) close();
+      } catch (error) {
+        if (!isStoreFailure(error)) close();
+      }
+    }
+  }
+
+  async function* items(): AsyncGenerator<Item[]> {
+    try {
+      if (files.length > 0) yield files;
+      yield* readRecords(env, snapshot, deps.blobs);
+      await withSnapshot(store, (reader) => checkHold(reader, id));
+    } catch (error) {
+      throw hasLapsed ? lapsed(id) : error;
+    } finally {
+      close();
+    }
+  }
+
+  try {
+    await checkHold(snapshot, id);
+    const origin: ApiBackupOrigin = {
+      kind: "registry",
+      ...(await readIds(snapshot)),
+      version: deps.version,
+      recordFormat: formatVersion,
+      timestamp: String(snapshot.startTs),
+      timeMs: millisecondsOf(snapshot.startTs),
+    };
+    void closeAfterHold();
+    return { origin, items, close };
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+/**
+ * A backup of a read-only registry may be its last. The mode may have just been turned on, so this
+ * waits until every registry has noticed it and the transactions that began before have ended.
+ */
+async function awaitLastWrites(env: Env, store: Store): Promise<void> {
+  if (!(await withSnapshot(store, readConfiguration)).read_only) return;
+  await env.clock.sleep(revalidateMs);
+  await store.outlive();
+}
+
+async function* readRecords(env: Env, snapshot: Reader, blobs: BlobStore): AsyncGenerator<Item[]> {
+  let range = under("S");
+  for (let limit = pageRecordsFirst; ; ) {
+    const entries = await snapshot.scan(range, { limit });
+    const items: Item[] = [];
+    for (const entry of entries.filter(isBackedUp)) {
+      items.push({ type: "record", key: entry.key, value: entry.value });
+      const blob = await blobOf(entry, blobs);
+      if (blob !== null) items.push(blob);
+    }
+    if (items.length > 0) yield items;
+    const last = entries.at(-1);
+    if (last === undefined || entries.length < limit) return;
+    range = { start: keyAfter(last.key), end: range.end };
+    const bytes = entries.reduce((sum, { value }) => sum + value.byteLength, 0);
+    limit = bytes > pageBytes ? Math.ceil(limit / 2) : Math.min(limit * 2, pageRecordsMax);
+    // Yield to requests between two pages.
+    await env.clock.sleep(0);
+  }
+}
+
+/** Condemned content is included, because a push can still revive it. */
+async function blobOf({ key, value }: Entry, blobs: BlobStore): Promise<BlobItem | null> {
+  const prefix = String.fromCharCode(...key.subarray(0, 2));
+  if (prefix === keyPrefixes.blob) {
+    const { bytes, location } = decodeBlob(value);
+    return { type: "blob", digest: readKey(key).digest(), bytes, location };
+  }
+  if (prefix !== keyPrefixes.content) return null;
+  const { content } = decodeContent(value);
+  if (content.type === "inline") return null;
+  // A manifest's record has no size. If its bytes are lost, reading them reports that.
+  const bytes = (await blobs.stat(content.location))?.bytes ?? 0;
+  return { type: "blob", digest: readKey(key).digest(), bytes, location: content.location };
+}
+
+/**
+ * Throws `IoError` with the code `lapsed` or `not-found`. If a push has replaced the listed copy,
+ * this reads the new one, since the old one may be damaged.
+ */
+export async function readHeldBlob(
+  { store, blobs }: BackupDeps,
+  id: string,
+  blob: Omit<BlobItem, "type">,
+): Promise<AsyncIterable<Uint8Array>> {
+  const digest = parseDigest(blob.digest);
+  const current = await withSnapshot(store, async (reader) => {
+    await checkHold(reader, id);
+    if (!digest.ok) return [];
+    const [stored] = await locateBlobs(reader, [digest.value]);
+    const [content] = await readContents(reader, [digest.value]);
+    return [stored?.location, content?.type === "location" ? content.location : null];
+  });
+  for (const location of new Set([...current, parseBlobLocation(blob.location)])) {
+    if (location === null || location === undefined) continue;
+    if ((await blobs.stat(location))?.bytes !== blob.bytes) continue;
+    return streamBlobBody(blobs.body(location, { start: 0, end: blob.bytes }));
+  }
+  // A hold that lapsed just now must not be reported as lost data.
+  await withSnapshot(store, (reader) => checkHold(reader, id));
+  throw new IoError(
+    "not-found",
+    `blob ${blob.digest} is missing from the blob store or has the wrong size; ` +
+      "run sampan store check, then push it again or delete its images",
+  );
+}
+
+async function checkHold(reader: Reader, id: string): Promise<void> {
+  if (!(await hasHold(reader, id))) throw lapsed(id);
+}
+
+function lapsed(id: string): IoError {
+  return new IoError("lapsed", lapsedMessage(id));
+}

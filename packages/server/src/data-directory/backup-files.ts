@@ -1,0 +1,33 @@
+// Reads the files of a data directory that belong in a backup: the P2P cluster's keys and its
+// eviction list. Everything else there is a cache or says where this installation keeps its data.
+
+import { readdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { FileItem } from "@sampan/backup/source";
+import { errorCode, errorMessage, IoError } from "@sampan/env";
+import type { DataDirectory } from "./data-directory.ts";
+
+/** Excludes the temporary files of a write in progress. */
+const namePattern = /^[\w-]+\.(?:key|crt|evicted)$/;
+
+export async function readBackupFiles({
+  cluster,
+}: Pick<DataDirectory, "cluster">): Promise<FileItem[]> {
+  const files: FileItem[] = [];
+  try {
+    const names = (await readdir(cluster).catch(unlessMissing)) ?? [];
+    for (const name of names.filter((each) => namePattern.test(each)).sort()) {
+      const content = await readFile(join(cluster, name)).catch(unlessMissing);
+      if (content !== null) files.push({ type: "file", path: `cluster/${name}`, content });
+    }
+  } catch (error) {
+    throw new IoError("io", `cannot back up the keys in ${cluster}: ${errorMessage(error)}`, error);
+  }
+  return files;
+}
+
+/** A registry without a supernode has no keys, and an eviction can be undone at any time. */
+function unlessMissing(error: unknown): null {
+  if (errorCode(error) === "ENOENT") return null;
+  throw error;
+}
