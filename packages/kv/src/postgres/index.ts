@@ -1,14 +1,29 @@
 // The transaction interface on PostgreSQL 13 or later.
 
-import { type Env, IoError } from "@sampan/env";
+import type { Env } from "@sampan/env";
+import { resolveSettings } from "./connection-settings.ts";
+import { Database } from "./database.ts";
+import { openSchema } from "./schema.ts";
+import { createPostgresStore } from "./store.ts";
 import type { PostgresOptions, PostgresStore } from "./types.ts";
 
 export type { PostgresOptions, PostgresStore, PostgresStoreStats } from "./types.ts";
 
-/** Connects, and creates the schema if it is missing. Fails with an `IoError`. */
+/**
+ * Connects, and creates the schema if it is missing. Fails with an `IoError`: `unavailable`, which
+ * is worth a retry, or `invalid`, `denied`, `read-only`, `disk-full` or `incompatible`.
+ */
 export async function openPostgresStore(
-  _env: Env,
-  _options: PostgresOptions,
+  env: Env,
+  options: PostgresOptions,
 ): Promise<PostgresStore> {
-  throw new IoError("unsupported", "the PostgreSQL store is not implemented yet");
+  const { connectionsMax = 10, timeoutMs = 10_000 } = options;
+  const settings = resolveSettings(options);
+  const database = new Database(env, settings, { connectionsMax, timeoutMs });
+  try {
+    return createPostgresStore(env, database, await openSchema(database, settings.schema));
+  } catch (error) {
+    database.close();
+    throw error;
+  }
 }

@@ -26,6 +26,11 @@ export interface PostgresStoreStats {
 export interface PostgresStore extends Store, LongSnapshots {
   /** A UUID that was created with the schema. A copy of the database has the same one. */
   readonly id: string;
+  /**
+   * Tells copies apart. It stays the same after a failover to a physical replica, and changes with
+   * a dump and restore, `pg_upgrade` or `CREATE DATABASE … TEMPLATE`.
+   */
+  readonly fingerprint: string;
   /** `postgres://HOST:PORT/DATABASE?schema=NAME`, without credentials, for messages. */
   readonly address: string;
   /** Runs MVCC garbage collection until the signal is aborted. */
