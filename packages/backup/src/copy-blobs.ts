@@ -1,0 +1,99 @@
+// Copies the blobs that a destination lacks, or that a verification found damaged there.
+
+import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
+import { checkBlob, forEachBlob } from "./blobs.ts";
+import type { Destination } from "./destinations/destination.ts";
+import { blobPath, damagePath } from "./layout.ts";
+import { missingBlobsMax } from "./manifest.ts";
+import type { Meter } from "./progress.ts";
+import type { BackupSession, BlobItem } from "./source.ts";
+
+/** At most four large blobs are copied at once, or more small ones. */
+const blobWeightMax = 8 * 1024 * 1024;
+const weightInFlightMax = 4 * blobWeightMax;
+/** Later backups repair the rest. */
+const repairsMax = 100_000;
+
+export interface CopyDeps {
+  readonly session: BackupSession;
+  readonly destination: Destination;
+  readonly meter: Meter;
+}
+
+/** Makes the copies durable. Returns the digests that the source has lost, each with the cause. */
+export async function copyBlobs(
+  { session, destination, meter }: CopyDeps,
+  blobs: AsyncGenerator<BlobItem>,
+  signal: AbortSignal,
+): Promise<Map<string, string>> {
+  const { counts } = meter;
+  const damaged = new Set<string>();
+  for await (const path of destination.list("damaged/")) {
+    if (damaged.add(path).size === repairsMax) break;
+  }
+  const repaired: string[] = [];
+  const lost = new Map<string, string>();
+  const inFlight = new Map<string, Promise<void>>();
+  const weights = new Semaphore(weightInFlightMax);
+
+  async function* read(blob: BlobItem, stopped: AbortSignal): AsyncGenerator<Uint8Array> {
+    let bytes = 0;
+    try {
+      stopped.throwIfAborted();
+      const fail = (problem: string) => Promise.reject(new IoError("corrupt", `it ${problem}`));
+      for await (const piece of checkBlob(blob, await session.readBlob(blob), fail)) {
+        stopped.throwIfAborted();
+        bytes += piece.byteLength;
+        counts.doneBytes += piece.byteLength;
+        meter.report("blobs");
+        yield piece;
+      }
+    } catch (error) {
+      stopped.throwIfAborted();
+      const code = errorCode(error) ?? "io";
+      if (code === "not-found") throw new IoError("blob-lost", "it is missing", error);
+      if (code === "corrupt") throw new IoError("blob-lost", errorMessage(error), error);
+      const message = `cannot read blob ${blob.digest} from the source: ${errorMessage(error)}`;
+      throw new IoError(code, message, error);
+    } finally {
+      counts.doneBytes -= bytes;
+    }
+  }
+
+  async function copy(blob: BlobItem, stopped: AbortSignal): Promise<void> {
+    const { digest, bytes } = blob;
+    const path = blobPath(digest);
+    if (!damaged.has(damagePath(digest)) && (await destination.size(path)) === bytes) return;
+    try {
+      await weights.run(Math.min(bytes, blobWeightMax), () =>
+        destination.write(path, { bytes, stream: read(blob, stopped) }),
+      );
+    } catch (error) {
+      if (errorCode(error) !== "blob-lost") throw error;
+      if (lost.set(digest, errorMessage(error)).size <= missingBlobsMax) return;
+      const problem = `the source has lost more than ${missingBlobsMax} blobs, such as ${digest}`;
+      throw new IoError("missing-blobs", `${problem}; check that its blob storage is available`);
+    }
+    // Another location of the same content may have failed earlier.
+    lost.delete(digest);
+    if (damaged.delete(damagePath(digest))) repaired.push(damagePath(digest));
+    counts.copiedBlobs += 1;
+    counts.copiedBytes += bytes;
+  }
+
+  async function copyInTurn(blob: BlobItem, stopped: AbortSignal): Promise<void> {
+    while (inFlight.has(blob.digest)) await inFlight.get(blob.digest);
+    const copying = copy(blob, stopped).finally(() => inFlight.delete(blob.digest));
+    inFlight.set(blob.digest, copying);
+    await copying;
+    counts.doneBlobs += 1;
+    counts.doneBytes += blob.bytes;
+    meter.report("blobs");
+  }
+
+  await forEachBlob(blobs, copyInTurn, signal);
+  await destination.sync();
+  for (const path of repaired) await destination.remove(path);
+  return lost;
+}

@@ -1,0 +1,184 @@
+// Writes a backup: the items first, which frees the source's snapshot early, then the blobs that
+// the destination lacks, and the manifest once all of that is durable.
+
+import { assert, type Env, errorMessage, IoError } from "@sampan/env";
+import { blobsIn } from "./blobs.ts";
+import { listFolders } from "./catalog.ts";
+import { chunkTargetBytes, createChunkWriter, readSeries, type Series } from "./chunks.ts";
+import { copyBlobs } from "./copy-blobs.ts";
+import type { Destination } from "./destinations/destination.ts";
+import { deriveKeys, encryptionScheme, saltBytes } from "./encryption.ts";
+import { manifestPath, newBackupId, readOwner, writeOwner } from "./layout.ts";
+import { acquireLock, type Lock } from "./locks.ts";
+import { type BackupInfo, describe, encodeManifest, type Manifest } from "./manifest.ts";
+import { createMeter, type Meter, type OnProgress } from "./progress.ts";
+import { pruneBackups, removeFolder } from "./prune.ts";
+import type { BackupSession, BackupSource, Origin } from "./source.ts";
+
+const namedBlobsMax = 5;
+
+export interface CreateOptions {
+  /** Encrypts the records and files, and signs the manifest. */
+  readonly passphrase?: string | null | undefined;
+  /** After a success, deletes all but this many backups. At least 1. By default all are kept. */
+  readonly keep?: number | null | undefined;
+  /** Finishes without the blobs that the source has lost, and lists them in the manifest. */
+  readonly allowMissingBlobs?: boolean | undefined;
+  readonly onProgress?: OnProgress | undefined;
+  /** A smaller size for chunks than the default. */
+  readonly chunkBytes?: number;
+}
+
+export interface CreateResult {
+  readonly backup: BackupInfo;
+  readonly copiedBlobs: number;
+  readonly copiedBytes: number;
+  /** The IDs of the backups that `keep` removed. */
+  readonly deleted: readonly string[];
+  /** Why old backups or blobs were not removed. The new backup is complete regardless. */
+  readonly warnings: readonly string[];
+}
+
+/** Throws `IoError`, or the signal's reason. A later call skips the blobs that this one copied. */
+export async function createBackup(
+  env: Env,
+  deps: { readonly source: BackupSource; readonly destination: Destination },
+  options: CreateOptions,
+  signal: AbortSignal,
+): Promise<CreateResult> {
+  const { source, destination } = deps;
+  const keep = options.keep ?? null;
+  assert(keep === null || keep >= 1, "at least one backup is kept");
+  const meter = createMeter(options.onProgress);
+  // Not even a lock may be written into a directory that has another purpose.
+  await readOwner(destination);
+  const onWait = (): void => meter.report("waiting");
+  const lock = await acquireLock(env, destination, { mode: "create", onWait }, signal);
+  let backup: BackupInfo;
+  let hadLeftovers: boolean;
+  try {
+    const session = await source.open(signal);
+    try {
+      const folders = await listFolders(destination);
+      const hasBackups = folders.some(({ hasManifest }) => hasManifest);
+      await claim(destination, session.origin, hasBackups);
+      const leftovers = folders.filter(({ hasManifest }) => !hasManifest);
+      hadLeftovers = leftovers.length > 0;
+      await lock.confirm();
+      await destination.removePartialWrites();
+      for (const { id } of leftovers) await removeFolder(destination, id);
+      const latest = folders.at(-1)?.id ?? null;
+      const id = newBackupId(session.origin.timeMs, latest, env.random.bytes(2));
+      backup = await write(env, { session, destination, lock, meter }, { ...options, id }, signal);
+    } finally {
+      // The source's hold expires by itself, so this failure must not hide the outcome.
+      await session.close().catch((error: unknown) => {
+        env.log.warn("cannot close the source of a backup", { error: errorMessage(error) });
+      });
+    }
+  } finally {
+    await lock.release();
+  }
+
+  const { copiedBlobs, copiedBytes } = meter.counts;
+  const result = { backup, copiedBlobs, copiedBytes, deleted: [], warnings: [] };
+  if (keep === null && !hadLeftovers) return result;
+  meter.report("pruning");
+  try {
+    const { deleted, warnings } = await pruneBackups(env, destination, keep, signal);
+    return { ...result, deleted, warnings };
+  } catch (error) {
+    if (!(error instanceof IoError) && !signal.aborted) throw error;
+    return { ...result, warnings: [`cannot remove old backups: ${errorMessage(error)}`] };
+  }
+}
+
+async function claim(destination: Destination, origin: Origin, hasBackups: boolean): Promise<void> {
+  const owner = await readOwner(destination);
+  if (owner?.kind === origin.kind && owner.installation === origin.installation) return;
+  if (owner !== null && hasBackups) {
+    const found = `it holds the backups of another installation (${owner.installation})`;
+    const remedy = "choose another directory or prefix";
+    throw new IoError("refused", `cannot back up to ${destination.name}: ${found}; ${remedy}`);
+  }
+  await writeOwner(destination, origin);
+}
+
+interface WriteDeps {
+  readonly session: BackupSession;
+  readonly destination: Destination;
+  readonly lock: Lock;
+  readonly meter: Meter;
+}
+
+async function write(
+  env: Env,
+  { session, destination, lock, meter }: WriteDeps,
+  options: CreateOptions & { readonly id: string },
+  signal: AbortSignal,
+): Promise<BackupInfo> {
+  const { id, passphrase = null } = options;
+  const { counts } = meter;
+  const salt = Buffer.from(env.random.bytes(saltBytes));
+  const keys = passphrase === null ? null : await deriveKeys(passphrase, salt);
+  const chunkBytes = Math.min(options.chunkBytes ?? chunkTargetBytes, chunkTargetBytes);
+  // The list of blobs stays readable, so that pruning needs no passphrase.
+  const blobSeries: Series = { destination, id, kind: "blobs", keys: null };
+  const blobWriter = createChunkWriter(blobSeries, chunkBytes);
+  const recordWriter = createChunkWriter({ destination, id, kind: "records", keys }, chunkBytes);
+  let files = 0;
+  meter.report("records");
+  for await (const batch of session.items()) {
+    signal.throwIfAborted();
+    for (const item of batch) {
+      await (item.type === "blob" ? blobWriter : recordWriter).add(item);
+      if (item.type === "record") counts.records += 1;
+      if (item.type === "file") files += 1;
+      if (item.type === "blob") {
+        counts.blobs += 1;
+        counts.blobBytes += item.bytes;
+      }
+    }
+    meter.report("records");
+  }
+  const recordChunks = await recordWriter.finish();
+  const blobChunks = await blobWriter.finish();
+
+  meter.report("blobs");
+  const blobs = blobsIn(readSeries(blobSeries, blobChunks));
+  const lost = await copyBlobs({ session, destination, meter }, blobs, signal);
+  if (lost.size > 0 && options.allowMissingBlobs !== true) throw lostBlobsError(lost);
+
+  const manifest: Manifest = {
+    id,
+    origin: session.origin,
+    records: counts.records,
+    files,
+    blobs: counts.blobs,
+    blobBytes: counts.blobBytes,
+    missingBlobs: [...lost.keys()].sort(),
+    encryption: keys && { scheme: encryptionScheme, salt: salt.toString("hex"), check: keys.check },
+    recordChunks,
+    blobChunks,
+  };
+  await lock.confirm();
+  await destination.write(manifestPath(id), encodeManifest(manifest, keys));
+  await destination.sync();
+  try {
+    await lock.confirm();
+  } catch (error) {
+    // The process that took the lock over may have removed chunks or blobs.
+    await destination.remove(manifestPath(id));
+    throw error;
+  }
+  return describe(manifest);
+}
+
+function lostBlobsError(lost: ReadonlyMap<string, string>): IoError {
+  const named = [...lost].slice(0, namedBlobsMax).map(([digest, why]) => `${digest} (${why})`);
+  const more = lost.size > named.length ? ` and ${lost.size - named.length} more` : "";
+  const what = `${lost.size === 1 ? "blob" : "blobs"} ${named.join(", ")}${more}`;
+  const remedy = "push the affected images again or delete them, or allow missing blobs";
+  const message = `cannot finish the backup: the source cannot supply ${what}; ${remedy}`;
+  return new IoError("missing-blobs", message);
+}

@@ -1,0 +1,17 @@
+// The package's entry point. Functions throw `IoError` with a complete message. Its code is
+// `not-found`, `corrupt`, `locked`, `disk-full`, `newer-format`, `passphrase`, `refused`,
+// `missing-blobs`, or that of a failure of the source or the destination.
+
+export { type ListedBackup, listBackups } from "./catalog.ts";
+export { type CreateOptions, type CreateResult, createBackup } from "./create.ts";
+export type { Destination } from "./destinations/destination.ts";
+export {
+  type DestinationOptions,
+  openDestination,
+  type S3DestinationOptions,
+} from "./destinations/open.ts";
+export type { BackupInfo } from "./manifest.ts";
+export type { Progress } from "./progress.ts";
+export { type DeleteResult, deleteBackup } from "./prune.ts";
+export { type BackupReader, type OpenOptions, openBackup } from "./reader.ts";
+export { type VerifyOptions, type VerifyResult, verifyBackup } from "./verify.ts";

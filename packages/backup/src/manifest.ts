@@ -1,0 +1,159 @@
+// A backup's manifest: one line of JSON that describes the backup, and one with that line's hash
+// and signature. A backup exists once its manifest does.
+
+import { timingSafeEqual } from "node:crypto";
+import { IoError } from "@sampan/env";
+import { computeDigest, parseDigest } from "@sampan/oci/model";
+import { type Chunk, chunkBytesMax, chunksMax } from "./chunks.ts";
+import { type Destination, readWhole } from "./destinations/destination.ts";
+import { deriveKeys, encryptionScheme, type Keys } from "./encryption.ts";
+import {
+  type Fields,
+  fieldsOf,
+  formatName,
+  formatVersion,
+  manifestPath,
+  parseObject,
+  refuseNewer,
+} from "./layout.ts";
+import type { Origin } from "./source.ts";
+
+const manifestBytesMax = 32 * 1024 * 1024;
+export const missingBlobsMax = 10_000;
+
+export interface Contents {
+  readonly id: string;
+  readonly origin: Origin;
+  readonly records: number;
+  readonly files: number;
+  /** Blobs with the same digest count separately, here and in `blobBytes`. */
+  readonly blobs: number;
+  readonly blobBytes: number;
+  /** The digests of listed blobs that the source had lost, and that the backup therefore lacks. */
+  readonly missingBlobs: readonly string[];
+}
+
+export interface BackupInfo extends Contents {
+  readonly encrypted: boolean;
+  /** The stored size of everything but the blobs. */
+  readonly metadataBytes: number;
+}
+
+export interface Manifest extends Contents {
+  readonly encryption: Encryption | null;
+  readonly recordChunks: readonly Chunk[];
+  readonly blobChunks: readonly Chunk[];
+}
+
+interface Encryption {
+  readonly scheme: string;
+  readonly salt: string;
+  readonly check: string;
+}
+
+export interface StoredManifest {
+  readonly manifest: Manifest;
+  /** Derives the keys and checks the manifest's signature. Returns null if it is not encrypted. */
+  unlock(passphrase: string): Promise<Keys | null>;
+}
+
+export function encodeManifest(manifest: Manifest, keys: Keys | null): Buffer {
+  const fields = { format: formatName, version: formatVersion, ...manifest };
+  const body = Buffer.from(`${JSON.stringify(fields)}\n`);
+  const seal = { digest: computeDigest(body), hmac: keys?.sign(body) ?? null };
+  return Buffer.concat([body, Buffer.from(`${JSON.stringify(seal)}\n`)]);
+}
+
+/** Returns null if there is none. Throws `corrupt` or `newer-format`. */
+export async function readManifest(
+  destination: Destination,
+  id: string,
+): Promise<StoredManifest | null> {
+  const bytes = await readWhole(destination, manifestPath(id), manifestBytesMax);
+  if (bytes === null) return null;
+  const what = `backup ${id} in ${destination.name}`;
+  const damaged = (problem: string): IoError =>
+    new IoError("corrupt", `the manifest of ${what} ${problem}; use another backup`);
+  const body = bytes.subarray(0, bytes.indexOf("\n") + 1);
+  const { digest, hmac } = parseObject(bytes.subarray(body.length));
+  const fields = parseObject(body);
+  // A newer format may seal its manifest differently, so the version comes first.
+  refuseNewer(what, fields["version"]);
+  if (digest !== computeDigest(body)) throw damaged("is truncated or altered");
+  if (!isManifest(fields)) throw damaged("is malformed");
+  if (fields.id !== id) throw damaged(`belongs to backup ${JSON.stringify(fields.id)}`);
+
+  async function unlock(encryption: Encryption, passphrase: string): Promise<Keys> {
+    const keys = await deriveKeys(passphrase, Buffer.from(encryption.salt, "hex"));
+    if (keys.check !== encryption.check) {
+      throw new IoError("passphrase", `cannot decrypt ${what}: the passphrase is wrong`);
+    }
+    const expected = Buffer.from(keys.sign(body));
+    const found = Buffer.from(typeof hmac === "string" ? hmac : "");
+    if (found.length !== expected.length || !timingSafeEqual(found, expected)) {
+      throw damaged("was altered after it was signed");
+    }
+    return keys;
+  }
+  const { encryption } = fields;
+  return {
+    manifest: fields,
+    unlock: async (passphrase) => (encryption === null ? null : unlock(encryption, passphrase)),
+  };
+}
+
+export function describe(manifest: Manifest): BackupInfo {
+  const { id, origin, records, files, blobs, blobBytes, missingBlobs } = manifest;
+  const chunks = [...manifest.recordChunks, ...manifest.blobChunks];
+  const metadataBytes = chunks.reduce((sum, { bytes }) => sum + bytes, 0);
+  const encrypted = manifest.encryption !== null;
+  return { id, origin, encrypted, records, files, blobs, blobBytes, metadataBytes, missingBlobs };
+}
+
+function isManifest(fields: Fields): fields is Fields & Manifest {
+  const { format, version, id, records, files, blobs, blobBytes, encryption } = fields;
+  return (
+    format === formatName &&
+    version === formatVersion &&
+    typeof id === "string" &&
+    isOrigin(fields["origin"]) &&
+    [records, files, blobs, blobBytes].every(isCount) &&
+    (encryption === null || isEncryption(encryption)) &&
+    isListOf(fields["missingBlobs"], missingBlobsMax, isDigest) &&
+    isListOf(fields["recordChunks"], chunksMax, isChunk) &&
+    isListOf(fields["blobChunks"], chunksMax, isChunk)
+  );
+}
+
+function isOrigin(value: unknown): boolean {
+  const { kind, installation, version, timestamp, recordFormat, timeMs } = fieldsOf(value);
+  return (
+    (kind === "registry" || kind === "kv") &&
+    [installation, version, timestamp].every((text) => typeof text === "string") &&
+    isCount(recordFormat) &&
+    typeof timeMs === "number" &&
+    !Number.isNaN(new Date(timeMs).getTime())
+  );
+}
+
+function isEncryption(value: unknown): boolean {
+  const { scheme, salt, check } = fieldsOf(value);
+  return scheme === encryptionScheme && typeof salt === "string" && typeof check === "string";
+}
+
+function isChunk(value: unknown): boolean {
+  const { bytes, digest } = fieldsOf(value);
+  return isCount(bytes) && bytes <= chunkBytesMax && isDigest(digest);
+}
+
+function isDigest(value: unknown): boolean {
+  return typeof value === "string" && parseDigest(value).ok;
+}
+
+function isCount(value: unknown): value is number {
+  return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
+}
+
+function isListOf(value: unknown, lengthMax: number, is: (item: unknown) => boolean): boolean {
+  return Array.isArray(value) && value.length <= lengthMax && value.every(is);
+}

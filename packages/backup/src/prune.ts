@@ -1,0 +1,137 @@
+// Deletes backups, and the blobs that no remaining backup lists.
+//
+// Manifests go first, so that no backup looks complete without its blobs. Chunks go last, so that an
+// interrupted deletion leaves an incomplete backup, which makes the next backup finish the work.
+
+import { type Env, errorCode, errorMessage } from "@sampan/env";
+import { blobsIn } from "./blobs.ts";
+import {
+  findBackup,
+  type ListedBackup,
+  listBackups,
+  listFolders,
+  noSuchBackup,
+  requireBackups,
+} from "./catalog.ts";
+import { readSeries } from "./chunks.ts";
+import type { Destination } from "./destinations/destination.ts";
+import { createDigestFilter, type DigestFilter } from "./digest-filter.ts";
+import { backupFolder, damagePath, digestOfPath, manifestPath } from "./layout.ts";
+import { acquireLock, type Lock } from "./locks.ts";
+
+/** The lock is confirmed before each batch. */
+const removalsPerBatchMax = 64;
+
+export interface DeleteResult {
+  readonly deleted: readonly string[];
+  readonly removedBlobs: number;
+  /** Why blobs were not removed. */
+  readonly warnings: readonly string[];
+}
+
+/** Deletes one backup, which may be incomplete or unreadable. */
+export async function deleteBackup(
+  env: Env,
+  destination: Destination,
+  id: string,
+  signal: AbortSignal,
+): Promise<DeleteResult> {
+  await requireBackups(destination);
+  const choose = (backups: readonly ListedBackup[]): string[] => {
+    if (!backups.some((backup) => backup.id === id)) throw noSuchBackup(destination, id);
+    return [id];
+  };
+  return await deleteChosen(env, destination, choose, signal);
+}
+
+export function pruneBackups(
+  env: Env,
+  destination: Destination,
+  keep: number | null,
+  signal: AbortSignal,
+): Promise<DeleteResult> {
+  return deleteChosen(env, destination, (backups) => expired(backups, keep), signal);
+}
+
+/** Only complete backups count, and the newest one that lacks no blob always stays. */
+function expired(backups: readonly ListedBackup[], keep: number | null): string[] {
+  if (keep === null) return [];
+  const complete = backups.filter((backup) => backup.status === "complete");
+  const lastWhole = complete.findLast(({ missingBlobs }) => missingBlobs.length === 0);
+  return complete.slice(0, -keep).flatMap((backup) => (backup === lastWhole ? [] : [backup.id]));
+}
+
+async function deleteChosen(
+  env: Env,
+  destination: Destination,
+  choose: (backups: readonly ListedBackup[]) => string[],
+  signal: AbortSignal,
+): Promise<DeleteResult> {
+  const lock = await acquireLock(env, destination, { mode: "delete" }, signal);
+  try {
+    const deleted = choose(await listBackups(destination));
+    await lock.confirm();
+    for (const id of deleted) await destination.remove(manifestPath(id));
+    await destination.sync();
+    await destination.removePartialWrites();
+
+    const folders = await listFolders(destination);
+    const referenced = createDigestFilter(env.random);
+    const warnings: string[] = [];
+    for (const { id } of folders.filter(({ hasManifest }) => hasManifest)) {
+      signal.throwIfAborted();
+      try {
+        const { blobChunks } = (await findBackup(destination, id)).manifest;
+        const items = readSeries({ destination, id, kind: "blobs", keys: null }, blobChunks);
+        for await (const { digest } of blobsIn(items)) referenced.add(digest);
+      } catch (error) {
+        if (errorCode(error) !== "corrupt" && errorCode(error) !== "newer-format") throw error;
+        const effect = `no blobs are removed until backup ${id} is readable or deleted`;
+        warnings.push(`${effect}: ${errorMessage(error)}`);
+      }
+    }
+    const removedBlobs =
+      warnings.length === 0 ? await removeBlobs(destination, lock, referenced, signal) : 0;
+    await lock.confirm();
+    for (const { id, hasManifest } of folders) {
+      if (!hasManifest) await removeFolder(destination, id);
+    }
+    return { deleted, removedBlobs, warnings };
+  } finally {
+    await lock.release();
+  }
+}
+
+async function removeBlobs(
+  destination: Destination,
+  lock: Lock,
+  referenced: DigestFilter,
+  signal: AbortSignal,
+): Promise<number> {
+  let removed = 0;
+  const batch: string[] = [];
+  async function removeBatch(): Promise<void> {
+    await lock.confirm();
+    const results = await Promise.allSettled(batch.splice(0).map((at) => destination.remove(at)));
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+  for await (const path of destination.list("blobs/")) {
+    signal.throwIfAborted();
+    const digest = digestOfPath(path);
+    if (digest === null || referenced.mayContain(digest)) continue;
+    removed += 1;
+    if (batch.push(path) === removalsPerBatchMax) await removeBatch();
+  }
+  await removeBatch();
+  for await (const path of destination.list("damaged/")) {
+    const digest = path.slice("damaged/".length).replace("-", ":");
+    if (path === damagePath(digest) && !referenced.mayContain(digest)) {
+      await destination.remove(path);
+    }
+  }
+  return removed;
+}
+
+export async function removeFolder(destination: Destination, id: string): Promise<void> {
+  for await (const path of destination.list(backupFolder(id))) await destination.remove(path);
+}

@@ -1,0 +1,4 @@
+// In-memory implementations, and the conformance suite of destinations.
+
+export { createMemoryDestination, type MemoryDestination } from "./memory-destination.ts";
+export { createMemorySource, type MemoryContents, type MemorySource } from "./memory-source.ts";
