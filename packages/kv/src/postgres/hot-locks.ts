@@ -11,7 +11,7 @@ import { bytesArrayLiteral } from "./literals.ts";
 /** A holder that died loses its locks after this time. */
 const holderLeaseMs = transactionAgeMsMax + 1_000;
 /** A waiter that stopped polling loses its place after this time. */
-const waiterLeaseMs = 2_000;
+const waiterLeaseMs = 5_000;
 /** The longest wait for the locks. It outlasts a dead holder. */
 const waitMsMax = transactionGoneMs;
 const pollMsMax = 20;

@@ -1,6 +1,6 @@
 // The tables and functions of the store. See docs/adr/0023-postgresql.md for the reasoning.
 
-import { transactionGoneMs } from "../txn/txn.ts";
+import { countedValueBytesMax, transactionGoneMs } from "../txn/txn.ts";
 
 export const schemaVersion = 1;
 
@@ -17,6 +17,8 @@ const clockLagMsMax = 1_000;
 const headBytes = 1024;
 /** The first half of the advisory locks' keys: "samp". */
 export const advisoryClass = 0x73616d70;
+/** The SQLSTATE of a read below the safe point. */
+export const collectedState = "72000";
 
 const head = (key: string) => `substr(${key}, 1, ${headBytes})`;
 const tail = (key: string) => `substr(${key}, ${headBytes + 1})`;
@@ -141,11 +143,17 @@ function reads(s: string): string {
       SELECT CASE WHEN h.replaced_ts > ${ts} THEN h.value END FROM ${s}.history h
       WHERE h.head = l.head AND h.tail_hash = l.tail_hash AND h.commit_ts <= ${ts}
       ORDER BY h.commit_ts DESC LIMIT 1) END`;
+  const inRange = `l.head >= ${head("low")} AND l.head <= ${head("high")}
+      AND l.head || l.tail >= low AND l.head || l.tail < high AND ${valueAt("read_ts")} IS NOT NULL`;
+  const counted = `FROM ${s}.latest l WHERE ${inRange}
+      AND (key_part = '' OR position(key_part IN substr(l.head || l.tail, part_from + 1)) > 0)
+      AND (value_start = '' OR (length(${valueAt("read_ts")}) <= ${countedValueBytesMax}
+        AND substr(${valueAt("read_ts")}, 1, length(value_start)) = value_start))`;
+  const checkRetained = `IF read_ts < (SELECT safe_ts FROM ${s}.clock) THEN
+    RAISE SQLSTATE '${collectedState}'; END IF;`;
   const scan = (order: string) => `RETURN QUERY
     SELECT l.head || l.tail, CASE WHEN keys_only THEN '' ELSE ${valueAt("read_ts")} END
-    FROM ${s}.latest l
-    WHERE l.head >= ${head("low")} AND l.head <= ${head("high")}
-      AND l.head || l.tail >= low AND l.head || l.tail < high AND ${valueAt("read_ts")} IS NOT NULL
+    FROM ${s}.latest l WHERE ${inRange}
     ORDER BY l.head ${order}, l.tail ${order} LIMIT count;`;
   // A stable function runs on one SQL snapshot, so the safe point is the one of the rows it reads.
   return `
@@ -157,15 +165,23 @@ BEGIN
   FROM unnest(keys, read_ts) r(key, ts);
 END $$;
 
-CREATE FUNCTION ${s}.is_retained(read_ts bigint) RETURNS bool LANGUAGE sql STABLE AS
-$$ SELECT read_ts >= safe_ts FROM ${s}.clock $$;
-
 CREATE FUNCTION ${s}.scan(
   read_ts bigint, low bytea, high bytea, count int, backwards bool, keys_only bool
 ) RETURNS TABLE (key bytea, value bytea) LANGUAGE plpgsql STABLE ${indexPlans} AS $$
 BEGIN
-  IF read_ts < (SELECT safe_ts FROM ${s}.clock) THEN RAISE SQLSTATE '72000'; END IF;
+  ${checkRetained}
   IF backwards THEN ${scan("DESC")} ELSE ${scan("ASC")} END IF;
+END $$;
+
+CREATE FUNCTION ${s}.count_keys(
+  read_ts bigint, low bytea, high bytea, skipped bigint, page int,
+  key_part bytea, part_from int, value_start bytea
+) RETURNS TABLE (total bigint, key bytea) LANGUAGE plpgsql STABLE ${indexPlans} AS $$
+BEGIN
+  ${checkRetained}
+  RETURN QUERY SELECT count(*), NULL::bytea ${counted};
+  RETURN QUERY SELECT NULL::bigint, l.head || l.tail ${counted}
+    ORDER BY l.head, l.tail OFFSET skipped LIMIT page;
 END $$;`;
 }
 

@@ -3,7 +3,6 @@
 import type { Env } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { KeyedMutex } from "../txn/keyed-mutex.ts";
-import { withLists } from "../txn/lists-by-scan.ts";
 import { OpenSnapshot } from "../txn/open-snapshot.ts";
 import {
   attemptsMax,
@@ -74,7 +73,7 @@ export function createPostgresStore(
     snapshotsOpen += 1;
     return new OpenSnapshot({
       clock,
-      view: withLists(viewAt(readTs)),
+      view: viewAt(readTs),
       expiresMs: clock.monotonic() + lifeMs,
       isClosed: () => closing !== null,
       onRelease() {

@@ -1,21 +1,22 @@
 // Reads at a timestamp. A view holds no connection, and point reads of all views share round trips.
 
 import { type Clock, errorCode, IoError } from "@sampan/env";
-import type { StoredView } from "../txn/open-transaction.ts";
+import { withLists } from "../txn/lists-by-scan.ts";
+import type { ListedView } from "../txn/open-snapshot.ts";
 import {
   type Entry,
   type Key,
   keyBytesMax,
   type Range,
-  type ScanOptions,
   StoreError,
   type Timestamp,
 } from "../txn/txn.ts";
 import { Batcher } from "./batcher.ts";
 import type { Database } from "./database.ts";
 import { bytesArrayLiteral, bytesLiteral } from "./literals.ts";
+import { collectedState } from "./schema-sql.ts";
 
-export type ViewAt = (readTs: Timestamp) => StoredView;
+export type ViewAt = (readTs: Timestamp) => ListedView;
 
 interface PointReads {
   readonly keys: readonly Key[];
@@ -28,6 +29,7 @@ interface Found {
 }
 
 const batchKeysMax = 1_000;
+const noBytes = new Uint8Array(0);
 const afterAllKeys = Buffer.alloc(keyBytesMax + 1, 0xff);
 
 export function createViews(clock: Clock, database: Database): ViewAt {
@@ -51,24 +53,46 @@ export function createViews(clock: Clock, database: Database): ViewAt {
     return rows.map(({ value }) => value);
   }
 
-  async function scan(range: Range, options: ScanOptions, readTs: Timestamp): Promise<Entry[]> {
-    const bounds = `${bytesLiteral(range.start)}, ${bytesLiteral(range.end ?? afterAllKeys)}`;
-    const how = `${options.limit}, ${options.reverse === true}, ${options.keysOnly === true}`;
+  async function readRange<Row>(
+    name: string,
+    readTs: Timestamp,
+    range: Range,
+    rest: readonly (string | number | boolean)[],
+  ): Promise<Row[]> {
+    const bounds = [range.start, range.end ?? afterAllKeys].map(bytesLiteral);
+    const values = [readTs, ...bounds, ...rest].join(", ");
     try {
-      return await database.query<Entry>(
-        `SELECT * FROM ${database.schema}.scan(${readTs}, ${bounds}, ${how})`,
-      );
+      return await database.query<Row>(`SELECT * FROM ${database.schema}.${name}(${values})`);
     } catch (error) {
-      const isCollected = error instanceof IoError && errorCode(error.cause) === "72000";
+      const isCollected = error instanceof IoError && errorCode(error.cause) === collectedState;
       throw isCollected ? collected(readTs) : error;
     }
   }
 
   return (readTs) => ({
-    readTs,
-    get: async (key) => (await getMany([key], readTs))[0] ?? null,
-    getMany: (keys) => getMany(keys, readTs),
-    scan: (range, options) => scan(range, options, readTs),
+    ...withLists({
+      readTs,
+      get: async (key) => (await getMany([key], readTs))[0] ?? null,
+      getMany: (keys) => getMany(keys, readTs),
+      scan: (range, { limit, reverse = false, keysOnly = false }) =>
+        readRange<Entry>("scan", readTs, range, [limit, reverse, keysOnly]),
+    }),
+    async count(range, { skip, limit, keyPart, valueStart }) {
+      // The first row has the total, and the others have the keys.
+      const [first, ...page] = await readRange<{ total: string; key: Key }>(
+        "count_keys",
+        readTs,
+        range,
+        [
+          skip,
+          limit,
+          bytesLiteral(keyPart?.bytes ?? noBytes),
+          Math.min(keyPart?.from ?? 0, keyBytesMax),
+          bytesLiteral(valueStart ?? noBytes),
+        ],
+      );
+      return { total: Number(first?.total), keys: page.map(({ key }) => key) };
+    },
   });
 }
 

@@ -1,0 +1,143 @@
+// Connection settings, passwords and TLS.
+
+import assert from "node:assert/strict";
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { rootCertificates } from "node:tls";
+import { inspect } from "node:util";
+import { commit } from "../txn/conformance/text.ts";
+import { resolveSettings } from "./connection-settings.ts";
+import { readPassword } from "./credentials.ts";
+import { startPostgres } from "./testing/server.ts";
+import { openForTest, skip } from "./testing/stores.ts";
+
+function temporaryDirectory(t: TestContext): string {
+  const directory = mkdtempSync(join(tmpdir(), "sampan-postgres-test-"));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  return directory;
+}
+
+test("the URL overrides the variables, which fill in the rest", () => {
+  const variables = { PGHOST: "db", PGPORT: "6432", PGUSER: "u", PGPASSWORD: "p", PGDATABASE: "d" };
+  const summary = (url: string) => {
+    const { address, user, password, sslMode } = resolveSettings({ url, variables });
+    return `${address} ${user} ${password} ${sslMode}`;
+  };
+  assert.equal(summary("postgres://"), "postgres://db:6432/d?schema=sampan u p prefer");
+  assert.equal(summary("postgres://me@/x"), "postgres://db:6432/x?schema=sampan me p prefer");
+  assert.equal(
+    summary(" postgresql://me:a%2Fb@c+d@[::1]:1/x?sslmode=require&schema=s\n"),
+    "postgres://[::1]:1/x?schema=s me a/b@c+d require",
+  );
+  assert.equal(
+    summary("postgres:///x?host=/run/db&password=a+b="),
+    "postgres://%2Frun%2Fdb:6432/x?schema=sampan u a+b= disable",
+  );
+  assert.match(summary("postgres://?sslrootcert=system"), /verify-full$/);
+});
+
+test("bad settings are explained without showing the password", () => {
+  const cases: [string, RegExp][] = [
+    ["mysql://u:hunter2@h", /expected postgres:/],
+    ["postgres://u:12/hunter2@h/d", /percent-encode/],
+    ["postgres://u:a#hunter2@h/d", /percent-encode/],
+    ["postgres://u:1?hunter=2@h/d", /unsupported parameter;/],
+    ["postgres://u:hunter2@h:99999/d", /malformed/],
+    ["postgres://u:hunter2@a,b/d", /one host/],
+    ["postgres://u:hunter2@h?sslmod=require", /unsupported parameter "sslmod"/],
+    ["postgres://u:hunter2@h?sslmode=true", /sslmode must be one of/],
+    ["postgres://u:hunter2@h?sslmode=verify-ca", /requires sslrootcert/],
+    ["postgres://u:hunter2@h?sslmode=require&sslrootcert=system", /requires sslmode=verify-full/],
+    ["postgres://u:hunter2@h?schema=a'b", /the schema must be/],
+    ["postgres://h", /set PGUSER/],
+  ];
+  for (const [url, message] of cases) {
+    assert.throws(
+      () => resolveSettings({ url }),
+      (error) => message.test(String(error)) && !inspect(error).includes("hunter"),
+      url,
+    );
+  }
+});
+
+test("the first matching line of a private password file gives the password", async (t) => {
+  const file = join(temporaryDirectory(t), "pgpass");
+  const lines = ["\uFEFFdb:1:*:u:first", "# comment", "\\:\\:1:*:*:u:a\\:b\\\\", "*:*:d:*:any", ""];
+  writeFileSync(file, lines.join("\r\n"), { mode: 0o600 });
+  const read = (url: string) =>
+    readPassword(resolveSettings({ url, variables: { PGPASSFILE: file } }));
+  assert.equal(await read("postgres://u@db:1/d"), "first");
+  assert.equal(await read("postgres://u@[::1]/d"), "a:b\\");
+  assert.equal(await read("postgres://v@db:1/d"), "any");
+  await assert.rejects(read("postgres://v@db/e"), { code: "denied", message: /PGPASSWORD/ });
+  chmodSync(file, 0o644);
+  await assert.rejects(read("postgres://u@db:1/d"), /chmod 600/);
+});
+
+test("each sslmode has libpq's meaning on a server that requires TLS", { skip }, async (t) => {
+  const server = await startPostgres({ tls: true, password: "hunter2" });
+  t.after(() => server.close());
+  const url = await server.createDatabase();
+  const byName = url.replace("127.0.0.1", "localhost");
+  const trusted = `sslrootcert=${server.caFile}`;
+  const otherCa = join(temporaryDirectory(t), "other.pem");
+  writeFileSync(otherCa, rootCertificates[0] ?? "");
+  for (const accepted of [
+    url,
+    `${url}?sslmode=allow`,
+    `${url}?sslmode=require`,
+    `${byName}?sslmode=verify-ca&${trusted}`,
+    `${url}?sslmode=verify-full&${trusted}`,
+  ]) {
+    await commit(await openForTest(t, { url: accepted }), "a=1");
+  }
+  for (const refused of [
+    `${url}?sslmode=disable`,
+    `${url}?sslmode=require&sslrootcert=${otherCa}`,
+    `${url}?sslmode=verify-ca&sslrootcert=${otherCa}`,
+    `${url}?sslmode=verify-full`,
+    `${byName}?sslmode=verify-full&${trusted}`,
+    url.replace("hunter2", "hunter3"),
+  ]) {
+    await assert.rejects(
+      openForTest(t, { url: refused }),
+      (error) => /code: 'denied'/.test(inspect(error)) && !inspect(error).includes("hunter"),
+      refused,
+    );
+  }
+  const variables = { PGSSLMODE: "verify-full", PGSSLROOTCERT: server.caFile ?? "" };
+  await openForTest(t, { url, variables });
+  await assert.rejects(openForTest(t, { url: byName, variables }), /altnames/);
+  await assert.rejects(openForTest(t, { url: `${url}?sslrootcert=${otherCa}x` }), /ENOENT/);
+  await assert.rejects(openForTest(t, { url: `${url}?dbname=none` }), /create it first/);
+});
+
+test("a client certificate is presented, and a Unix socket works", { skip }, async (t) => {
+  const server = await startPostgres({ tls: true, settings: { unix_socket_directories: "." } });
+  t.after(() => server.close());
+  const url = await server.createDatabase();
+  const data = dirname(server.caFile ?? "");
+  const rules = join(data, "pg_hba.conf");
+  const rule = readFileSync(rules, "utf8").trim();
+  writeFileSync(rules, `local all all trust\n${rule} clientcert=verify-ca\n`);
+  writeFileSync(join(data, "postgresql.conf"), "ssl_ca_file = 'server.crt'\n", { flag: "a" });
+  await server.restart();
+  await assert.rejects(openForTest(t, { url }), { code: "denied", message: /client certificate/ });
+  await openForTest(t, { url: `${url}?sslcert=${data}/server.crt&sslkey=${data}/server.key` });
+  await openForTest(t, { url: `${url}?host=${data}&sslmode=require` });
+});
+
+test("a server without TLS is refused if TLS is required, as is a standby", { skip }, async (t) => {
+  const server = await startPostgres();
+  t.after(() => server.close());
+  const url = await server.createDatabase();
+  await assert.rejects(openForTest(t, { url: `${url}?sslmode=require` }), /not support SSL/);
+  const store = await openForTest(t, { url });
+  const [row] = await server.query("SHOW data_directory");
+  writeFileSync(join(String(row?.["data_directory"]), "standby.signal"), "");
+  await server.restart();
+  await assert.rejects(openForTest(t, { url }), { code: "read-only", message: /standby/ });
+  await assert.rejects(store.snapshot(), { code: "read-only", message: /standby/ });
+});
