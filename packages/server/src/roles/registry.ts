@@ -30,8 +30,10 @@ import { createAdminServer } from "../admin/admin-server.ts";
 import { answerHealth } from "../admin/health.ts";
 import { createStateGauges } from "../admin/state-gauges.ts";
 import { Closers } from "../closers.ts";
+import { formatBucketLocation } from "../config/blob-location.ts";
 import { type Address, type Config, isLoopback, localUrl, schemeOf } from "../config/config.ts";
 import { unusedByRegistry } from "../config/unused.ts";
+import { readBackupFiles } from "../data-directory/backup-files.ts";
 import type { DataDirectoryOptions } from "../data-directory/data-directory.ts";
 import { type CertificateReload, createCertificateReload } from "../http/certificate-reload.ts";
 import { type KeyPairFiles, readKeyPair, warningOf } from "../http/key-pair.ts";
@@ -107,7 +109,11 @@ export async function runRegistry(
     };
     let colocated: ColocatedPreheater | null = null;
     const swarm = createPreheatSwarm(role.config, () => colocated);
-    const deps = { store, blobs, infrastructure, swarm };
+    const backupHost = {
+      readFiles: () => readBackupFiles(directory),
+      blobLocation: role.config.blobs && formatBucketLocation(role.config.blobs),
+    };
+    const deps = { store, blobs, infrastructure, swarm, backupHost };
     const registry = createRegistry(env, deps, registryOptions(role, local.value));
     closers.add("registry", () => registry.close());
     await registry.ready();

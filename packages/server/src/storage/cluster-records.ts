@@ -131,6 +131,7 @@ function asRecordStore(store: ClusterStore): RecordStore {
   return {
     transact: (fn) => store.transact(fn),
     snapshot: (at) => store.snapshot(at),
+    longSnapshot: () => store.longSnapshot(),
     outlive: () => store.outlive(),
     close: () => store.close(),
     run: (signal) => store.run(signal),

@@ -3,7 +3,7 @@
 import type { Env, Result } from "@sampan/env";
 import type { ClusterHealth } from "@sampan/kv/client";
 import type { PostgresStore } from "@sampan/kv/postgres";
-import type { Store } from "@sampan/kv/txn";
+import type { LongSnapshots, Store } from "@sampan/kv/txn";
 import type { Config } from "../config/config.ts";
 import type { DataDirectory, DataDirectoryOptions } from "../data-directory/data-directory.ts";
 import { openLocalStore } from "./local-store.ts";
@@ -29,7 +29,7 @@ export interface Records {
   close(): Promise<void>;
 }
 
-export interface RecordStore extends Store {
+export interface RecordStore extends Store, LongSnapshots {
   /** Garbage-collects old MVCC versions until the signal is aborted. */
   run(signal: AbortSignal): Promise<void>;
   stats(): RecordStats;

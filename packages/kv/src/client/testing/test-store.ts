@@ -4,7 +4,7 @@
 import { type Env, IoError } from "@sampan/env";
 import { openEmbeddedStore } from "../../embedded/embedded.ts";
 import type { Engine } from "../../engine/engine.ts";
-import type { Store } from "../../txn/txn.ts";
+import type { LongSnapshots, Store } from "../../txn/txn.ts";
 import { openClient } from "../client.ts";
 import { createHandlerTransport } from "./handler-transport.ts";
 import { openNode } from "./node.ts";
@@ -24,7 +24,10 @@ export async function openTestStore(env: Env, parts: { readonly engine: Engine }
   throw new IoError("refused", `SAMPAN_TEST_STORE is embedded, cluster or postgres, not ${chosen}`);
 }
 
-async function openClusterStore(env: Env, parts: { readonly engine: Engine }): Promise<Store> {
+async function openClusterStore(
+  env: Env,
+  parts: { readonly engine: Engine },
+): Promise<Store & LongSnapshots> {
   const node = await openNode(env, parts, { apiVersion: "v1" });
   await node.listenAt(pdAddress, storeAddress);
   const transport = createHandlerTransport((address) => {
@@ -35,6 +38,7 @@ async function openClusterStore(env: Env, parts: { readonly engine: Engine }): P
   return {
     transact: (fn) => store.transact(fn),
     snapshot: (at) => store.snapshot(at),
+    longSnapshot: () => store.longSnapshot(),
     outlive: () => store.outlive(),
     close: async () => {
       await store.close();

@@ -40,14 +40,7 @@ export function deferringBlobs(env: Env, { store, blobs }: DeletionDeps): BlobSt
     return false;
   }
 
-  return {
-    ...(blobs.provider === undefined ? {} : { provider: blobs.provider }),
-    create: () => blobs.create(),
-    open: (location) => blobs.open(location),
-    stat: (location) => blobs.stat(location),
-    body: (location, range) => blobs.body(location, range),
-    list: (after, limit) => blobs.list(after, limit),
-    space: () => blobs.space(),
+  const deferring: Pick<BlobStore, "delete" | "deleteAll"> = {
     async delete(location) {
       if (await mayDeleteNow([location])) await blobs.delete(location);
     },
@@ -55,6 +48,14 @@ export function deferringBlobs(env: Env, { store, blobs }: DeletionDeps): BlobSt
       if (await mayDeleteNow(locations)) await blobs.deleteAll(locations);
     },
   };
+  // Every other member is passed through, including the optional ones that only some stores have.
+  return new Proxy(blobs, {
+    get(target, name) {
+      if (name === "delete" || name === "deleteAll") return deferring[name];
+      const member: unknown = Reflect.get(target, name);
+      return typeof member === "function" ? member.bind(target) : member;
+    },
+  });
 }
 
 /**
