@@ -34,7 +34,7 @@ export interface BackupBucket {
 export interface BackupAccess {
   /** The location, for messages. */
   readonly name: string;
-  readonly destination: { readonly directory: string } | BackupBucket;
+  readonly destination: { readonly directory: string } | { readonly s3: BackupBucket };
   readonly passphrase: string | null;
 }
 
@@ -59,7 +59,7 @@ export async function readBackupAccess(
         `or --backup-s3-${missing.toLowerCase()}-key-file too`,
     );
   }
-  const destination: BackupBucket = {
+  const s3: BackupBucket = {
     ...location,
     region: config.backupS3Region,
     endpoint: config.backupS3Endpoint,
@@ -69,7 +69,7 @@ export async function readBackupAccess(
         ? null
         : { accessKeyId: accessKey.value, secretAccessKey: secretKey.value },
   };
-  return ok({ ...common, destination });
+  return ok({ ...common, destination: { s3 } });
 }
 
 /**

@@ -54,6 +54,8 @@ export interface ServerClient {
   ): Promise<ApiResponse>;
   /** Streams the body as text until `signal` aborts or the server closes it. Throws unless 2xx. */
   stream(path: string, signal: AbortSignal): Promise<AsyncIterable<string>>;
+  /** Starts a GET of any size. Returns the response whatever its status. Throws if none arrives. */
+  download(path: string, signal: AbortSignal): Promise<HttpResponse>;
   /** Converts an error response into the failure to throw. */
   refused(answer: ApiResponse): CommandFailure;
 }
@@ -91,9 +93,13 @@ export function createServerClient(url: string, credentials: Credentials | null)
     const parts = { method, body, signal, headers: options.headers ?? {} };
     return reached(url, async () => readResponse(await request(transport, path, parts)));
   };
+  const streaming = createTransport(streamStallMs);
+  const download: ServerClient["download"] = (path, signal) =>
+    reached(url, () => request(streaming, path, { method: "GET", headers: {}, signal }));
   return {
     url,
     user,
+    download,
     password: () => current?.password ?? "",
     ask,
     async demand(method, path, body, options) {
@@ -102,9 +108,7 @@ export function createServerClient(url: string, credentials: Credentials | null)
       throw refused(answer);
     },
     async stream(path, signal) {
-      const response = await reached(url, () =>
-        request(createTransport(streamStallMs), path, { method: "GET", headers: {}, signal }),
-      );
+      const response = await download(path, signal);
       if (response.status < 200 || response.status >= 300)
         throw refused(await readResponse(response));
       return decode(response.stream());
@@ -163,7 +167,7 @@ async function reached<Value>(url: string, request: () => Promise<Value>): Promi
   }
 }
 
-async function readResponse(response: HttpResponse): Promise<ApiResponse> {
+export async function readResponse(response: HttpResponse): Promise<ApiResponse> {
   const text = Buffer.from(await response.bytes(responseBytesMax)).toString();
   const headers = { get: (name: string) => response.header(name) };
   return { status: response.status, headers, body: parseJson(text), text };

@@ -1,0 +1,184 @@
+// Reads a backup from a running registry. A hold protects the blobs from garbage collection until
+// the session closes. Blob reads and renewals survive a restart of the registry; the items come
+// from one snapshot and cannot be resumed.
+
+import { decodeItems } from "@sampan/backup/items";
+import type { BackupSession, BackupSource, BlobItem, Item } from "@sampan/backup/source";
+import { type Clock, errorCode, errorMessage, IoError } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
+import type { HttpResponse } from "@sampan/oci/remote";
+import {
+  type ApiBackupHold,
+  type ApiBackupOrigin,
+  backupOriginHeader,
+  backupsPath,
+} from "@sampan/registry/schema";
+import {
+  type ApiResponse,
+  readResponse,
+  type ServerClient,
+} from "../admin/client/server-client.ts";
+
+/** A blob read fails after retrying for this long without receiving a new byte. */
+const retryForMs = 300_000;
+/** The delay between attempts doubles from the first value to the second. */
+const retryMsMin = 250;
+const retryMsMax = 10_000;
+const releaseTimeoutMs = 5_000;
+
+export interface HttpSourceDeps {
+  readonly clock: Clock;
+  readonly server: ServerClient;
+  warn(message: string): void;
+}
+
+export function createHttpSource(deps: HttpSourceDeps): BackupSource {
+  return { open: (signal) => openSession(deps, signal) };
+}
+
+async function openSession(deps: HttpSourceDeps, signal: AbortSignal): Promise<BackupSession> {
+  const { server } = deps;
+  signal.throwIfAborted();
+  const created = await server.ask("POST", backupsPath).catch((error: unknown) => {
+    throw new IoError("unreachable", errorMessage(error));
+  });
+  if (created.status === 404) {
+    throw new IoError("refused", `${server.url} cannot make backups; it needs a newer Sampan`);
+  }
+  if (created.status !== 201) throw failureOf(server, created);
+  const hold = created.body as ApiBackupHold;
+  const path = `${backupsPath}/${encodeURIComponent(hold.id)}`;
+
+  const ended = new AbortController();
+  const follow = () => ended.abort(signal.reason);
+  signal.addEventListener("abort", follow);
+  if (signal.aborted) follow();
+  renew(deps, { path, hold }, ended.signal).catch((error: unknown) => ended.abort(error));
+  let closing: Promise<void> | null = null;
+  const close = (): Promise<void> => {
+    signal.removeEventListener("abort", follow);
+    ended.abort(new IoError("closed", "the backup has ended"));
+    closing ??= release(deps, path, hold);
+    return closing;
+  };
+
+  try {
+    const response = await get(server, `${path}/items`, ended.signal);
+    return {
+      origin: originOf(server, response),
+      items: () => readItems(server, response, ended.signal),
+      readBlob: async (blob) => readBlob(deps, { path, blob }, ended.signal),
+      close,
+    };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+function originOf({ url }: ServerClient, response: HttpResponse): ApiBackupOrigin {
+  try {
+    return JSON.parse(response.header(backupOriginHeader) ?? "");
+  } catch {
+    const remedy = "a proxy must pass it on";
+    throw new IoError("refused", `${url} sent no valid ${backupOriginHeader} header; ${remedy}`);
+  }
+}
+
+/** Throws if the registry reports that the hold has lapsed. Other failures are retried. */
+async function renew(
+  { clock, server }: HttpSourceDeps,
+  { path, hold }: { readonly path: string; readonly hold: ApiBackupHold },
+  signal: AbortSignal,
+): Promise<void> {
+  const intervalMs = hold.renew_in_seconds * 1000;
+  for (let waitMs = intervalMs; await sleepUnlessAborted(clock, waitMs, signal); ) {
+    const answer = await server.ask("PUT", path).catch(() => null);
+    if (answer?.status === 412) throw failureOf(server, answer);
+    waitMs = answer?.status === 200 ? intervalMs : Math.min(intervalMs, retryMsMax);
+  }
+}
+
+async function release(deps: HttpSourceDeps, path: string, hold: ApiBackupHold): Promise<void> {
+  try {
+    await deps.server.demand("DELETE", path, undefined, { timeoutMs: releaseTimeoutMs });
+  } catch {
+    const minutes = Math.ceil(hold.expires_in_seconds / 60);
+    deps.warn(`cannot release the hold on garbage collection; it expires in ${minutes} minutes`);
+  }
+}
+
+async function* readItems(
+  { url }: ServerClient,
+  response: HttpResponse,
+  signal: AbortSignal,
+): AsyncGenerator<readonly Item[]> {
+  try {
+    yield* decodeItems(response.stream());
+  } catch (error) {
+    signal.throwIfAborted();
+    throw new IoError(
+      errorCode(error) ?? "interrupted",
+      `cannot read the metadata from ${url}: ${errorMessage(error)}; run the backup again`,
+      error,
+    );
+  }
+}
+
+/** After a failure, this requests the blob again and skips the bytes that it has yielded. */
+async function* readBlob(
+  { clock, server, warn }: HttpSourceDeps,
+  { path, blob }: { readonly path: string; readonly blob: BlobItem },
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const query = new URLSearchParams({ location: blob.location, bytes: String(blob.bytes) });
+  let yielded = 0;
+  let failing: { readonly sinceMs: number; delayMs: number } | null = null;
+  for (;;) {
+    try {
+      const response = await get(server, `${path}/blobs/${blob.digest}?${query}`, signal);
+      let received = 0;
+      for await (const chunk of response.stream()) {
+        received += chunk.length;
+        if (received <= yielded) continue;
+        const fresh = chunk.subarray(chunk.length - (received - yielded));
+        yielded = received;
+        failing = null;
+        yield fresh;
+      }
+      return;
+    } catch (error) {
+      signal.throwIfAborted();
+      const code = errorCode(error);
+      if (code === null || code === "not-found" || code === "refused") throw error;
+      const problem = `cannot read blob ${blob.digest}: ${errorMessage(error)}`;
+      if (failing === null) warn(`${problem}; retrying for up to ${retryForMs / 60_000} minutes`);
+      failing ??= { sinceMs: clock.monotonic(), delayMs: retryMsMin };
+      if (clock.monotonic() - failing.sinceMs >= retryForMs)
+        throw new IoError(code, problem, error);
+      await clock.sleep(failing.delayMs, signal);
+      failing.delayMs = Math.min(failing.delayMs * 2, retryMsMax);
+    }
+  }
+}
+
+async function get(server: ServerClient, path: string, signal: AbortSignal): Promise<HttpResponse> {
+  const response = await server.download(path, signal).catch((error: unknown) => {
+    signal.throwIfAborted();
+    // The message's remedy is for a wrong address, but this one has already answered.
+    throw new IoError("unreachable", errorMessage(error).replace(/; .*/, ""));
+  });
+  if (response.status === 200) return response;
+  throw failureOf(server, await readResponse(response));
+}
+
+/** The code is `unavailable` if another attempt may succeed. */
+function failureOf(server: ServerClient, answer: ApiResponse): IoError {
+  const { status, body } = answer;
+  const { message } = server.refused(answer);
+  // A load balancer without a backend may also send 404, which says nothing about the blob.
+  const isFromRegistry = typeof body === "object" && body !== null && "errors" in body;
+  if (status === 404 && isFromRegistry) return new IoError("not-found", message);
+  const isTransient = status >= 500 || [404, 408, 429].includes(status);
+  return new IoError(isTransient ? "unavailable" : "refused", message);
+}
