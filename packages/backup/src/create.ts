@@ -85,7 +85,12 @@ export async function createBackup(
   if (keep === null && !hadLeftovers) return result;
   meter.report("pruning");
   try {
-    const { deleted, warnings } = await pruneBackups(env, destination, keep, signal);
+    const { deleted, warnings } = await pruneBackups(
+      env,
+      destination,
+      { keep, origin: backup.origin },
+      signal,
+    );
     return { ...result, deleted, warnings };
   } catch (error) {
     if (!(error instanceof IoError) && !signal.aborted) throw error;

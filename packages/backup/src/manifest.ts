@@ -127,9 +127,10 @@ function isManifest(fields: Fields): fields is Fields & Manifest {
 
 function isOrigin(value: unknown): boolean {
   const { kind, installation, version, timestamp, recordFormat, timeMs } = fieldsOf(value);
+  const { incarnation = "" } = fieldsOf(value);
   return (
     (kind === "registry" || kind === "kv") &&
-    [installation, version, timestamp].every((text) => typeof text === "string") &&
+    [installation, incarnation, version, timestamp].every((text) => typeof text === "string") &&
     isCount(recordFormat) &&
     typeof timeMs === "number" &&
     !Number.isNaN(new Date(timeMs).getTime())

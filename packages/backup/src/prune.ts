@@ -18,6 +18,7 @@ import type { Destination } from "./destinations/destination.ts";
 import { createDigestFilter, type DigestFilter } from "./digest-filter.ts";
 import { backupFolder, damagePath, digestOfPath, manifestPath } from "./layout.ts";
 import { acquireLock, type Lock } from "./locks.ts";
+import type { Origin } from "./source.ts";
 
 /** The lock is confirmed before each batch. */
 const removalsPerBatchMax = 64;
@@ -44,19 +45,29 @@ export async function deleteBackup(
   return await deleteChosen(env, destination, choose, signal);
 }
 
+interface Retention {
+  readonly keep: number | null;
+  readonly origin: Origin;
+}
+
 export function pruneBackups(
   env: Env,
   destination: Destination,
-  keep: number | null,
+  retention: Retention,
   signal: AbortSignal,
 ): Promise<DeleteResult> {
-  return deleteChosen(env, destination, (backups) => expired(backups, keep), signal);
+  return deleteChosen(env, destination, (backups) => expired(backups, retention), signal);
 }
 
-/** Only complete backups count, and the newest one that lacks no blob always stays. */
-function expired(backups: readonly ListedBackup[], keep: number | null): string[] {
+/**
+ * Only complete backups count, and the newest one that lacks no blob always stays. A restored copy
+ * has another incarnation, so a restore drill never deletes the backups of the original.
+ */
+function expired(backups: readonly ListedBackup[], { keep, origin }: Retention): string[] {
   if (keep === null) return [];
-  const complete = backups.filter((backup) => backup.status === "complete");
+  const complete = backups
+    .filter((backup) => backup.status === "complete")
+    .filter((backup) => backup.origin.incarnation === origin.incarnation);
   const lastWhole = complete.findLast(({ missingBlobs }) => missingBlobs.length === 0);
   return complete.slice(0, -keep).flatMap((backup) => (backup === lastWhole ? [] : [backup.id]));
 }

@@ -5,6 +5,7 @@ import { blobsIn, readStoredBlob } from "./blobs.ts";
 import { findBackup, requireBackups } from "./catalog.ts";
 import { readSeries } from "./chunks.ts";
 import type { Destination } from "./destinations/destination.ts";
+import { blobPath } from "./layout.ts";
 import { acquireLock, type Lock } from "./locks.ts";
 import { type BackupInfo, describe } from "./manifest.ts";
 import type { BackupSession, BlobItem } from "./source.ts";
@@ -23,6 +24,8 @@ export interface BackupReader extends BackupSession {
   readonly backup: BackupInfo;
   /** Yields only the blobs, without reading the records. */
   blobs(): AsyncIterable<BlobItem>;
+  /** Returns true if the blob is stored with the right size. It does not read the content. */
+  hasBlob(blob: BlobItem): Promise<boolean>;
 }
 
 /** The backup cannot be deleted until the reader is closed. */
@@ -57,6 +60,8 @@ export async function openBackup(
         yield* blobItems();
       },
       blobs: () => blobsIn(blobItems()),
+      hasBlob: async ({ digest, bytes }) =>
+        !missing.has(digest) && (await destination.size(blobPath(digest))) === bytes,
       async readBlob(blob) {
         if (!missing.has(blob.digest)) return await readStoredBlob(destination, blob);
         throw new IoError("not-found", `${what} was made without blob ${blob.digest}`);

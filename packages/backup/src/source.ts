@@ -23,6 +23,8 @@ export interface Origin {
   readonly kind: "registry" | "kv";
   /** Identifies the installation, so that one destination does not mix the backups of two. */
   readonly installation: string;
+  /** Unlike `installation`, it changes with a restore. A backup prunes only those that share it. */
+  readonly incarnation?: string;
   /** The version of Sampan. */
   readonly version: string;
   /** The format version of the records. */
