@@ -3,7 +3,7 @@
 
 import { IoError } from "@sampan/env";
 import { parse } from "pg-connection-string";
-import type { PostgresOptions } from "./types.ts";
+import type { PostgresOptions } from "./contract.ts";
 
 const sslModes = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
 export type SslMode = (typeof sslModes)[number];

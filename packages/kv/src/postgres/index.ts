@@ -2,12 +2,12 @@
 
 import type { Env } from "@sampan/env";
 import { resolveSettings } from "./connection-settings.ts";
+import type { PostgresOptions, PostgresStore } from "./contract.ts";
 import { Database } from "./database.ts";
 import { openSchema } from "./schema.ts";
 import { createPostgresStore } from "./store.ts";
-import type { PostgresOptions, PostgresStore } from "./types.ts";
 
-export type { PostgresOptions, PostgresStore, PostgresStoreStats } from "./types.ts";
+export type { PostgresOptions, PostgresStore, PostgresStoreStats } from "./contract.ts";
 
 /**
  * Connects, and creates the schema if it is missing. Fails with an `IoError`: `unavailable`, which

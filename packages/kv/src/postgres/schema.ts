@@ -1,9 +1,9 @@
 // Checks the server, and creates the store's schema if it is missing.
 
 import { errorCode, IoError } from "@sampan/env";
+import type { PostgresStore } from "./contract.ts";
 import type { Database } from "./database.ts";
 import { advisoryClass, schemaSql, schemaVersion } from "./schema-sql.ts";
-import type { PostgresStore } from "./types.ts";
 
 const serverVersionMin = 130_000;
 

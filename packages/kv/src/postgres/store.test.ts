@@ -17,9 +17,9 @@ import {
   write,
 } from "../txn/conformance/text.ts";
 import { type Store, snapshotAgeMsMax, transactionGoneMs } from "../txn/txn.ts";
+import type { PostgresStore } from "./contract.ts";
 import { createTestEnv, openForTest, sharedServer, skip } from "./testing/stores.ts";
 import { physicalMs } from "./timestamps.ts";
-import type { PostgresStore } from "./types.ts";
 
 const newSchema = sharedServer({ settings: { autovacuum: "off" } });
 const hourMs = 3_600_000;

@@ -19,11 +19,11 @@ import { keyName } from "../txn/write-buffer.ts";
 import { type AttemptDeps, attempt } from "./attempt.ts";
 import { type Hold, runCollection, takeHold } from "./collection.ts";
 import { createCommit } from "./commits.ts";
+import type { PostgresStore } from "./contract.ts";
 import type { Database } from "./database.ts";
 import { HotLocks } from "./hot-locks.ts";
 import type { Identity } from "./schema.ts";
 import { createTimestamps, physicalMs } from "./timestamps.ts";
-import type { PostgresStore } from "./types.ts";
 import { collected, createViews } from "./views.ts";
 
 /** The limit of open transactions. More return `contended`. */
