@@ -92,6 +92,11 @@ export const areas: readonly Area[] = [
     why: "the client must work with any registry",
   },
   {
+    path: "packages/oci/src/s3",
+    values: ["packages/oci/src/remote", "packages/env"],
+    why: "the blob store and backups share this client",
+  },
+  {
     path: "packages/scanner",
     values: ["packages/oci", "packages/env"],
     why: "the scanner must work on images from any registry",

@@ -1,29 +1,19 @@
-// Opens a destination of either kind.
+// Opens a destination of either kind. The AWS SDK is loaded only for S3.
 
-import { type Env, IoError } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import type { Destination } from "./destination.ts";
 import { createDirectoryDestination } from "./directory.ts";
+import type { S3DestinationOptions } from "./s3.ts";
 
-export interface S3DestinationOptions {
-  readonly bucket: string;
-  readonly prefix: string;
-  readonly region: string;
-  readonly endpoint: string | null;
-  readonly pathStyle: boolean;
-  readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string } | null;
-  readonly checksums?: "auto" | "on" | "off" | undefined;
-  readonly partBytes?: number | null | undefined;
-}
+export type { S3DestinationOptions };
 
 export type DestinationOptions =
   | { readonly directory: string }
   | { readonly s3: S3DestinationOptions };
 
 /** Reads and writes nothing yet. The caller must close the result. */
-export async function openDestination(
-  _env: Env,
-  options: DestinationOptions,
-): Promise<Destination> {
+export async function openDestination(env: Env, options: DestinationOptions): Promise<Destination> {
   if ("directory" in options) return createDirectoryDestination(options.directory);
-  throw new IoError("refused", "this build cannot back up to S3");
+  const { createS3Destination } = await import("./s3.ts");
+  return createS3Destination(env, options.s3);
 }

@@ -13,8 +13,8 @@
 // listings that include every completed write.
 
 import { createHash } from "node:crypto";
+import type { S3Objects } from "@sampan/oci/s3";
 import type { StoredPart } from "./note.ts";
-import type { S3Objects } from "./objects.ts";
 
 /** Follows the blob's key in the key of a claim. */
 export const claimInfix = ".upload.";

@@ -6,7 +6,7 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
-import { S3Objects } from "./objects.ts";
+import { S3Objects } from "@sampan/oci/s3";
 
 const quiet = { level: "error", format: "json", stream: { write: () => undefined } } as const;
 const env = createNodeEnv({ service: "test", log: quiet });

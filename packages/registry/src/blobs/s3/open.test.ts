@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedWorld } from "@sampan/env/simulated";
+import type { S3Target } from "@sampan/oci/s3";
 import { startTestS3, type TestS3Server } from "../testing/s3-server.ts";
-import type { S3Target } from "./objects.ts";
 import { openS3Blobs } from "./open.ts";
 
 const bucket = "blobs";

@@ -5,9 +5,14 @@
 //   <prefix>sampan.json   {"format":"sampan-blobs","version":1,"owner":"…"}
 
 import { type Env, err, IoError, ok, type Result } from "@sampan/env";
+import {
+  readS3Failure,
+  type S3Failure,
+  S3Objects,
+  type S3RequestOptions,
+  type S3Target,
+} from "@sampan/oci/s3";
 import type { BlobStore } from "../blobs.ts";
-import { readS3Failure, type S3Failure } from "./errors.ts";
-import { S3Objects, type S3RequestOptions, type S3Target } from "./objects.ts";
 import { createS3Blobs, type S3BlobsOptions } from "./s3.ts";
 
 const format = "sampan-blobs";

@@ -2,7 +2,7 @@
 // with a range, so that a large pull does not restart.
 
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import type { ObjectContent, S3Objects } from "./objects.ts";
+import type { ObjectContent, S3Objects } from "@sampan/oci/s3";
 
 /** The limit on consecutive failures without a byte of progress. */
 const breaksMax = 5;

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedWorld } from "@sampan/env/simulated";
+import { S3Objects, type S3Target } from "@sampan/oci/s3";
 import type { BlobLocation, BlobStore } from "../blobs.ts";
 import { blobStoreConformance } from "../conformance.ts";
 import {
@@ -13,7 +14,6 @@ import {
   type TestS3Server,
 } from "../testing/s3-server.ts";
 import { readBlobBody } from "../whole-body.ts";
-import { S3Objects, type S3Target } from "./objects.ts";
 import { partBytesMin } from "./parts.ts";
 import { createS3Blobs } from "./s3.ts";
 

@@ -8,11 +8,11 @@
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
+import type { ObjectStat, S3Objects } from "@sampan/oci/s3";
 import type { BlobBody, BlobLocation, BlobStat, BlobStore, BlobUpload } from "../blobs.ts";
 import { checkBlobLocation, newBlobLocation, parseBlobLocation } from "../location.ts";
 import { claimInfix } from "./claims.ts";
 import { parseNote } from "./note.ts";
-import type { ObjectStat, S3Objects } from "./objects.ts";
 import { PartMemory } from "./part-buffer.ts";
 import { openObject } from "./reading.ts";
 import { S3Upload, type StoredUpload, uploadedBytesField } from "./upload.ts";

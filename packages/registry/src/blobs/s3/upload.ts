@@ -12,10 +12,10 @@
 
 import { assert, errorCode, errorMessage, IoError, type Log } from "@sampan/env";
 import type { Semaphore } from "@sampan/env/async";
+import type { S3Objects } from "@sampan/oci/s3";
 import { type BlobLocation, type BlobUpload, uploadConflict } from "../blobs.ts";
 import { claimForBytes, claimForParts, claimObject } from "./claims.ts";
 import { encodeNote, noteBytes, type StoredPart, type UploadNote } from "./note.ts";
-import type { S3Objects } from "./objects.ts";
 import { PartBuffer, type PartMemory } from "./part-buffer.ts";
 import { partBytes, partBytesMin, partsInFlightMax, partsMax } from "./parts.ts";
 

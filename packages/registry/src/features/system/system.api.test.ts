@@ -1,7 +1,7 @@
 // What systeminfo reports about the blob store.
 
 import assert from "node:assert/strict";
-import { S3Objects } from "../../blobs/s3/objects.ts";
+import { S3Objects } from "@sampan/oci/s3";
 import { createS3Blobs } from "../../blobs/s3/s3.ts";
 import { check } from "../../management/testing/api-world.ts";
 

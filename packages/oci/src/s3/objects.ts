@@ -1,4 +1,4 @@
-// The S3 requests that the blob store uses. Every error names the request that failed.
+// The S3 requests that the blob store and backups use. Every error names the request that failed.
 //
 // Throttled requests (503 SlowDown), server errors and broken connections are retried (retries.ts),
 // so the service may execute any request twice. Callers must allow for that.
@@ -22,7 +22,6 @@ import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { type Env, IoError } from "@sampan/env";
 import { createClient, type S3Target } from "./client.ts";
 import { isAbsent, s3Error } from "./errors.ts";
-import type { StoredPart } from "./note.ts";
 import { type RetryPauses, retryPauses } from "./retries.ts";
 import { type Feature, type FeatureMode, WriteFeatures } from "./write-features.ts";
 
@@ -208,7 +207,7 @@ export class S3Objects {
   async complete(
     key: string,
     uploadId: string,
-    parts: readonly Pick<StoredPart, "etag">[],
+    parts: readonly { readonly etag: string }[],
   ): Promise<void> {
     await explained("complete multipart", () =>
       this.#features.write(["conditionalWrites"], (enabled) =>
@@ -236,12 +235,18 @@ export class S3Objects {
 
   /** The multipart uploads of this key that are neither complete nor aborted. */
   async multiparts(key: string): Promise<string[]> {
+    const uploads = await this.multipartsUnder(key);
+    return uploads.filter((upload) => upload.key === key).map(({ uploadId }) => uploadId);
+  }
+
+  /** The first 1,000 unfinished multipart uploads whose keys start with `prefix`. */
+  async multipartsUnder(prefix: string): Promise<{ key: string; uploadId: string }[]> {
     return await explained("list multiparts", async () => {
-      const what = { Bucket: this.#target.bucket, Prefix: key };
+      const what = { Bucket: this.#target.bucket, Prefix: prefix };
       const got = await this.#client.send(new ListMultipartUploadsCommand(what));
-      return (got.Uploads ?? [])
-        .filter((upload) => upload.Key === key)
-        .flatMap(({ UploadId }) => (UploadId === undefined ? [] : [UploadId]));
+      return (got.Uploads ?? []).flatMap(({ Key: key, UploadId: uploadId }) =>
+        key?.startsWith(prefix) === true && uploadId !== undefined ? [{ key, uploadId }] : [],
+      );
     });
   }
 

@@ -2,7 +2,7 @@
 // Storage) and `If-None-Match` (Aliyun OSS). A rejected write is repeated with fewer features, and
 // a feature stays off once a write has succeeded without it.
 //
-// Neither fallback loses safety: `Content-MD5` replaces the checksum, and claims (claims.ts) protect
+// Neither fallback loses safety: `Content-MD5` replaces the checksum, and the blob store's claims protect
 // a blob from being overwritten.
 
 import type { Log } from "@sampan/env";

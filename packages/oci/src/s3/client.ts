@@ -10,7 +10,7 @@ import {
   defaultUserAgent,
   type SdkRequest,
   viaHttpProxy,
-} from "@sampan/oci/remote";
+} from "../remote/index.ts";
 import { createRetries, type RetryPauses } from "./retries.ts";
 
 const connectTimeoutMs = 5_000;

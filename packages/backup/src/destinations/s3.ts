@@ -1,0 +1,144 @@
+// A destination under a prefix of an S3 bucket. An object is durable and visible once it is complete.
+
+import { assert, type Env, errorCode, IoError } from "@sampan/env";
+import {
+  type ObjectKeys,
+  S3Objects,
+  type S3RequestOptions,
+  type S3Target,
+  s3Error,
+} from "@sampan/oci/s3";
+import type { Destination, SizedStream } from "./destination.ts";
+
+const defaultPartBytes = 8 * 1024 * 1024;
+/** The limits of S3. */
+const partsMax = 10_000;
+const keysPerPage = 1_000;
+
+export interface S3DestinationOptions extends S3Target {
+  readonly prefix: string;
+  readonly checksums?: S3RequestOptions["checksums"];
+  /** The size of the parts of large blobs, at least 5 MiB. Each upload buffers one part. */
+  readonly partBytes?: number | null | undefined;
+}
+
+export function createS3Destination(env: Env, options: S3DestinationOptions): Destination {
+  const prefix = options.prefix.replace(/([^/])$/, "$1/");
+  const url = `s3://${options.bucket}/${prefix}`;
+  // A damaged blob must be replaceable, so no write is conditional.
+  const features = { checksums: options.checksums ?? "auto", conditionalWrites: "off" } as const;
+  const objects = new S3Objects(env, options, features);
+
+  /** Adds the object's URL to the error of a request. */
+  async function at<T>(path: string, request: (key: string) => Promise<T>): Promise<T> {
+    try {
+      return await request(`${prefix}${path}`);
+    } catch (error) {
+      if (!(error instanceof IoError)) throw error;
+      const remedy =
+        error.code === "disk-full"
+          ? "the destination is full; free some space or delete old backups"
+          : "check the bucket, the endpoint, the region and the credentials";
+      throw new IoError(error.code, `${url}${path}: ${error.message}; ${remedy}`, error.cause);
+    }
+  }
+
+  const size = async (path: string): Promise<number | null> =>
+    (await at(path, (key) => objects.head(key)))?.bytes ?? null;
+
+  async function writeStream(path: string, content: SizedStream): Promise<void> {
+    const partBytesMin = Math.ceil(content.bytes / partsMax);
+    const partBytes = Math.max(options.partBytes ?? defaultPartBytes, partBytesMin);
+    if (content.bytes <= partBytes) {
+      for await (const bytes of partsOf(content, content.bytes)) {
+        await at(path, (key) => objects.put(key, bytes));
+      }
+      return;
+    }
+    const uploadId = await at(path, (key) => objects.startMultipart(key));
+    try {
+      const parts: { etag: string }[] = [];
+      for await (const bytes of partsOf(content, partBytes)) {
+        const part = { uploadId, number: parts.length + 1, bytes };
+        parts.push({ etag: await at(path, (key) => objects.putPart(key, part)) });
+      }
+      await at(path, (key) => objects.complete(key, uploadId, parts)).catch(async (error) => {
+        // If the response to a successful attempt was lost, the retry finds no upload.
+        if (errorCode(error) !== "not-found" || (await size(path)) !== content.bytes) throw error;
+      });
+    } catch (error) {
+      // If this fails too, `removePartialWrites` aborts the upload later.
+      await objects.abort(`${prefix}${path}`, uploadId).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  async function read(path: string): Promise<AsyncIterable<Uint8Array> | null> {
+    const content = await at(path, (key) => objects.get(key, null)).catch((error: unknown) =>
+      errorCode(error) === "not-found" ? null : Promise.reject(error),
+    );
+    if (content === null) return null;
+    return (async function* () {
+      try {
+        yield* content.body;
+      } catch (error) {
+        throw s3Error(`${url}${path}: get`, error);
+      }
+    })();
+  }
+
+  async function* list(folder: string): AsyncGenerator<string> {
+    for (let after: string | null = null; ; ) {
+      const start: string | null = after;
+      const { keys, more }: ObjectKeys = await at(folder, (key) =>
+        objects.list(key, start, keysPerPage),
+      );
+      // Consoles represent a folder by an empty object whose key ends with a slash.
+      for (const key of keys) if (!key.endsWith("/")) yield key.slice(prefix.length);
+      if (!more) return;
+      after = keys.at(-1) ?? null;
+      if (after === null) throw new IoError("io", `${url}${folder}: S3 cut a listing short`);
+    }
+  }
+
+  return {
+    name: url.slice(0, -1),
+    write: (path, content) =>
+      content instanceof Uint8Array
+        ? at(path, (key) => objects.put(key, content))
+        : writeStream(path, content),
+    read,
+    size,
+    list,
+    remove: (path) => at(path, (key) => objects.delete(key)),
+    sync: async () => undefined,
+    async removePartialWrites() {
+      for (const upload of await at("blobs/", (key) => objects.multipartsUnder(key))) {
+        await at(upload.key.slice(prefix.length), (key) => objects.abort(key, upload.uploadId));
+      }
+    },
+    close: () => objects.close(),
+  };
+}
+
+/** Yields the last part only after the stream has ended without an error. It reuses one buffer. */
+async function* partsOf(content: SizedStream, partBytes: number): AsyncGenerator<Uint8Array> {
+  const part = Buffer.allocUnsafe(partBytes);
+  let filled = 0;
+  let total = 0;
+  for await (const piece of content.stream) {
+    total += piece.byteLength;
+    assert(total <= content.bytes, "a stream is not longer than its declared size");
+    for (let offset = 0; offset < piece.byteLength; ) {
+      if (filled === partBytes) {
+        yield part;
+        filled = 0;
+      }
+      const slice = piece.subarray(offset, offset + partBytes - filled);
+      part.set(slice, filled);
+      filled += slice.byteLength;
+      offset += slice.byteLength;
+    }
+  }
+  yield part.subarray(0, filled);
+}

@@ -1,0 +1,12 @@
+// The S3 client of the blob store and of backups. Importing it loads the AWS SDK.
+
+export { readS3Failure, type S3Failure, s3Error } from "./errors.ts";
+export {
+  type ObjectContent,
+  type ObjectKeys,
+  type ObjectStat,
+  type S3Credentials,
+  S3Objects,
+  type S3RequestOptions,
+  type S3Target,
+} from "./objects.ts";
