@@ -42,12 +42,32 @@ export interface BlobStore {
    */
   deleteAll(locations: readonly BlobLocation[]): Promise<void>;
   /**
+   * Returns false while another installation may need these bytes; `delete` and `deleteAll` then do
+   * nothing. Absent if the store has only one user.
+   */
+  mayDelete?(): Promise<boolean>;
+  /**
    * Lists up to `limit` locations after `after` in ascending order, for the sweep and `store
    * check`.
    */
   list(after: BlobLocation | null, limit: number): Promise<BlobLocation[]>;
   /** Returns the capacity of the storage, or null if it has no known limit. */
   space(): Promise<BlobSpace | null>;
+}
+
+/** The folder of a blob store that has one empty entry for each installation that uses the store. */
+export const claimsName = "sampan.claims";
+
+/** Tells claims from files that other programs leave in their folder. */
+export function isClaimId(name: string): boolean {
+  return /^[0-9a-f-]{36}$/.test(name);
+}
+
+/** The entries of `claimsName`. Methods are idempotent and throw `IoError`. */
+export interface ClaimList {
+  list(): Promise<string[]>;
+  add(id: string): Promise<void>;
+  remove(id: string): Promise<void>;
 }
 
 export interface BlobSpace {

@@ -132,6 +132,12 @@ export {
   findRobotByName,
   listRobots,
 } from "../features/robots/robots.store.ts";
+export type { BlobOwnership, CurrentClaim } from "../features/storage/blob-ownership.store.ts";
+export {
+  changeBlobOwnership,
+  readBlobOwnership,
+  sampleLocations,
+} from "../features/storage/blob-ownership.store.ts";
 export type { StoredRecord } from "../features/storage/stored.store.ts";
 export { listStored } from "../features/storage/stored.store.ts";
 export type { FormatFailure } from "../features/system/installation.store.ts";

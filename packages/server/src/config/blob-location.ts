@@ -46,6 +46,16 @@ export const region: Kind<string> = {
   },
 };
 
+export const takeOverCode: Kind<string> = {
+  name: "code",
+  placeholder: "CODE",
+  allowed: "the code that the registry printed, such as t4f2a09c1e",
+  parse(text) {
+    const code = text.trim().toLowerCase();
+    return /^t[0-9a-f]{9}$/.test(code) ? ok(code) : err("is not a take-over code");
+  },
+};
+
 export function formatBucketLocation({ bucket, prefix }: BucketLocation): string {
   return `s3://${bucket}/${prefix}`;
 }

@@ -8,7 +8,7 @@ import {
   backupS3Settings,
   backupScheduleSettings,
 } from "./backup-settings.ts";
-import { blobLocation, region } from "./blob-location.ts";
+import { blobLocation, region, takeOverCode } from "./blob-location.ts";
 import {
   address,
   choice,
@@ -219,6 +219,12 @@ export const settings = {
       "Where to store blobs. `filesystem` uses the data directory, and an `s3://` URL uses S3 " +
       "or a compatible service. Fixed at the first start; changing it does not move the blobs. " +
       "Only registries that share their metadata may share a bucket and prefix.",
+  }),
+  blobsTakeOver: optional(takeOverCode, {
+    absent: "no take-over",
+    description:
+      "Make this installation the only owner of its blob store. Give the code from the error or " +
+      "warning; it works once. Blobs that only another copy references are then deleted.",
   }),
   s3Region: setting(region, {
     default: "us-east-1",

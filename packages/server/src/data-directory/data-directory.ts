@@ -28,6 +28,7 @@
 import { access, mkdir, readdir, readFile, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { err, errorCode, errorMessage, type Log, ok, type Result } from "@sampan/env";
+import { claimsName } from "@sampan/registry/blobs";
 import { acquireLock, describeHolder, type Lock, readHolder } from "./directory-lock.ts";
 import { syncDirectory, syncNamesAbove, writeFileDurably } from "./durable-file.ts";
 import { lockInKernel } from "./kernel-lock.ts";
@@ -246,7 +247,9 @@ function isExpected(entry: string): boolean {
 async function foreignEntry(path: string): Promise<string | null> {
   const foreign = (await readdir(path)).find((entry) => !isExpected(entry));
   if (foreign !== undefined) return occupied(path, foreign);
-  for (const directory of ["kv", "blobs"]) {
+  // The blob directory of other registries may be mounted; storage/blob-store.ts checks whose it is.
+  const isMounted = (await readdirOrEmpty(join(path, "blobs", claimsName))).length > 0;
+  for (const directory of isMounted ? ["kv"] : ["kv", "blobs"]) {
     const [inside] = await readdirOrEmpty(join(path, directory));
     if (inside !== undefined) return occupied(path, `${directory}/${inside}`);
   }

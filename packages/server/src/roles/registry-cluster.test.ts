@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { mkdtemp, rm, unlink } from "node:fs/promises";
+import { mkdir, mkdtemp, rm, symlink, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -103,6 +103,10 @@ test("registries share a cluster, go on after its new start, and know which one 
   let kv = await startKv(kvData ?? "", "127.0.0.1:0");
   const store = `tikv://${kv.ready.pd}`;
   const first = await startRegistry(firstData ?? "", store);
+  const apart = await startRegistry(join(root, "apart"), store).catch(String);
+  match(String(apart), /apart\/blobs is not the blob store that this metadata store uses/);
+  await mkdir(secondData ?? "");
+  await symlink(join(firstData ?? "", "blobs"), join(secondData ?? "", "blobs"));
   const second = await startRegistry(secondData ?? "", store);
   try {
     await addProject(first, "from-first");

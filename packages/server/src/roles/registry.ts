@@ -91,18 +91,14 @@ export async function runRegistry(
     const { directory, sharedBy, store } = local.value;
     if (sharedBy !== null && role.config.blobs === null) {
       env.log.warn(
-        "only this registry can read its blobs; set --blobs s3://… to share the cluster",
+        "other registries can join only if they mount this blobs directory; S3 (--blobs) avoids that",
       );
     }
 
-    const opened = await openBlobStore(env, {
-      directory,
-      config: role.config,
-      sharedBy,
-    });
+    const opened = await openBlobStore(env, { records: local.value, config: role.config });
     if (!opened.ok) return opened;
     closers.add("blobs", async () => opened.value.close());
-    const { blobs } = opened.value;
+    const { blobs, watch } = opened.value;
     const infrastructure = {
       p2p: createP2pSource(() => parts.supernode),
       kv: createKvSource(local.value),
@@ -132,6 +128,7 @@ export async function runRegistry(
 
     background.start("MVCC garbage collection", (until) => store.run(until));
     background.start("registry background jobs", (until) => registry.run(until));
+    if (watch !== null) background.start("blob store claim check", watch);
     const { certificate } = ports.value;
     if (certificate !== null) {
       background.start("TLS certificate reload", (until) => certificate.run(until));

@@ -8,15 +8,16 @@ import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { startTestS3, type TestS3Server } from "@sampan/registry/blobs/s3/testing";
 import { type Config, readEnvironment, resolveConfig } from "../config/config.ts";
-import { type DataDirectory, openDataDirectory } from "../data-directory/data-directory.ts";
 import { openBlobStore } from "./blob-store.ts";
+import { openLocalStore } from "./local-store.ts";
+import type { Records } from "./records.ts";
 
 const quiet = { level: "error", format: "json", stream: { write: () => undefined } } as const;
 const env = createNodeEnv({ service: "test", log: quiet });
 
 interface World {
   readonly s3: TestS3Server;
-  readonly directory: DataDirectory;
+  readonly records: Records;
   /** Opens, stores one blob if asked to, and closes. The error, or null. */
   open(blobs: string, store?: "store"): Promise<string | null>;
 }
@@ -24,28 +25,27 @@ interface World {
 async function inWorld(work: (world: World) => Promise<void>): Promise<void> {
   const path = await mkdtemp(join(tmpdir(), "sampan-blob-store-"));
   const s3 = await startTestS3(env.clock, { bucket: "images", accessKeyId: "AKID" });
-  const opened = await openDataDirectory(env.log, { path, create: "directory", version: "1" });
+  const opened = await openLocalStore(env, {
+    data: { path, create: "directory", version: "1" },
+    cacheBytes: 1024 * 1024,
+  });
   if (!opened.ok) throw new Error(opened.error);
-  const directory = opened.value;
+  const records = opened.value;
   try {
-    await work({ s3, directory, open: (blobs, store) => open({ s3, directory }, blobs, store) });
+    await work({ s3, records, open: (blobs, store) => open({ s3, records }, blobs, store) });
   } finally {
-    await directory.release();
+    await records.close();
     await s3.close();
     await rm(path, { recursive: true });
   }
 }
 
 async function open(
-  { s3, directory }: Pick<World, "s3" | "directory">,
+  { s3, records }: Pick<World, "s3" | "records">,
   blobs: string,
   store?: "store",
 ): Promise<string | null> {
-  const opened = await openBlobStore(env, {
-    directory,
-    config: configOf(s3, blobs),
-    sharedBy: null,
-  });
+  const opened = await openBlobStore(env, { records, config: configOf(s3, blobs) });
   if (!opened.ok) return opened.error;
   if (store !== undefined) await (await opened.value.blobs.create()).commit();
   opened.value.close();
@@ -108,16 +108,16 @@ test("blobs that are in the directory do not move by a setting", async () => {
 test("two data directories never share a bucket", async () => {
   await inWorld(async (first) => {
     equal(await first.open("s3://images", "store"), null);
-    await inWorld(async ({ directory }) => {
-      const said = await open({ s3: first.s3, directory }, "s3://images");
+    await inWorld(async ({ records }) => {
+      const said = await open({ s3: first.s3, records }, "s3://images");
       match(said ?? "", /holds the blobs of another data directory/);
     });
   });
 });
 
 test("a damaged note of the place is told, not guessed around", async () => {
-  await inWorld(async ({ directory, open }) => {
-    const path = join(directory.path, "BLOBS");
+  await inWorld(async ({ records, open }) => {
+    const path = join(records.directory.path, "BLOBS");
     for (const text of ["", "null", '{"place":1}']) {
       await writeFile(path, text);
       match((await open("filesystem")) ?? "", /^.*BLOBS: /);

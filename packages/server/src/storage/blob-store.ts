@@ -1,33 +1,39 @@
 // Opens the blob store: the data directory or S3. The directory records its bucket and the bucket
 // records its owner, because a mismatch loses data: unreferenced blobs are deleted, and images
-// whose blobs are elsewhere cannot be pulled.
+// whose blobs are elsewhere cannot be pulled. The metadata store records the location too,
+// and tells an installation from its copies (blob-claims.ts).
 //
 //   DIR/BLOBS   {"place":"s3://…","owner":"…","claimed":true}; if missing, blobs are in DIR/blobs
 //
 // The file is written before and after the bucket is claimed. After a crash in between, or an
 // attempt with the wrong bucket, the location can still be changed.
 
-import { readdir, readFile } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import type { BlobStore } from "@sampan/registry/blobs";
 import { createFilesystemBlobs } from "@sampan/registry/blobs/filesystem";
+import type { OpenS3Options, S3Blobs } from "@sampan/registry/blobs/s3";
+import { readBlobOwnership } from "@sampan/registry/meta";
 import { type BucketLocation, type Config, formatBucketLocation } from "../config/config.ts";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
 import { writeFileDurably } from "../data-directory/durable-file.ts";
+import { type ClaimOptions, claimBlobs, guardDeletions, previewClaim } from "./blob-claims.ts";
+import { directoryClaims } from "./directory-claims.ts";
+import type { Records } from "./records.ts";
 
 export interface OpenBlobs {
   readonly blobs: BlobStore;
+  /** Watches for copies of this installation until the signal is aborted. Null if not needed. */
+  readonly watch: ((signal: AbortSignal) => Promise<void>) | null;
   close(): void;
 }
 
 export interface BlobStoreOptions {
-  readonly directory: DataDirectory;
-  /**
-   * Identifies the metadata cluster, whose registries share a bucket. Null for the embedded store.
-   */
-  readonly sharedBy: string | null;
+  readonly records: Pick<Records, "directory" | "store" | "sharedBy" | "fingerprint">;
   readonly config: Config;
+  /** Refuses a blob store that holds any blob, before anything is written. */
+  readonly mustBeEmpty?: boolean;
 }
 
 /** The error is one line for the operator. */
@@ -35,23 +41,49 @@ export async function openBlobStore(
   env: Env,
   options: BlobStoreOptions,
 ): Promise<Result<OpenBlobs, string>> {
-  const { directory, config } = options;
+  const { config } = options;
+  const { directory } = options.records;
+  let remembered: Remembered | null;
   try {
-    const remembered = await readRemembered(directory);
-    if (config.blobs !== null)
-      return await openS3(env, { ...options, place: config.blobs, remembered });
-    if (remembered?.claimed === true) {
-      return err(
-        `the blobs of ${directory.path} are stored in ${remembered.place}; ` +
-          `start with --blobs ${remembered.place}, or choose another directory with --data`,
-      );
-    }
-    const pageCacheBytes = config.blobPageCache;
-    const blobs = createFilesystemBlobs(env, { directory: directory.blobs, pageCacheBytes });
-    return ok({ blobs, close: () => undefined });
+    remembered = await readRemembered(directory);
   } catch (error) {
     return err(`${join(directory.path, "BLOBS")}: ${errorMessage(error)}`);
   }
+  if (config.blobs === null && remembered?.claimed === true) {
+    return err(
+      `the blobs of ${directory.path} are stored in ${remembered.place}; ` +
+        `start with --blobs ${remembered.place}, or choose another directory with --data`,
+    );
+  }
+  try {
+    if (config.blobs === null) return await openFilesystem(env, options);
+    return await openS3(env, { ...options, place: config.blobs, remembered });
+  } catch (error) {
+    return err(`cannot open the blob store: ${errorMessage(error)}; fix the cause and start again`);
+  }
+}
+
+async function openFilesystem(
+  env: Env,
+  options: BlobStoreOptions,
+): Promise<Result<OpenBlobs, string>> {
+  const { directory, store, sharedBy } = options.records;
+  const blobs = filesystemBlobs(env, options);
+  const claims = directoryClaims(directory.blobs);
+  const occupied = await checkEmpty(blobs, directory.blobs, options);
+  if (occupied !== null) return err(occupied);
+  const deps = { store, blobs, claims };
+  const where = { place: "filesystem", name: directory.blobs, owner: null };
+  const claimant = await describeClaimant(options, where);
+  if (sharedBy === null) {
+    // A copy of the directory has its own blobs, so the embedded store needs no claim.
+    const refused = await previewClaim(deps, { ...claimant, takeOverCode: null });
+    if (refused === null) return ok({ blobs, watch: null, close: () => undefined });
+  }
+  const claim = await claimBlobs(env, deps, claimant);
+  if (!claim.ok) return claim;
+  const watch = claim.value.run;
+  return ok({ blobs: guardDeletions(blobs, claim.value), watch, close: () => undefined });
 }
 
 interface S3Start extends BlobStoreOptions {
@@ -60,24 +92,93 @@ interface S3Start extends BlobStoreOptions {
 }
 
 async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, string>> {
-  const { directory, config, remembered } = start;
+  const { remembered } = start;
+  const { directory, store, sharedBy } = start.records;
   const place = formatBucketLocation(start.place);
-  if (remembered?.claimed === true && remembered.place !== place) {
+  const isClaimed = remembered?.claimed === true;
+  if (isClaimed && remembered.place !== place) {
     return err(
       `the blobs of ${directory.path} are stored in ${remembered.place}, not in ${place}; correct ` +
         "--blobs, or choose another directory with --data",
     );
   }
-  if (remembered?.claimed !== true && !(await isEmpty(directory.blobs))) {
+  if (!isClaimed && (await filesystemBlobs(env, start).list(null, 1)).length > 0) {
     return err(
       `${directory.blobs} already contains blobs, which cannot be moved to ${place}; ` +
         "start without --blobs, or choose another directory with --data",
     );
   }
-  const owner = remembered?.owner ?? start.sharedBy ?? env.random.uuid();
-  if (remembered?.claimed !== true) await remember(directory, { place, owner, claimed: false });
+  // After `kv adopt`, the bucket still names the first directory, which only the store tells the others.
+  const { current } = await readBlobOwnership(store);
+  const known = isClaimed ? remembered.owner : (current?.owner ?? remembered?.owner);
+  const owner = known ?? sharedBy ?? env.random.uuid();
+  const claimant = await describeClaimant(start, { place, name: place, owner });
+  const opened = await openBucket(env, start, {
+    owner,
+    async inspect(bucket) {
+      const refused =
+        (await checkEmpty(bucket.blobs, place, start)) ??
+        (await previewClaim({ store, ...bucket }, claimant));
+      if (refused === null && !isClaimed) {
+        await remember(directory, { place, owner, claimed: false });
+      }
+      return refused;
+    },
+  });
+  if (!opened.ok) return opened;
+  const { blobs, claims, close } = opened.value;
+  let isOpen = false;
+  try {
+    const claim = await claimBlobs(env, { store, blobs, claims }, claimant);
+    if (!claim.ok) return claim;
+    if (!isClaimed) await remember(directory, { place, owner, claimed: true });
+    env.log.info("storing blobs in S3", { place });
+    isOpen = true;
+    return ok({ blobs: guardDeletions(blobs, claim.value), watch: claim.value.run, close });
+  } finally {
+    if (!isOpen) close();
+  }
+}
+
+function filesystemBlobs(env: Env, { records, config }: BlobStoreOptions): BlobStore {
+  const pageCacheBytes = config.blobPageCache;
+  return createFilesystemBlobs(env, { directory: records.directory.blobs, pageCacheBytes });
+}
+
+async function checkEmpty(
+  blobs: BlobStore,
+  name: string,
+  { mustBeEmpty = false }: BlobStoreOptions,
+): Promise<string | null> {
+  if (!mustBeEmpty || (await blobs.list(null, 1)).length === 0) return null;
+  return `${name} already contains blobs; choose an empty directory or prefix`;
+}
+
+async function describeClaimant(
+  { records, config }: BlobStoreOptions,
+  where: Pick<ClaimOptions, "place" | "name" | "owner">,
+): Promise<ClaimOptions> {
+  // A copy of a file has a new creation time. A rename, a new mount or a new device number keeps it.
+  const format = await stat(join(records.directory.path, "FORMAT"), { bigint: true });
+  const directoryFingerprint =
+    format.birthtimeNs > 0n ? `created ${format.birthtimeNs}` : `inode ${format.ino}`;
+  return {
+    ...where,
+    fingerprint: records.fingerprint ?? records.sharedBy ?? directoryFingerprint,
+    directoryFingerprint,
+    isShared: records.sharedBy !== null,
+    takeOverCode: config.blobsTakeOver,
+  };
+}
+
+async function openBucket(
+  env: Env,
+  start: S3Start,
+  claim: Pick<OpenS3Options, "owner" | "inspect">,
+): Promise<Result<S3Blobs, string>> {
+  const { config } = start;
   const { openS3Blobs } = await loadS3();
-  const opened = await openS3Blobs(env, {
+  return await openS3Blobs(env, {
     place: {
       bucket: start.place.bucket,
       region: config.s3Region,
@@ -87,16 +188,12 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
     },
     prefix: start.place.prefix,
     redirectSeconds: config.s3Redirect === null ? null : Math.floor(config.s3Redirect / 1000),
-    owner,
+    ...claim,
     checksums: checksumsOf(config),
     conditionalWrites: config.s3ConditionalWrites,
     partBytes: config.s3PartSize,
     idleTimeoutMs: config.s3IdleTimeout,
   });
-  if (!opened.ok) return opened;
-  if (remembered?.claimed !== true) await remember(directory, { place, owner, claimed: true });
-  env.log.info("storing blobs in S3", { place });
-  return opened;
 }
 
 /**
@@ -147,8 +244,4 @@ function isRemembered(value: unknown): value is Remembered {
 
 async function remember(directory: DataDirectory, what: Remembered): Promise<void> {
   await writeFileDurably(join(directory.path, "BLOBS"), `${JSON.stringify(what)}\n`);
-}
-
-async function isEmpty(path: string): Promise<boolean> {
-  return (await readdir(path)).length === 0;
 }

@@ -1,7 +1,9 @@
 // The startup steps that TiKV and PostgreSQL have in common: wait for the store, and check that it
 // is the one that the data directory belongs to.
 
+import { join } from "node:path";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { claimsName } from "@sampan/registry/blobs";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
 import {
   type ClusterNote,
@@ -55,7 +57,9 @@ export async function recordSharedStore(
       `the metadata of ${directory.path} is in ${directory.kv}; start without --store, or ${move}`,
     );
   }
-  if (known === null && (await holdsAnything(directory.blobs))) {
+  // `openBlobStore` checks whose a claimed directory is.
+  const isClaimed = await holdsAnything(join(directory.blobs, claimsName));
+  if (known === null && !isClaimed && (await holdsAnything(directory.blobs))) {
     // Metadata that does not reference these blobs would get them deleted.
     const otherwise =
       kind === "cluster"

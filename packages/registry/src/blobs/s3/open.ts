@@ -2,7 +2,8 @@
 // to this registry. A bucket and prefix must have one owner, because two registries would sweep
 // each other's blobs as orphans.
 //
-//   <prefix>sampan.json   {"format":"sampan-blobs","version":1,"owner":"…"}
+//   <prefix>sampan.json          {"format":"sampan-blobs","version":1,"owner":"…"}
+//   <prefix>sampan.claims/<id>   empty; tells apart the copies of that owner
 
 import { type Env, err, IoError, ok, type Result } from "@sampan/env";
 import {
@@ -12,20 +13,25 @@ import {
   type S3RequestOptions,
   type S3Target,
 } from "@sampan/oci/s3";
-import type { BlobStore } from "../blobs.ts";
+import { type BlobStore, type ClaimList, claimsName, isClaimId } from "../blobs.ts";
 import { createS3Blobs, type S3BlobsOptions } from "./s3.ts";
 
 const format = "sampan-blobs";
 const formatVersion = 1;
+/** One page. There is one claim for each copy of an installation. */
+const claimsMax = 1_000;
 
 export interface OpenS3Options extends S3BlobsOptions, S3RequestOptions {
   readonly place: S3Target;
   /** A unique id of this installation. */
   readonly owner: string;
+  /** Runs before anything is written. Returns a message to refuse the bucket, or null. */
+  readonly inspect?: (opened: Omit<S3Blobs, "close">) => Promise<string | null>;
 }
 
 export interface S3Blobs {
   readonly blobs: BlobStore;
+  readonly claims: ClaimList;
   close(): void;
 }
 
@@ -35,37 +41,65 @@ export async function openS3Blobs(
   options: OpenS3Options,
 ): Promise<Result<S3Blobs, string>> {
   const objects = new S3Objects(env, options.place, options);
-  const refused = await claim(objects, options);
-  if (refused !== null) {
-    objects.close();
-    return err(refused);
-  }
   const blobs = createS3Blobs(env, { objects }, options);
-  return ok({ blobs, close: () => objects.close() });
+  const claims = bucketClaims(objects, `${options.prefix}${claimsName}/`);
+  let isOpen = false;
+  try {
+    const refused =
+      (await explained(options, () => checkMarker(objects, options))) ??
+      (await options.inspect?.({ blobs, claims })) ??
+      (await explained(options, () => writeMarker(objects, options)));
+    if (refused !== null) return err(refused);
+    isOpen = true;
+    return ok({ blobs, claims, close: () => objects.close() });
+  } finally {
+    if (!isOpen) objects.close();
+  }
 }
 
-/**
- * Returns an error message, or null on success. Rewrites the marker at every start to check write
- * access.
- */
-async function claim(objects: S3Objects, options: OpenS3Options): Promise<string | null> {
-  const { place, prefix, owner } = options;
+function bucketClaims(objects: S3Objects, folder: string): ClaimList {
+  return {
+    async list(): Promise<string[]> {
+      const { keys } = await objects.list(folder, null, claimsMax);
+      return keys.map((key) => key.slice(folder.length)).filter(isClaimId);
+    },
+    add: (id) => objects.put(folder + id, Buffer.alloc(0)),
+    remove: (id) => objects.delete(folder + id),
+  };
+}
+
+/** Returns an error message, or null if the prefix is unused or has the same owner. */
+async function checkMarker(
+  objects: S3Objects,
+  { place, prefix, owner }: OpenS3Options,
+): Promise<string | null> {
+  const found = await objects.read(`${prefix}sampan.json`);
+  // Otherwise a missing permission would show only at the first sweep, hours later.
+  await objects.list(`${prefix}blobs/`, null, 1);
   const where = `s3://${place.bucket}/${prefix}`;
+  return found === null ? null : judge(found.toString(), { where, owner });
+}
+
+/** Rewrites the marker at every start to check write access. */
+async function writeMarker(objects: S3Objects, { prefix, owner }: OpenS3Options): Promise<null> {
   const key = `${prefix}sampan.json`;
+  const marker = { format, version: formatVersion, owner };
+  await objects.put(key, Buffer.from(`${JSON.stringify(marker)}\n`));
+  await objects.multiparts(key);
+  await probeWrite(objects, `${key}.probe`);
+  return null;
+}
+
+/** Turns a failed request into a message with the remedy. */
+async function explained(
+  { place, prefix }: OpenS3Options,
+  work: () => Promise<string | null>,
+): Promise<string | null> {
   try {
-    const found = await objects.read(key);
-    const refused = found === null ? null : judge(found.toString(), { where, owner });
-    if (refused !== null) return refused;
-    const marker = { format, version: formatVersion, owner };
-    await objects.put(key, Buffer.from(`${JSON.stringify(marker)}\n`));
-    // Otherwise a missing permission would show only at the first sweep, hours later.
-    await objects.list(`${prefix}blobs/`, null, 1);
-    await objects.multiparts(key);
-    await probeWrite(objects, `${key}.probe`);
-    return null;
+    return await work();
   } catch (error) {
     if (!(error instanceof IoError)) throw error;
-    return `${where}: ${explain(readS3Failure(error.cause ?? error), place)}`;
+    return `s3://${place.bucket}/${prefix}: ${explain(readS3Failure(error.cause ?? error), place)}`;
   }
 }
 
@@ -102,7 +136,7 @@ function judge(
   if ("owner" in marker && marker.owner === us.owner) return null;
   return (
     `${us.where} holds the blobs of another data directory; choose another prefix, or start with ` +
-    "the data directory that they belong to"
+    "the data directory that they belong to (after sampan kv adopt, start that one first)"
   );
 }
 

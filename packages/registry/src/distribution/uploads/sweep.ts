@@ -113,6 +113,7 @@ interface Watch {
 }
 
 async function sweepBytes(env: Env, deps: SweepDeps, { unnamed, signal }: Watch): Promise<void> {
+  if ((await deps.blobs.mayDelete?.()) === false) return;
   const nowMs = env.clock.monotonic();
   const seen = new Set<BlobLocation>();
   let after: BlobLocation | null = null;

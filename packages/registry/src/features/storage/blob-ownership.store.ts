@@ -1,0 +1,73 @@
+// The record of where an installation's blobs are, and of the claims that it has made on them. It
+// describes one installation, so its key is among those that backups leave out.
+//
+//   SV backup 16   JSON: BlobOwnership
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Reader, Store } from "@sampan/kv/txn";
+import type { BlobLocation } from "../../blobs/blobs.ts";
+import { checkBlobLocation } from "../../blobs/location.ts";
+import { decodeLocation } from "../../content/locations.ts";
+import { bytes, featurePrefix, keyPrefixes, prefixBytes, under } from "../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+
+const version = 1;
+const key = () => bytes(featurePrefix("backup", 16));
+
+export interface BlobOwnership {
+  /** The claims that this store has written or was about to write, newest first. */
+  readonly claims: readonly string[];
+  /** Null until the first claim has been written. */
+  readonly current: CurrentClaim | null;
+}
+
+export interface CurrentClaim {
+  readonly id: string;
+  /** `s3://BUCKET/PREFIX` or `filesystem`. */
+  readonly place: string;
+  /** The owner that the bucket's `sampan.json` names. Null for the filesystem. */
+  readonly owner: string | null;
+  /** Identifies the physical store that made the claim. A copy of the store has another. */
+  readonly fingerprint: string;
+  /** False if the store predates this record and had no blobs that could confirm `place`. */
+  readonly isConfirmed: boolean;
+  /** The claim that was current when the fingerprint last changed. */
+  readonly inherited: { readonly id: string; readonly fingerprint: string } | null;
+}
+
+export function readBlobOwnership(store: Store): Promise<BlobOwnership> {
+  return withSnapshot(store, read);
+}
+
+/** Applies `change` only if the current claim is still `expected`. */
+export function changeBlobOwnership(
+  store: Store,
+  expected: string | null,
+  change: (ownership: BlobOwnership) => BlobOwnership,
+): Promise<Result<null, CommitFailure | { readonly code: "changed" }>> {
+  return runTransaction(store, async (transaction) => {
+    const found = await read(transaction);
+    if ((found.current?.id ?? null) !== expected) return err({ code: "changed" } as const);
+    transaction.put(key(), encodeJson(version, change(found)));
+    return ok(null);
+  });
+}
+
+/**
+ * Returns the locations of committed content among the first `limit` locations. Locations are random,
+ * so these are a fair sample.
+ */
+export async function sampleLocations(store: Store, limit: number): Promise<BlobLocation[]> {
+  const range = under(keyPrefixes.location);
+  const entries = await withSnapshot(store, (reader) => reader.scan(range, { limit }));
+  return entries
+    .filter(({ value }) => decodeLocation(value).type !== "upload")
+    .map((entry) => checkBlobLocation(Buffer.from(entry.key.subarray(prefixBytes, -1)).toString()));
+}
+
+async function read(reader: Reader): Promise<BlobOwnership> {
+  const value = await reader.get(key());
+  return value === null ? { claims: [], current: null } : decodeJson<BlobOwnership>(value, version);
+}

@@ -1,0 +1,105 @@
+// Decides whether a starting registry may use a blob store. blob-claims.ts describes the protocol.
+
+import { createHash } from "node:crypto";
+import { err, ok, type Result } from "@sampan/env";
+import type { BlobOwnership } from "@sampan/registry/meta";
+
+/** What a starting registry is configured with. */
+export interface Claimant {
+  /** `s3://BUCKET/PREFIX` or `filesystem`. */
+  readonly place: string;
+  /** The bucket or the directory, for messages. */
+  readonly name: string;
+  /** Identifies the physical metadata store. */
+  readonly fingerprint: string;
+  readonly directoryFingerprint: string;
+  readonly takeOverCode: string | null;
+}
+
+export interface Findings {
+  readonly ownership: BlobOwnership;
+  /** The claims in the blob store. */
+  readonly listed: readonly string[];
+  /** How many of the store's blobs were looked up, and how many of those exist. */
+  readonly sample: { readonly size: number; readonly found: number };
+}
+
+export interface Admission {
+  /** The listed claims that the new claim replaces. */
+  readonly replaced: readonly string[];
+  /** The listed claims that stay. While there are any, no blob is deleted. */
+  readonly foreign: readonly string[];
+  readonly isTakeOver: boolean;
+}
+
+/** The error is one line for the operator. */
+export function admit(claimant: Claimant, findings: Findings): Result<Admission, string> {
+  const { ownership, listed } = findings;
+  const own = ownClaims(claimant, ownership);
+  const foreign = listed.filter((id) => !own.includes(id));
+  const code = takeOverCode(claimant.name, ownership, foreign);
+  if (claimant.takeOverCode === code) {
+    return ok({ replaced: listed, foreign: [], isTakeOver: true });
+  }
+  const refusal = findRefusal(claimant, findings, foreign.length > 0);
+  if (refusal !== null) return err(`${refusal}, start once with --blobs-take-over ${code}`);
+  return ok({ replaced: listed.filter((id) => own.includes(id)), foreign, isTakeOver: false });
+}
+
+/** The code fits only one state of the claims, so it is harmless if it stays in a configuration. */
+export function takeOverCode(
+  name: string,
+  ownership: BlobOwnership,
+  foreign: readonly string[],
+): string {
+  const state = foreign.length > 0 ? foreign.toSorted() : [name, ownership.current?.id];
+  // The letter keeps a configuration file's parser from reading the code as a number.
+  return `t${createHash("sha256").update(JSON.stringify(state)).digest("hex").slice(0, 9)}`;
+}
+
+/**
+ * A store with a new fingerprint may be a copy, so the claims that it knows may be the original's.
+ * `kv adopt` changes the fingerprint too, and the adopted directory proves that it was not a copy.
+ */
+function ownClaims(claimant: Claimant, { claims, current }: BlobOwnership): readonly string[] {
+  if (current === null) return claims;
+  const { fingerprint, directoryFingerprint } = claimant;
+  if (![fingerprint, directoryFingerprint].includes(current.fingerprint)) {
+    return claims.slice(0, Math.max(0, claims.indexOf(current.id)));
+  }
+  const { inherited } = current;
+  return inherited?.fingerprint === directoryFingerprint ? [...claims, inherited.id] : claims;
+}
+
+/** Returns the cause, the usual remedy, and the condition under which a take-over is right. */
+function findRefusal(
+  { place, name }: Claimant,
+  { ownership: { current }, listed, sample }: Findings,
+  hasForeign: boolean,
+): string | null {
+  if (current?.place === place && listed.includes(current.id)) return null;
+  const moved = `If you have moved the blobs to ${name}, or they are lost`;
+  if (current?.isConfirmed === true && current.place !== place) {
+    const isInFiles = current.place === "filesystem";
+    const where = isInFiles ? "a blobs directory" : current.place;
+    const remedy = isInFiles ? "without --blobs" : `with --blobs ${current.place}`;
+    return `the metadata store has its blobs in ${where}, not in ${name}; start ${remedy}. ${moved}`;
+  }
+  if (hasForeign) {
+    return (
+      `${name} is claimed by another installation, or by a later state of this one, and the two would ` +
+      "delete each other's blobs; give a copy its own blobs with sampan backup restore. If this " +
+      "registry replaces the other for good"
+    );
+  }
+  const remedy =
+    place === "filesystem"
+      ? "set the same --blobs as on the other registries, or mount their blobs directory there"
+      : "correct --blobs and --s3-endpoint";
+  if (current?.isConfirmed === true) {
+    return `${name} is not the blob store that this metadata store uses; ${remedy}. ${moved}`;
+  }
+  if (sample.found * 2 >= sample.size) return null;
+  const missing = `${sample.size - sample.found} of ${sample.size}`;
+  return `${name} lacks ${missing} sampled blobs of the metadata store; ${remedy}. ${moved}`;
+}
