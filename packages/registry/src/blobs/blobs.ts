@@ -22,6 +22,11 @@ export interface BlobStore {
   /** Starts an empty upload at a new location. Creates the file but does not sync it. */
   create(): Promise<BlobUpload>;
   /**
+   * Like `create`, at a location from a backup. Nothing may be stored there: otherwise this call or
+   * the commit fails, and the stored bytes stay. A store without this method cannot be restored into.
+   */
+  createAt?(location: BlobLocation): Promise<BlobUpload>;
+  /**
    * Opens an upload for appending, after a pause or a restart. Returns null if it does not exist. A
    * committed upload can be opened and committed again, but appending fails with `uploadConflict`.
    */
