@@ -16,6 +16,8 @@ const registryStorage =
 /** Code that also runs in the simulator, and so must get time and randomness from its Env. */
 export function runsSimulated(file: string): boolean {
   if (!isCode(file) || file.startsWith("packages/kv/src/engine/rocksdb")) return false;
+  // The PostgreSQL store talks to a real server.
+  if (file.startsWith("packages/kv/src/postgres/")) return false;
   return file.startsWith("packages/kv/") || registryStorage.test(file) || isCore(file);
 }
 
