@@ -15,6 +15,7 @@ import {
   type Tag,
 } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
+import { readOnly } from "../../auth/failure.ts";
 import {
   type ManifestPush,
   pushTagsMax,
@@ -52,7 +53,12 @@ export async function putManifest(context: DistributionContext, call: Call): Pro
     return tooBusyReply("too many concurrent manifest pushes");
   try {
     const bytes = await readWhole(call.request.body, manifestBytesMax);
-    return bytes === null ? tooLarge() : await push(context, call, { target, bytes });
+    if (bytes === null) return tooLarge();
+    // The body may have taken long. A push accepted now could miss the registry's last backup.
+    if ((await context.auth?.configuration())?.read_only === true) {
+      return failureReply("denied", { message: readOnly.message });
+    }
+    return await push(context, call, { target, bytes });
   } finally {
     context.manifestBodies.leave(permits);
   }

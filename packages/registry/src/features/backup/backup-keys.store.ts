@@ -5,6 +5,7 @@
 //   2  startTs:u64 location:text    (empty) bytes to delete when no older hold remains
 //   3                               the incarnation (origin.store.ts)
 //   9                               the schedule (schedule.store.ts)
+//   16                              which installation owns the blobs
 
 import type { Entry, Key, Range, Timestamp } from "@sampan/kv/txn";
 import type { BlobLocation } from "../../blobs/blobs.ts";
@@ -36,14 +37,13 @@ export function deferredRange(beforeTs: Timestamp | null): Range {
  */
 const omittedPrefixes: readonly string[] = [
   keyPrefixes.feature + u8Segment(featureBytes.backup),
-  keyPrefixes.setting + textSegment("blob-ownership"),
   keyPrefixes.upload,
   keyPrefixes.sequencerLease,
 ];
 
 /** Returns false for a record that is meaningful only in the installation that wrote it. */
 export function isBackedUp({ key, value }: Entry): boolean {
-  const name = Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
-  if (name.startsWith(keyPrefixes.location)) return decodeLocation(value).type !== "upload";
-  return !omittedPrefixes.some((prefix) => name.startsWith(prefix));
+  const start = String.fromCharCode(...key.subarray(0, 3));
+  if (start.startsWith(keyPrefixes.location)) return decodeLocation(value).type !== "upload";
+  return !omittedPrefixes.some((prefix) => start.startsWith(prefix));
 }

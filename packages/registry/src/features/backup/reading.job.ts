@@ -48,9 +48,9 @@ export interface Reading {
   close(): void;
 }
 
-/** A page is halved or doubled to stay near `pageBytes`, because some records are large. */
+/** The number of records in a page adapts to stay near `pageBytes`, because some are large. */
 const pageRecordsFirst = 64;
-const pageRecordsMax = 512;
+const pageRecordsMax = 256;
 const pageBytes = 1024 * 1024;
 
 /** Fixes the backup's point in time. Throws `IoError` with the code `lapsed` without the hold. */
@@ -135,7 +135,7 @@ async function* readRecords(env: Env, snapshot: Reader, blobs: BlobStore): Async
     if (last === undefined || entries.length < limit) return;
     range = { start: keyAfter(last.key), end: range.end };
     const bytes = entries.reduce((sum, { value }) => sum + value.byteLength, 0);
-    limit = bytes > pageBytes ? Math.ceil(limit / 2) : Math.min(limit * 2, pageRecordsMax);
+    limit = Math.min(Math.ceil((limit * pageBytes) / bytes), limit * 2, pageRecordsMax);
     // Yield to requests between two pages.
     await env.clock.sleep(0);
   }

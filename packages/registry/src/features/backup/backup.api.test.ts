@@ -1,0 +1,99 @@
+// The backup routes over HTTP. The permission matrix covers users and robots.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { request } from "node:http";
+import type { AddressInfo } from "node:net";
+import { decodeItems } from "@sampan/backup/items";
+import type { Item } from "@sampan/backup/source";
+import { computeDigest } from "@sampan/oci/model";
+import { basic } from "../../auth/testing/auth-world.ts";
+import { commitBlob } from "../../content/blob-links.ts";
+import { type Api, admin, check, codeOf } from "../../management/testing/api-world.ts";
+import { auditEntries } from "../../management/testing/audit-entries.ts";
+import { isStored, repository, value } from "../../meta/testing/meta-world.ts";
+import { backupOriginHeader, backupsPath } from "../../schema/index.ts";
+
+async function readItems(api: Api, hold: string): Promise<{ origin: string; items: Item[] }> {
+  const { port } = api.server.address() as AddressInfo;
+  const asked = request({
+    host: "127.0.0.1",
+    port,
+    path: `${hold}/items`,
+    headers: { authorization: admin },
+  });
+  const [response] = await once(asked.end(), "response");
+  assert.equal(response.statusCode, 200);
+  const items: Item[] = [];
+  for await (const batch of decodeItems(response)) items.push(...batch);
+  return { origin: response.headers[backupOriginHeader], items };
+}
+
+check("a backup is read through its hold, also in read-only mode, and is audited", async (api) => {
+  const content = Buffer.from("a layer");
+  const digest = computeDigest(content);
+  const file = await api.blobs.create();
+  await file.append(content);
+  await file.commit();
+  const { location } = file;
+  const stored = { digest, location, bytes: content.length };
+  value(
+    await commitBlob(api.store, {
+      ...stored,
+      repository: repository("team/app"),
+      uploadId: null,
+      isStored,
+      nowMs: 0,
+    }),
+  );
+
+  const hold = `${backupsPath}/${(await api.call(`POST ${backupsPath}`)).json.id}`;
+  const { origin, items } = await readItems(api, hold);
+  assert.equal(JSON.parse(origin).version, "1.2.3");
+  assert.deepEqual(
+    items.filter(({ type }) => type === "blob"),
+    [{ type: "blob", ...stored }],
+  );
+
+  await api.call("PUT /api/v2.0/configurations", { body: { read_only: true } });
+  assert.equal(codeOf(await api.call("DELETE /api/v2.0/projects/library")), "403 DENIED");
+  assert.equal((await api.call(`POST ${backupsPath}`)).status, 201);
+  assert.equal((await api.call(`PUT ${hold}`)).status, 200);
+  const getBlob = `GET ${hold}/blobs/${digest}?location=${location}&bytes=7`;
+  assert.equal((await api.call(getBlob)).text, "a layer");
+  assert.equal(
+    codeOf(await api.call(`GET ${hold}/blobs/x?location=../x&bytes=7`)),
+    "404 NOT_FOUND",
+  );
+  assert.equal((await api.call(`DELETE ${hold}`)).status, 200);
+
+  await api.call("PUT /api/v2.0/configurations", { body: { read_only: false } });
+  for (const what of [`PUT ${hold}`, `GET ${hold}/items`, getBlob]) {
+    assert.equal(codeOf(await api.call(what)), "412 PRECONDITION", what);
+  }
+  const entries = await auditEntries(api, "resource_type=backup");
+  assert.deepEqual(
+    entries.map(({ username }) => username),
+    ["admin", "admin"],
+  );
+});
+
+check(
+  "an administrator's token can make a backup only if it has no limit or expiry",
+  async (api) => {
+    const cases = [
+      [{ name: "lasting", expires_in_days: null }, 201],
+      [{ name: "expiring", expires_in_days: 1 }, 403],
+      [{ name: "reading", expires_in_days: null, read_only: true }, 403],
+    ] as const;
+    for (const [body, status] of cases) {
+      const { json } = await api.call("POST /api/v2.0/users/current/tokens", { body });
+      const authorization = basic("admin", json.secret);
+      assert.equal(
+        (await api.call(`POST ${backupsPath}`, { authorization })).status,
+        status,
+        body.name,
+      );
+    }
+  },
+);
