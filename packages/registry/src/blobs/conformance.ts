@@ -30,6 +30,7 @@ export function blobStoreConformance(name: string, create: () => Promise<BlobSto
   checkNames(check);
   checkLargeUploads(check);
   checkTwoWriters(check);
+  checkGivenLocations(check);
 }
 
 type Check = (sentence: string, body: (world: BlobStoreWorld) => Promise<void>) => void;
@@ -174,6 +175,37 @@ function checkFailures(check: Check): void {
       await assert.rejects(async () => blobs.delete(location), codeIs("corrupt"), text);
       assert.throws(() => blobs.body(location, { start: 0, end: 1 }), codeIs("corrupt"), text);
     }
+  });
+}
+
+/** `createAt` is optional, so a store without it passes. */
+function checkGivenLocations(check: Check): void {
+  const location = "ab/ab000000-0000-4000-8000-000000000001" as BlobLocation;
+  const write = async (blobs: BlobStore, at: BlobLocation, content: Buffer): Promise<void> => {
+    const upload = await blobs.createAt?.(at);
+    await upload?.append(content);
+    await upload?.commit();
+  };
+
+  check("a blob written at a given location is found there and never replaced", async (world) => {
+    if (world.blobs.createAt === undefined) return;
+    await write(world.blobs, location, pattern(1_000, 1));
+    const blobs = world.reopen();
+    assert.deepEqual(await blobs.list(null, 10), [location]);
+    await assert.rejects(write(blobs, location, pattern(1_000, 2)), codeIs("io", uploadConflict));
+    assert.deepEqual(await read(blobs, location, 0, 1_000), pattern(1_000, 1));
+    await assert.rejects(write(blobs, "../x" as BlobLocation, pattern(1, 1)), codeIs("corrupt"));
+  });
+
+  check("a given location can be written again after its upload was deleted", async (world) => {
+    const interrupted = await world.blobs.createAt?.(location);
+    if (interrupted === undefined) return;
+    await interrupted.append(pattern(500, 3));
+    await interrupted.close();
+    const blobs = world.reopen();
+    await blobs.delete(location);
+    await write(blobs, location, pattern(1_000, 4));
+    assert.deepEqual(await read(blobs, location, 0, 1_000), pattern(1_000, 4));
   });
 }
 

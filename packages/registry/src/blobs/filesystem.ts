@@ -79,15 +79,17 @@ export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions)
     });
   }
 
+  async function createAt(location: BlobLocation): Promise<BlobUpload> {
+    const path = pathOf(location);
+    return await explained(`create blob ${location}`, async () => {
+      const file = await openNew(path, directory);
+      return upload(location, file, 0);
+    });
+  }
+
   return {
-    async create(): Promise<BlobUpload> {
-      const location = newBlobLocation(env.random);
-      const path = pathOf(location);
-      return await explained(`create blob ${location}`, async () => {
-        const file = await openNew(path, directory);
-        return upload(location, file, 0);
-      });
-    },
+    create: () => createAt(newBlobLocation(env.random)),
+    createAt,
 
     async open(location: BlobLocation): Promise<BlobUpload | null> {
       const path = pathOf(location);

@@ -37,13 +37,18 @@ export function createMemoryBlobs(env: Env): MemoryBlobs {
     });
   }
 
+  async function createAt(location: BlobLocation): Promise<BlobUpload> {
+    if (blobs.has(checkBlobLocation(location))) {
+      throw new IoError("io", `create blob ${location}: it already exists`);
+    }
+    const blob = { bytes: new Uint8Array(0), modifiedMs: env.clock.now(), durable: null };
+    blobs.set(location, blob);
+    return upload(location, blob);
+  }
+
   return {
-    async create(): Promise<BlobUpload> {
-      const location = newBlobLocation(env.random);
-      const blob = { bytes: new Uint8Array(0), modifiedMs: env.clock.now(), durable: null };
-      blobs.set(location, blob);
-      return upload(location, blob);
-    },
+    create: () => createAt(newBlobLocation(env.random)),
+    createAt,
 
     async open(location: BlobLocation): Promise<BlobUpload | null> {
       const blob = blobs.get(checkBlobLocation(location));

@@ -74,6 +74,14 @@ class S3BlobStore implements BlobStore {
     return this.#upload(newBlobLocation(this.#env.random), { type: "nothing" });
   }
 
+  async createAt(location: BlobLocation): Promise<BlobUpload> {
+    const { object } = this.#keysOf(location);
+    await about("create", location, async () => {
+      if ((await this.#objects.head(object)) !== null) throw new IoError("io", "it already exists");
+    });
+    return this.#upload(location, { type: "nothing" });
+  }
+
   async open(location: BlobLocation): Promise<BlobUpload | null> {
     const keys = this.#keysOf(location);
     return await about("open", location, async () => {
