@@ -22,6 +22,12 @@ import { addUser, findUser } from "../users/users.store.ts";
  */
 export const formatVersion = 3;
 
+/**
+ * The first byte of the format record during a restore (features/backup/restore.store.ts). Every
+ * release refuses it as a newer format.
+ */
+export const restoringFormat = 255;
+
 export const adminName = "admin";
 export const adminId = 1;
 const libraryName = "library" as ProjectName;

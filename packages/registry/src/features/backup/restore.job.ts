@@ -1,0 +1,176 @@
+// Writes the records and blobs of a backup into a store that `beginRestore` has marked. Records are
+// copied unchanged, so blobs go to their original locations. A resumed restore writes all records
+// again and skips the blobs that the marker counts.
+
+import type { BackupSession, BlobItem, Item, RecordItem } from "@sampan/backup/source";
+import { assert, type Env, IoError } from "@sampan/env";
+import { type Store, transactionBytesMax, transactionKeysMax } from "@sampan/kv/txn";
+import type { BlobStore } from "../../blobs/blobs.ts";
+import { checkBlobLocation } from "../../blobs/location.ts";
+import { formatKey } from "../../meta/keys.ts";
+import { isBackedUp } from "./backup-keys.store.ts";
+import { putRestoredRecords, type RestoreMarker, saveRestoreProgress } from "./restore.store.ts";
+
+/** A fraction of the limits, so that a page also commits in time on a slow store. */
+const pageKeysMax = transactionKeysMax / 5;
+const pageBytesMax = transactionBytesMax / 4;
+const blobsAtOnce = 8;
+/** Progress is saved after this many blobs or bytes, which bounds the work that a crash repeats. */
+const groupBlobsMax = 128;
+const groupBytesMax = 1024 * 1024 * 1024;
+/** The longest wait for the store's time to pass the time of the backup. */
+const clockWaitMsMax = 60_000;
+const clockPollMs = 250;
+
+export interface RestoreCounts {
+  readonly records: number;
+  readonly blobs: number;
+  readonly blobBytes: number;
+}
+
+export interface RestoreDeps {
+  readonly store: Store;
+  readonly blobs: BlobStore;
+  /** `readBlob` must throw before its end if the content does not match the digest. */
+  readonly backup: Pick<BackupSession, "items" | "readBlob">;
+  /** The digests of blobs that the source had lost, which the backup lists but does not hold. */
+  readonly missingBlobs: ReadonlySet<string>;
+  readonly onProgress: (done: RestoreCounts) => void;
+}
+
+export function isFormatRecord(item: Item): item is RecordItem {
+  return item.type === "record" && Buffer.compare(item.key, formatKey()) === 0;
+}
+
+/**
+ * Waits until the store's timestamps are later than the backup's. Keys contain timestamps, so an
+ * earlier one could reorder events or overwrite a restored record. Returns 0, or the milliseconds by
+ * which the store is behind if that is too long to wait.
+ */
+export async function waitForTimestamp(
+  env: Env,
+  store: Store,
+  { timestamp, signal }: { readonly timestamp: bigint; readonly signal: AbortSignal },
+): Promise<number> {
+  const deadlineMs = env.clock.monotonic() + clockWaitMsMax;
+  // The first timestamp of an idle store may be old.
+  for (let isFirst = true; ; isFirst = false) {
+    const snapshot = await store.snapshot();
+    const { startTs } = snapshot;
+    snapshot.release();
+    if (startTs > timestamp) return 0;
+    const behindMs = Number((timestamp - startTs) >> 18n) + 1;
+    if (!isFirst && env.clock.monotonic() + behindMs > deadlineMs) return behindMs;
+    await env.clock.sleep(clockPollMs, signal);
+  }
+}
+
+/** Copies all blobs and all records but the format record. Throws `IoError` or the signal's reason. */
+export async function copyBackup(
+  deps: RestoreDeps,
+  marker: RestoreMarker,
+  signal: AbortSignal,
+): Promise<void> {
+  const done = { records: 0, blobs: 0, blobBytes: 0 };
+  const records = new Batch<RecordItem>(pageKeysMax, pageBytesMax, async (page) => {
+    await putRestoredRecords(deps.store, marker, page);
+    done.records += page.length;
+    deps.onProgress({ ...done });
+  });
+  const blobs = new Batch<BlobItem>(groupBlobsMax, groupBytesMax, async (group) => {
+    const first = done.blobs;
+    await inParallel([...group.entries()], async ([index, blob]) => {
+      await copyBlob(deps, { blob, wasCopied: first + index < marker.blobsDone }, signal);
+      done.blobs += 1;
+      done.blobBytes += blob.bytes;
+      deps.onProgress({ ...done });
+    });
+    if (done.blobs <= marker.blobsDone) return;
+    await saveRestoreProgress(deps.store, { ...marker, blobsDone: done.blobs });
+  });
+  for await (const items of deps.backup.items()) {
+    for (const item of items) {
+      signal.throwIfAborted();
+      if (item.type === "blob" && !deps.missingBlobs.has(item.digest)) {
+        await blobs.add(item, item.bytes);
+      }
+      if (item.type !== "record" || !isBackedUp(item)) continue;
+      const bytes = item.key.byteLength + item.value.byteLength;
+      if (!isFormatRecord(item)) await records.add(item, bytes);
+    }
+  }
+  await records.flush();
+  await blobs.flush();
+}
+
+async function copyBlob(
+  { backup, blobs }: RestoreDeps,
+  { blob, wasCopied }: { readonly blob: BlobItem; readonly wasCopied: boolean },
+  signal: AbortSignal,
+): Promise<void> {
+  assert(blobs.createAt !== undefined, "a restore needs a blob store with createAt");
+  signal.throwIfAborted();
+  const location = checkBlobLocation(blob.location);
+  const stored = await blobs.stat(location);
+  if (wasCopied && stored?.bytes === blob.bytes) return;
+  // After a power failure, an uncommitted blob may have the right size and the wrong content.
+  if (stored !== null) await blobs.delete(location);
+  const upload = await blobs.createAt(location);
+  try {
+    for await (const chunk of await backup.readBlob(blob)) {
+      signal.throwIfAborted();
+      await upload.append(chunk);
+    }
+    if (upload.bytes !== blob.bytes) {
+      throw new IoError("corrupt", `${blob.digest} has ${upload.bytes} bytes, not ${blob.bytes}`);
+    }
+    await upload.commit();
+  } catch (error) {
+    // The first failure is the one to report. A resumed restore deletes what remains.
+    await upload.close().catch(() => undefined);
+    await blobs.delete(location).catch(() => undefined);
+    throw error;
+  }
+}
+
+/** After a failure it starts no more work, waits for the work in flight, and throws the failure. */
+async function inParallel<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
+  const failures: unknown[] = [];
+  const rest = items.values();
+  const lane = async (): Promise<void> => {
+    for (const item of rest) {
+      if (failures.length === 0) await work(item).catch((error: unknown) => failures.push(error));
+    }
+  };
+  await Promise.all(Array.from({ length: blobsAtOnce }, lane));
+  if (failures.length > 0) throw failures[0];
+}
+
+/** Collects items up to a count and a size. An item above the size is written alone. */
+class Batch<T> {
+  readonly #countMax: number;
+  readonly #bytesMax: number;
+  readonly #write: (items: readonly T[]) => Promise<void>;
+  #items: T[] = [];
+  #bytes = 0;
+
+  constructor(countMax: number, bytesMax: number, write: (items: readonly T[]) => Promise<void>) {
+    this.#countMax = countMax;
+    this.#bytesMax = bytesMax;
+    this.#write = write;
+  }
+
+  async add(item: T, bytes: number): Promise<void> {
+    const isFull = this.#items.length === this.#countMax || this.#bytes + bytes > this.#bytesMax;
+    if (isFull) await this.flush();
+    this.#items.push(item);
+    this.#bytes += bytes;
+  }
+
+  async flush(): Promise<void> {
+    const items = this.#items;
+    this.#items = [];
+    this.#bytes = 0;
+    if (items.length > 0) await this.#write(items);
+  }
+}

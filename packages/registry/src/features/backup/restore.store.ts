@@ -1,0 +1,143 @@
+// The records of a restore. Its marker takes the place of the format record:
+//
+//   Sv   FF ‖ JSON   the backup, the data directory that restores it, and the progress
+//
+// Every release refuses that format. The marker is the first write, and the last write replaces it
+// with the backup's format record. A first start writes the same key, so either the start or the
+// restore wins an empty store. Every transaction in between locks the marker, so a delayed commit
+// cannot change a finished installation.
+
+import { IoError, ok } from "@sampan/env";
+import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
+import { formatKey, keyAfter, under } from "../../meta/keys.ts";
+import { type Attempt, runTransaction } from "../../meta/outcome.ts";
+import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { findSetting, putSetting } from "../../meta/settings.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { restoringFormat } from "../system/installation.store.ts";
+import { isBackedUp } from "./backup-keys.store.ts";
+
+export interface RestoreMarker {
+  /** The ID of the backup. */
+  readonly backup: string;
+  /** The installation that the backup was taken from. */
+  readonly installation: string;
+  /** Identifies the data directory. Only it may resume, so its lock excludes a second restore. */
+  readonly instance: string;
+  /** The path of the data directory, for messages. */
+  readonly directory: string;
+  /** This many blobs, in the order of the backup, are durable. */
+  readonly blobsDone: number;
+}
+
+export type RestoreTarget =
+  | { readonly type: "empty" }
+  | { readonly type: "restoring"; readonly marker: RestoreMarker }
+  /** `restoredFrom` is the ID of the backup that the installation began as, if any. */
+  | { readonly type: "occupied"; readonly restoredFrom: string | null };
+
+const markerVersion = 1;
+const restoredSetting = "restored-from";
+const scanRows = 16;
+
+export function inspectRestoreTarget(store: Store): Promise<RestoreTarget> {
+  return withSnapshot(store, readTarget);
+}
+
+/** Returns null unless a restore has begun and not finished. Reads one key. */
+export function findRestore(store: Store): Promise<RestoreMarker | null> {
+  return withSnapshot(store, readMarker);
+}
+
+/** Writes the marker if the store is empty. Returns the resulting state, which may be another's. */
+export function beginRestore(store: Store, marker: RestoreMarker): Promise<RestoreTarget> {
+  return commit(store, async (transaction) => {
+    const target = await readTarget(transaction);
+    if (target.type !== "empty") return target;
+    putMarker(transaction, marker);
+    return { type: "restoring", marker };
+  });
+}
+
+/** Idempotent. The entries must fit in one transaction, together with the marker. */
+export function putRestoredRecords(
+  store: Store,
+  marker: RestoreMarker,
+  entries: readonly Entry[],
+): Promise<void> {
+  return commit(store, async (transaction) => {
+    await holdMarker(transaction, marker);
+    for (const { key, value } of entries) transaction.put(key, value);
+  });
+}
+
+export function saveRestoreProgress(store: Store, marker: RestoreMarker): Promise<void> {
+  return commit(store, async (transaction) => {
+    await holdMarker(transaction, marker);
+    putMarker(transaction, marker);
+  });
+}
+
+/** Replaces the marker with the backup's format record, after which registries may start. */
+export function finishRestore(
+  store: Store,
+  marker: RestoreMarker,
+  formatRecord: Uint8Array,
+): Promise<void> {
+  return commit(store, async (transaction, { mayBeDone }) => {
+    if (mayBeDone && (await readMarker(transaction)) === null) return;
+    await holdMarker(transaction, marker);
+    putSetting(transaction, restoredSetting, { backup: marker.backup });
+    transaction.put(formatKey(), formatRecord);
+  });
+}
+
+export function isSameRestore(one: RestoreMarker, other: RestoreMarker): boolean {
+  const isSameBackup = one.backup === other.backup && one.installation === other.installation;
+  return isSameBackup && one.instance === other.instance;
+}
+
+async function readTarget(reader: Reader): Promise<RestoreTarget> {
+  const marker = await readMarker(reader);
+  if (marker !== null) return { type: "restoring", marker };
+  for (let range = under("S"); ; ) {
+    const entries = await reader.scan(range, { limit: scanRows });
+    if (entries.some(isBackedUp)) break;
+    const last = entries.at(-1);
+    if (last === undefined) return { type: "empty" };
+    range = { ...range, start: keyAfter(last.key) };
+  }
+  const restored = await findSetting<{ readonly backup: string }>(reader, restoredSetting);
+  return { type: "occupied", restoredFrom: restored?.backup ?? null };
+}
+
+async function readMarker(reader: Reader): Promise<RestoreMarker | null> {
+  const value = await reader.get(formatKey());
+  if (value?.[0] !== restoringFormat) return null;
+  return decodeJson<RestoreMarker>(value.subarray(1), markerVersion);
+}
+
+function putMarker(transaction: Transaction, marker: RestoreMarker): void {
+  const parts = [Uint8Array.of(restoringFormat), encodeJson(markerVersion, marker)];
+  transaction.put(formatKey(), Buffer.concat(parts));
+}
+
+async function holdMarker(transaction: Transaction, marker: RestoreMarker): Promise<void> {
+  const found = await readMarker(transaction);
+  if (found === null || !isSameRestore(found, marker)) {
+    throw new IoError("refused", "another process has changed the store during the restore");
+  }
+  await transaction.lock([formatKey()]);
+}
+
+/** Throws `unavailable` if the commit is not confirmed. `body` must be idempotent. */
+async function commit<T>(
+  store: Store,
+  body: (transaction: Transaction, attempt: Attempt) => Promise<T>,
+): Promise<T> {
+  const result = await runTransaction<T, never>(store, async (transaction, attempt) =>
+    ok(await body(transaction, attempt)),
+  );
+  if (result.ok) return result.value;
+  throw new IoError("unavailable", `the store did not confirm a commit (${result.error.code})`);
+}

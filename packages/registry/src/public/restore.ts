@@ -1,0 +1,16 @@
+// The steps of a restore, in order: `inspectRestoreTarget`, `waitForTimestamp`, `beginRestore`,
+// `copyBackup`, optionally `disablePolicies`, and `finishRestore`. They throw `IoError`.
+
+export { parseBlobLocation } from "../blobs/location.ts";
+export type { RestoreCounts, RestoreDeps } from "../features/backup/restore.job.ts";
+export { copyBackup, isFormatRecord, waitForTimestamp } from "../features/backup/restore.job.ts";
+export type { RestoreMarker, RestoreTarget } from "../features/backup/restore.store.ts";
+export {
+  beginRestore,
+  findRestore,
+  finishRestore,
+  inspectRestoreTarget,
+  isSameRestore,
+} from "../features/backup/restore.store.ts";
+export type { EnabledPolicies } from "../features/backup/restore-policies.job.ts";
+export { disablePolicies, listEnabledPolicies } from "../features/backup/restore-policies.job.ts";
