@@ -5,11 +5,11 @@ import { dirname } from "node:path";
 import { errorCode } from "@sampan/env";
 
 /** Replaces the file atomically: a crash leaves either the old content or the new. */
-export async function writeFileDurably(path: string, text: string): Promise<void> {
+export async function writeFileDurably(path: string, content: string | Uint8Array): Promise<void> {
   const draft = `${path}.new`;
   const file = await open(draft, "w", 0o600);
   try {
-    await file.writeFile(text);
+    await file.writeFile(content);
     await file.sync();
   } finally {
     await file.close();

@@ -5,6 +5,7 @@ import { resetPassword } from "@sampan/registry";
 import type { Config } from "../config/config.ts";
 import { recordedLocation } from "../storage/cluster-note.ts";
 import { openRecords } from "../storage/records.ts";
+import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 
 export interface PasswordReset {
   readonly dataDirectory: string;
@@ -32,6 +33,8 @@ export async function resetPasswordOnHost(
   });
   if (!records.ok) return records;
   try {
+    const unfinished = await explainUnfinishedRestore(records.value.store);
+    if (unfinished !== null) return err(unfinished);
     const { password, user } = reset;
     const done = await resetPassword(env, records.value.store, { user, password });
     return done.ok ? ok(done.value.generatedPassword) : err(explain(reset, done.error));

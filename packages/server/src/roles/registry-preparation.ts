@@ -8,6 +8,7 @@ import type { BlobStore } from "@sampan/registry/blobs";
 import type { Config } from "../config/config.ts";
 import { checkpointBeforeMigration } from "../storage/migration-checkpoint.ts";
 import type { Records } from "../storage/records.ts";
+import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 
 export interface PreparationDeps {
   readonly records: Records;
@@ -31,7 +32,11 @@ export async function prepareRecords(
       beforeMigration: (migration) => checkpointBeforeMigration(env.log, records, migration),
       signal,
     });
-    if (!installed.ok) return err(explainInstall(installed.error));
+    if (!installed.ok) {
+      // A restore may have begun on a shared store since this registry opened it.
+      const unfinished = await explainUnfinishedRestore(records.store);
+      return err(unfinished ?? explainInstall(installed.error));
+    }
     const { created, generatedPassword } = installed.value;
     if (generatedPassword !== null) role.showPassword(generatedPassword);
     if (created) env.log.info("created the user admin and the project library");

@@ -12,7 +12,7 @@
 import type { Server, ServerResponse } from "node:http";
 import type { Server as TlsServer } from "node:https";
 import { join } from "node:path";
-import { ok, type Result } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import { portalDirectory } from "@sampan/portal/files";
 import {
@@ -41,6 +41,7 @@ import { listen } from "../http/listener.ts";
 import { openBlobStore } from "../storage/blob-store.ts";
 import { createKvSource } from "../storage/kv-source.ts";
 import { openRecords, type Records } from "../storage/records.ts";
+import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 import type { ColocatedDeps } from "../supernode/colocated.ts";
 import type { RunningSupernode } from "../supernode/open-supernode.ts";
 import { createP2pSource } from "../supernode/p2p-source.ts";
@@ -89,6 +90,8 @@ export async function runRegistry(
     if (!local.ok) return signal.aborted ? ok(null) : local;
     closers.add("store", () => local.value.close());
     const { directory, sharedBy, store } = local.value;
+    const unfinished = await explainUnfinishedRestore(store);
+    if (unfinished !== null) return err(unfinished);
     if (sharedBy !== null && role.config.blobs === null) {
       env.log.warn(
         "other registries can join only if they mount this blobs directory; S3 (--blobs) avoids that",

@@ -1,0 +1,76 @@
+// What the operator reads after a restore: the result, the next steps and the warnings.
+
+import { type Config, formatBucketLocation, formatStoreLocation } from "@sampan/server/config";
+import type { Restored } from "@sampan/server/roles/restore";
+import { binarySize } from "../admin/client/sizes.ts";
+
+const namesShownMax = 10;
+
+export interface RestoreReport {
+  readonly text: string;
+  readonly warnings: readonly string[];
+}
+
+export function restoreReport(
+  restored: Restored,
+  { config, disablePolicies }: { readonly config: Config; readonly disablePolicies: boolean },
+): RestoreReport {
+  const { backup, blobBytes, blobs, missingBlobs, records } = restored;
+  const lines = [
+    `Restored the backup ${backup} of ${new Date(restored.timeMs).toISOString()}: ` +
+      `${records} records and ${blobs} blobs (${binarySize(blobBytes)}).`,
+    "",
+    "Start the registry, adding the original's other settings, then check it:",
+    `  sampan up ${startFlags(restored.dataDirectory, config).map(shellWord).join(" ")}`,
+    "  sampan store check",
+    "  sampan audit verify",
+    "",
+    "Users, robots and tokens log in as before.",
+  ];
+  if (restored.needsMigration) {
+    lines.push("The backup is from an older release; the first start migrates its records.");
+  }
+  if (restored.isReadOnly) {
+    lines.push("The registry is in read-only mode. To accept pushes again, run:");
+    lines.push("  sampan config set read_only false");
+  } else {
+    lines.push("The registry is not in read-only mode: it accepts pushes once it starts.");
+  }
+
+  const warnings: string[] = [];
+  for (const [kind, names] of Object.entries(restored.policies)) {
+    if (names.length === 0) continue;
+    if (disablePolicies) lines.push(`Disabled these ${kind} policies: ${some(names)}`);
+    else {
+      warnings.push(
+        `these ${kind} policies are enabled and will act on other systems once the registry ` +
+          `starts: ${some(names)}; for a drill, restore to a new place with --disable-policies`,
+      );
+    }
+  }
+  if (missingBlobs.length > 0) {
+    warnings.push(
+      `these blobs were already lost when the backup was taken: ${some(missingBlobs)}; ` +
+        "sampan store check lists what is affected",
+    );
+  }
+  return { text: `${lines.join("\n")}\n`, warnings };
+}
+
+/** Leaves out secrets, such as the password in a store's URL. */
+function startFlags(dataDirectory: string, { blobs, s3Endpoint, store }: Config): string[] {
+  const flags = ["--data", dataDirectory];
+  if (store !== null) flags.push("--store", formatStoreLocation(store));
+  if (blobs !== null) flags.push("--blobs", formatBucketLocation(blobs));
+  if (blobs !== null && s3Endpoint !== null) flags.push("--s3-endpoint", s3Endpoint);
+  return flags;
+}
+
+function shellWord(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+function some(names: readonly string[]): string {
+  const shown = names.slice(0, namesShownMax).join(", ");
+  return names.length > namesShownMax ? `${shown} and ${names.length - namesShownMax} more` : shown;
+}

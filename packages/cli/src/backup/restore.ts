@@ -1,0 +1,105 @@
+// `sampan backup restore`: writes a backup into an empty installation, without a running server.
+
+import { settingNames } from "@sampan/server/config";
+import { backupPassphraseSettingNames, backupS3SettingNames } from "@sampan/server/config/backup";
+import type { Command } from "commander";
+import { binarySize } from "../admin/client/sizes.ts";
+import { CommandFailure } from "../failure.ts";
+import { dataPath } from "../host/data-path.ts";
+import { addSettings, resolveSettings, type SettingsOptions } from "../host/settings-options.ts";
+import { printJson } from "../output.ts";
+import { asCalledHere } from "../program-name.ts";
+import type { Terminal } from "../terminal.ts";
+import { readVersion } from "../version.ts";
+import { locationHelp, parseLocation, readAccess } from "./location.ts";
+import { createProgressLine } from "./progress.ts";
+import { restoreReport } from "./restore-report.ts";
+
+/** The settings that locate the target's data directory, metadata store and blob store. */
+const targetSettingNames = settingNames.filter((name) =>
+  /^(data$|blobs$|store|s3(?!Redirect))/.test(name),
+);
+
+export function addRestore(group: Command, terminal: Terminal): void {
+  const restore = group
+    .command("restore")
+    .argument("<SOURCE>", locationHelp)
+    .summary("restore a backup into an empty installation")
+    .description(
+      "Restore a backup into an empty installation, before its first start. The target may use " +
+        "another kind of metadata store and blob store than the original, and must not share " +
+        "either with it. No registry starts on the target until the restore has finished. To " +
+        "resume an interrupted restore, run it again with the same --data.",
+    )
+    .option("--backup <ID>", "the backup to restore [default: the newest]")
+    .option("--disable-policies", "disable replication and preheat policies, for a drill")
+    .option("--json", "print JSON")
+    .addHelpText("after", examples)
+    .action((source: string, options: RestoreOptions) => runRestore(terminal, source, options));
+  addSettings(restore, [
+    ...targetSettingNames,
+    ...backupPassphraseSettingNames,
+    ...backupS3SettingNames,
+  ]);
+}
+
+const examples = `
+Examples:
+  sampan backup restore /mnt/backups --data /var/lib/sampan
+  sampan backup restore /mnt/backups --data ./drill --disable-policies
+  sampan backup restore s3://backups/sampan --data /var/lib/sampan \\
+    --store postgres://sampan@db.example.com/sampan --blobs s3://images`;
+
+type RestoreOptions = SettingsOptions & {
+  readonly backup?: string;
+  readonly disablePolicies?: boolean;
+  readonly json?: boolean;
+};
+
+async function runRestore(
+  terminal: Terminal,
+  location: string,
+  options: RestoreOptions,
+): Promise<void> {
+  const { config } = await resolveSettings(terminal, options);
+  if (config.data === null) {
+    throw new CommandFailure("specify the new installation's data directory with --data", 2);
+  }
+  const source = await readAccess(config, parseLocation(location));
+  const { createNodeEnv } = await import("@sampan/env/node");
+  const { restoreBackup } = await import("@sampan/server/roles/restore");
+  const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
+  const env = createNodeEnv({
+    service: "restore",
+    log: { level: "warn", format: "pretty", ...stream },
+  });
+  const disablePolicies = options.disablePolicies === true;
+  const progress = createProgressLine(terminal, env.clock);
+  const restored = await restoreBackup(
+    env,
+    {
+      config,
+      data: { ...dataPath(config.data, terminal.environment), version: readVersion() },
+      source,
+      backup: options.backup ?? null,
+      disablePolicies,
+      onProgress: (done, total) =>
+        progress.show(
+          `restored ${done.records} of ${total.records} records, ${done.blobs} of ${total.blobs} ` +
+            `blobs (${binarySize(done.blobBytes)} of ${binarySize(total.blobBytes)})`,
+        ),
+    },
+    terminal.stopSignal(),
+  ).finally(() => {
+    progress.close();
+    env.flush();
+  });
+  if (!restored.ok) throw new CommandFailure(restored.error);
+  if (options.json === true) {
+    return printJson(terminal, { ...restored.value, policiesDisabled: disablePolicies });
+  }
+  const report = restoreReport(restored.value, { config, disablePolicies });
+  for (const warning of report.warnings)
+    terminal.err(`warning: ${asCalledHere(warning, terminal)}\n`);
+  terminal.out(asCalledHere(report.text, terminal));
+}

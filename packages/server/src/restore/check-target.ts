@@ -1,0 +1,51 @@
+// Decides whether a restore may write to an installation.
+
+import { IoError } from "@sampan/env";
+import type { BlobStore } from "@sampan/registry/blobs";
+import { isSameRestore, type RestoreMarker, type RestoreTarget } from "@sampan/registry/restore";
+import type { Records } from "../storage/records.ts";
+
+/**
+ * Returns the marker of the restore to resume, or null if the store is empty. Throws `IoError` with
+ * a message for the operator if it holds anything else.
+ */
+export function markerToResume(
+  target: RestoreTarget,
+  wanted: RestoreMarker,
+  { directory, sharedBy }: Pick<Records, "directory" | "sharedBy">,
+): RestoreMarker | null {
+  if (target.type === "empty") return null;
+  const store = sharedBy === null ? directory.path : "the store of --store";
+  const startOver =
+    sharedBy === null
+      ? "choose a new directory with --data"
+      : "choose an empty database or keyspace with --store and a new directory with --data";
+  if (target.type === "occupied") {
+    const why =
+      target.restoredFrom === wanted.backup
+        ? `the backup ${wanted.backup} was already restored there; start the registry, or`
+        : "it holds a registry (one that was started only once counts too); keep it, and";
+    throw new IoError("refused", `${store} is not empty: ${why} ${startOver}`);
+  }
+  const { marker } = target;
+  if (isSameRestore(marker, wanted)) return marker;
+  const resume =
+    marker.instance === wanted.instance
+      ? `resume it with --backup ${marker.backup}`
+      : `let it finish or resume it with its data directory, ${marker.directory}`;
+  throw new IoError(
+    "refused",
+    `${store} holds an unfinished restore of the backup ${marker.backup}; ${resume}, or ${startOver}`,
+  );
+}
+
+/** Throws `IoError` if the blob store has no room for `bytes`. */
+export async function checkSpace(blobs: BlobStore, bytes: number): Promise<void> {
+  const space = await blobs.space();
+  if (space === null || space.freeBytes >= bytes) return;
+  throw new IoError(
+    "disk-full",
+    `the blobs need ${bytes} bytes, but the data directory has only ${space.freeBytes} free; ` +
+      "free some space, or choose another disk with --data",
+  );
+}

@@ -1,0 +1,188 @@
+// Restores a backup into an empty installation, while no registry runs on it:
+//
+//   check the backup → open and check the store → open and check the blob store
+//     → marker → records and blobs → P2P keys → policies → the format record replaces the marker
+//
+// Registries refuse a store with the marker, and the same restore resumes when it finds it. The
+// target claims its blob store as a new installation, so it cannot take over the original's.
+
+import { mkdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { type BackupReader, openBackup, openDestination } from "@sampan/backup";
+import type { FileItem } from "@sampan/backup/source";
+import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { formatVersion, readConfiguration } from "@sampan/registry/meta";
+import {
+  beginRestore,
+  copyBackup,
+  disablePolicies,
+  type EnabledPolicies,
+  finishRestore,
+  inspectRestoreTarget,
+  listEnabledPolicies,
+  type RestoreCounts,
+  type RestoreMarker,
+  waitForTimestamp,
+} from "@sampan/registry/restore";
+import { Closers } from "../closers.ts";
+import type { BackupAccess } from "../config/backup.ts";
+import type { Config } from "../config/config.ts";
+import type { DataDirectory, DataDirectoryOptions } from "../data-directory/data-directory.ts";
+import { syncDirectory, writeFileDurably } from "../data-directory/durable-file.ts";
+import { type CheckedBackup, checkBackup } from "../restore/check-backup.ts";
+import { checkSpace, markerToResume } from "../restore/check-target.ts";
+import { openBlobStore } from "../storage/blob-store.ts";
+import { holdsAnything } from "../storage/cluster-note.ts";
+import { openRecords, type Records } from "../storage/records.ts";
+
+export interface RestoreRole {
+  /** Locates the target's metadata store and blob store. */
+  readonly config: Config;
+  readonly data: DataDirectoryOptions;
+  readonly source: BackupAccess;
+  /** Null selects the newest backup. */
+  readonly backup: string | null;
+  readonly disablePolicies: boolean;
+  readonly onProgress: (done: RestoreCounts, total: RestoreCounts) => void;
+}
+
+export interface Restored extends RestoreCounts {
+  readonly backup: string;
+  /** The backup's point in time, in milliseconds since the epoch. */
+  readonly timeMs: number;
+  readonly dataDirectory: string;
+  readonly wasResumed: boolean;
+  /** The digests of blobs that were already lost when the backup was taken. */
+  readonly missingBlobs: readonly string[];
+  /** The first start migrates the records of an older release. */
+  readonly needsMigration: boolean;
+  readonly isReadOnly: boolean;
+  /** The policies that were enabled in the backup. */
+  readonly policies: EnabledPolicies;
+}
+
+/** The error is one line for the operator. */
+export async function restoreBackup(
+  env: Env,
+  role: RestoreRole,
+  signal: AbortSignal,
+): Promise<Result<Restored, string>> {
+  const closers = new Closers(env.log);
+  let marker: RestoreMarker | null = null;
+  try {
+    const destination = await openDestination(env, role.source.destination);
+    closers.add("backup location", async () => destination.close());
+    const which = { id: role.backup, passphrase: role.source.passphrase };
+    const reader = await openBackup(env, destination, which, signal);
+    closers.add("backup", () => reader.close());
+    const checked = await checkBackup(reader, signal);
+
+    const opened = await openRecords(env, { data: role.data, config: role.config, signal });
+    if (!opened.ok) return opened;
+    const records = opened.value;
+    closers.add("store", () => records.close());
+    const { directory, store } = records;
+    const wanted: RestoreMarker = {
+      backup: reader.backup.id,
+      installation: reader.origin.installation,
+      instance: records.instance,
+      directory: directory.path,
+      blobsDone: 0,
+    };
+    marker = await checkRecords(env, { records, reader, wanted }, signal);
+    const wasResumed = marker !== null;
+
+    const { config } = role;
+    const blobStore = await openBlobStore(env, { records, config, mustBeEmpty: !wasResumed });
+    if (!blobStore.ok) return blobStore;
+    closers.add("blobs", async () => blobStore.value.close());
+    const { blobs } = blobStore.value;
+    if (marker === null) {
+      await checkSpace(blobs, checked.total.blobBytes);
+      marker = markerToResume(await beginRestore(store, wanted), wanted, records) ?? wanted;
+    }
+
+    const missingBlobs = new Set(reader.backup.missingBlobs);
+    const onProgress = (done: RestoreCounts) => role.onProgress(done, checked.total);
+    await copyBackup({ store, blobs, backup: reader, missingBlobs, onProgress }, marker, signal);
+    await writeKeys(directory, checked.files);
+    const restored = await describe(records, reader, checked);
+    if (role.disablePolicies) await disablePolicies(store, env.clock.now());
+    await finishRestore(store, marker, checked.formatRecord);
+    return ok({ ...restored, wasResumed });
+  } catch (error) {
+    if (!signal.aborted && errorCode(error) === null) throw error;
+    const cause = signal.aborted ? "interrupted" : errorMessage(error);
+    if (marker === null) return err(`cannot restore: ${cause}`);
+    return err(
+      `the restore is incomplete: ${cause}; no registry will start on it until you resume it ` +
+        `with the same command and --backup ${marker.backup}; another backup needs a new target`,
+    );
+  } finally {
+    await closers.close();
+  }
+}
+
+/** Returns the marker to resume, or null if the target is empty. Throws if it cannot be used. */
+async function checkRecords(
+  env: Env,
+  what: {
+    readonly records: Records;
+    readonly reader: BackupReader;
+    readonly wanted: RestoreMarker;
+  },
+  signal: AbortSignal,
+): Promise<RestoreMarker | null> {
+  const { records, reader, wanted } = what;
+  const { directory, store } = records;
+  try {
+    const marker = markerToResume(await inspectRestoreTarget(store), wanted, records);
+    if (marker === null && (await holdsAnything(directory.cluster))) {
+      throw new IoError(
+        "refused",
+        `${directory.cluster} holds the keys of a P2P cluster; choose a new directory with --data`,
+      );
+    }
+    const timestamp = BigInt(reader.origin.timestamp);
+    const behindMs = await waitForTimestamp(env, store, { timestamp, signal });
+    if (behindMs === 0) return marker;
+    throw new IoError(
+      "refused",
+      `the store's clock is ${Math.ceil(behindMs / 1000)} s behind the backup, taken at ` +
+        `${new Date(reader.origin.timeMs).toISOString()}; correct the clock, or retry after that time`,
+    );
+  } catch (error) {
+    // A new directory must not stay bound to a shared store that was refused.
+    if (directory.created) await rm(join(directory.path, "STORE"), { force: true });
+    throw error;
+  }
+}
+
+/** Uses the modes that the supernode uses: 0700 for the directory and 0600 for the files. */
+async function writeKeys(directory: DataDirectory, files: readonly FileItem[]): Promise<void> {
+  if (files.length === 0) return;
+  await mkdir(directory.cluster, { mode: 0o700, recursive: true });
+  for (const { path, content } of files) {
+    await writeFileDurably(join(directory.path, path), content);
+  }
+  await syncDirectory(directory.path);
+}
+
+async function describe(
+  { directory, store }: Records,
+  { backup }: BackupReader,
+  { formatRecord, total }: CheckedBackup,
+): Promise<Omit<Restored, "wasResumed">> {
+  const snapshot = await store.snapshot();
+  const configuration = await readConfiguration(snapshot).finally(() => snapshot.release());
+  return {
+    backup: backup.id,
+    timeMs: backup.origin.timeMs,
+    dataDirectory: directory.path,
+    ...total,
+    missingBlobs: backup.missingBlobs,
+    needsMigration: Buffer.compare(formatRecord, Uint8Array.of(formatVersion)) !== 0,
+    isReadOnly: configuration.read_only,
+    policies: await listEnabledPolicies(store),
+  };
+}
