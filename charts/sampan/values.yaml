@@ -145,9 +145,13 @@ store:
   # Where the registry keeps metadata: `embedded`, `kv` (this chart's) or `external`. Fixed at the first start.
   type: embedded
   external:
-    # PD endpoints of a TiKV or Sampan cluster, such as `tikv://pd-0:2379,pd-1:2379`.
+    # A PostgreSQL database, `postgres://USER@HOST/DATABASE`, or PD endpoints, `tikv://pd-0:2379,pd-1:2379`.
     url: ""
-    # Secret with `ca.crt`, for TLS to that cluster.
+    # Secret with the password of the PostgreSQL user. The URL must not contain it.
+    existingSecret: ""
+    # Key of the password in that Secret.
+    existingSecretKey: password
+    # Secret with `ca.crt`, for verified TLS to the database or cluster.
     caSecret: ""
     # Secret with `tls.crt` and `tls.key`, for mutual TLS. It may be the same Secret.
     clientSecret: ""

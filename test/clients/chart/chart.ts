@@ -168,6 +168,13 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     assert.ok(variables["SAMPAN_STORE_KEY"]);
     assert.ok(manifests.every(({ kind }) => kind !== "PersistentVolumeClaim"));
   },
+  "postgres.yaml": (manifests) => {
+    const { variables, strategy } = registryOf(manifests);
+    assert.equal(strategy, "RollingUpdate");
+    assert.equal(variables["SAMPAN_STORE"], "postgres://sampan@db:5432/registry?schema=eu");
+    assert.ok(variables["SAMPAN_STORE_PASSWORD_FILE"]);
+    assert.ok(variables["SAMPAN_STORE_CA"]);
+  },
   "p2p-alone.yaml": (manifests) => {
     const writers = workloadsOf(manifests)
       .flatMap(({ containers }) => containers)

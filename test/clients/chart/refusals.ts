@@ -26,6 +26,8 @@ export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
   ["store.type=external", /set store.external.url/],
   ["store.external.url=tikv://pd:2379", /set store.type to external/],
   [`${external},store.external.clientSecret=s`, /set store.external.caSecret/],
+  [`${external},store.external.existingSecret=s`, /no effect on TiKV/],
+  ["store.type=external,store.external.url=postgres://u:p@db/registry", /contains a password/],
   ["blobs.type=s3", /set blobs.s3.bucket/],
   ["blobs.s3.bucket=b", /set blobs.type to s3/],
   [`${s3},blobs.s3.accessKey=k`, /needs both keys/],

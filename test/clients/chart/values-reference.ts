@@ -40,7 +40,7 @@ const constraints: Readonly<Record<string, Schema>> = {
   "expose.host": optional("[a-z0-9]([a-z0-9.-]*[a-z0-9])?"),
   "expose.service.externalTrafficPolicy": oneOf("Cluster", "Local"),
   "store.type": oneOf("embedded", "kv", "external"),
-  "store.external.url": optional("tikv://.+"),
+  "store.external.url": optional("(tikv|postgres|postgresql)://.+"),
   "blobs.type": oneOf("filesystem", "s3"),
   "blobs.s3.bucket": { ...text, ...optional("[^/:\\s]+") },
   "blobs.s3.prefix": text,

@@ -22,11 +22,15 @@
 {{- if and (eq $store.type "kv") (not .Values.kv.enabled) }}
   {{- fail "store.type is kv, but the store is not installed: set kv.enabled to true" }}
 {{- else if and (eq $store.type "external") (not $store.external.url) }}
-  {{- fail "store.type is external: set store.external.url to tikv://HOST:PORT" }}
-{{- else if and (ne $store.type "external") (or $store.external.url $store.external.caSecret) }}
+  {{- fail "store.type is external: set store.external.url to postgres://USER@HOST/DATABASE or tikv://HOST:PORT" }}
+{{- else if and (ne $store.type "external") (or $store.external.url $store.external.caSecret $store.external.existingSecret) }}
   {{- fail "store.external has no effect: set store.type to external" }}
 {{- else if and $store.external.clientSecret (not $store.external.caSecret) }}
-  {{- fail "store.external.clientSecret needs the cluster's CA: set store.external.caSecret" }}
+  {{- fail "store.external.clientSecret needs the server's CA: set store.external.caSecret" }}
+{{- else if regexMatch "^[a-z]+://[^@]*:.*@|[?&]password=" (toString $store.external.url) }}
+  {{- fail "store.external.url contains a password, which the pod's manifest would show: use store.external.existingSecret" }}
+{{- else if and $store.external.existingSecret (hasPrefix "tikv:" (toString $store.external.url)) }}
+  {{- fail "store.external.existingSecret has no effect on TiKV: unset it" }}
 {{- end }}
 
 {{- if and (eq .Values.blobs.type "s3") (not $s3.bucket) }}
@@ -52,7 +56,7 @@
 {{- end }}
 
 {{- /* Overriding these would bypass the checks above, or put a secret into the pod's manifest. */}}
-{{- $managed := concat (include "sampan.registry.settings" . | fromYaml | keys) (list "adminPassword" "s3AccessKey" "s3SecretKey") }}
+{{- $managed := concat (include "sampan.registry.settings" . | fromYaml | keys) (list "adminPassword" "storePassword" "s3AccessKey" "s3SecretKey") }}
 {{- range $name := $managed }}
   {{- if hasKey ($registry.settings | default dict) $name }}
     {{- fail (printf "registry.settings.%s is set by the chart: use the value for it in the chart's README" $name) }}

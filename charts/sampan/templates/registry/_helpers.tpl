@@ -93,6 +93,11 @@ tls:
   name: {{ include "sampan.registry.tlsSecret" . | quote }}
   files: {tls.crt: tls.crt, tls.key: tls.key}
 {{- end }}
+{{- with $store.existingSecret }}
+store-password:
+  name: {{ quote . }}
+  files: {password: {{ quote $store.existingSecretKey }}}
+{{- end }}
 {{- with $store.caSecret }}
 store-ca:
   name: {{ quote . }}
@@ -133,6 +138,9 @@ store: embedded
 {{- end }}
 {{- if ne .Values.store.type "embedded" }}
 storeWait: 9m
+{{- end }}
+{{- if hasKey $secrets "store-password" }}
+storePasswordFile: /etc/sampan/store-password/password
 {{- end }}
 {{- if hasKey $secrets "store-ca" }}
 storeCa: /etc/sampan/store-ca/ca.crt

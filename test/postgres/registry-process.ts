@@ -1,0 +1,91 @@
+// Runs `sampan serve registry` for a test, on free loopback ports.
+
+import { equal } from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, type TestContext } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { freeAddress } from "@sampan/env/testing/ports";
+import { startDaemon, tryRun } from "../clients/command.ts";
+
+const program = fileURLToPath(new URL("../../../packages/cli/bin/sampan.cjs", import.meta.url));
+const adminPassword = "correct-horse";
+const waitMsMax = 120_000;
+const pollMs = 50;
+const root = mkdtempSync(join(tmpdir(), "sampan-on-postgres-"));
+after(() => rmSync(root, { recursive: true, force: true }));
+
+export type Variables = Readonly<Record<string, string>>;
+
+export function newFolder(): string {
+  return mkdtempSync(join(root, "folder-"));
+}
+
+export async function until(what: string, check: () => boolean | Promise<boolean>): Promise<void> {
+  const deadlineMs = Date.now() + waitMsMax;
+  while (!(await check())) {
+    if (Date.now() > deadlineMs) throw new Error(`timed out waiting for ${what}`);
+    await sleep(pollMs);
+  }
+}
+
+export function sampan(args: readonly string[], environment: Variables) {
+  return tryRun(process.execPath, [program, ...args], { environment });
+}
+
+/** Returns at once; the registry stops when the test ends. */
+export async function spawnRegistry(t: TestContext, data: string, variables: Variables) {
+  const [listen, admin] = [await freeAddress(), await freeAddress()];
+  const logFile = join(newFolder(), "log");
+  const args = ["serve", "registry", "--data", data, "--listen", listen, "--admin-listen", admin];
+  const environment = {
+    SAMPAN_ADMIN_PASSWORD: adminPassword,
+    SAMPAN_ADVISORY_FEED: "off",
+    SAMPAN_LOG_LEVEL: "debug",
+    ...variables,
+  };
+  const daemon = startDaemon(process.execPath, [program, ...args], { environment, logFile });
+  t.after(() => daemon.stop());
+  const log = () => readFileSync(logFile, "utf8");
+  const hasExited = () => daemon.process.exitCode !== null;
+  const probe = (path: string) =>
+    fetch(`http://${admin}${path}`).then(
+      async (response) => ({ status: response.status, text: await response.text() }),
+      () => ({ status: 0, text: "" }),
+    );
+  const api = (path: string, body?: object) =>
+    fetch(`http://${listen}/api/v2.0${path}`, {
+      headers: {
+        authorization: `Basic ${btoa(`admin:${adminPassword}`)}`,
+        "content-type": "application/json",
+      },
+      ...(body && { method: "POST", body: JSON.stringify(body) }),
+    });
+  return {
+    log,
+    probe,
+    api,
+    stop: () => daemon.stop(),
+    ready: () =>
+      until("the registry", async () => {
+        if (hasExited()) throw new Error(`the registry exited:\n${log()}`);
+        return (await probe("/readyz")).status === 200;
+      }),
+    /** Returns the output of a start that must fail. */
+    async refusal(): Promise<string> {
+      await until("the exit", async () => hasExited() || (await probe("/readyz")).status === 200);
+      equal(daemon.process.exitCode, 1, log());
+      return log();
+    },
+    async addProject(name: string): Promise<void> {
+      const response = await api("/projects", { project_name: name });
+      equal(response.status, 201, await response.text());
+    },
+    async projects(): Promise<string[]> {
+      const found = await (await api("/projects?sort=name")).json();
+      return (found as readonly { readonly name: string }[]).map(({ name }) => name);
+    },
+  };
+}
