@@ -47,6 +47,7 @@ export async function openPostgresRecords(
       store: asRecordStore(store),
       instance,
       sharedBy,
+      fingerprint: store.fingerprint,
       checkpoint: null,
       clusterHealth: null,
       database: store,
@@ -77,7 +78,7 @@ function withTlsSettings({ url, parameters }: PostgresLocation, config: Config):
   return `${url}${url.includes("?") ? "&" : "?"}${added.join("&")}`;
 }
 
-function asRecordStore(store: PostgresStore): RecordStore & Pick<PostgresStore, "longSnapshot"> {
+function asRecordStore(store: PostgresStore): RecordStore {
   return {
     transact: (fn) => store.transact(fn),
     snapshot: (at) => store.snapshot(at),
