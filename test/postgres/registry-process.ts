@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { startDaemon, tryRun } from "../clients/command.ts";
 
-const program = fileURLToPath(new URL("../../../packages/cli/bin/sampan.cjs", import.meta.url));
+const program = fileURLToPath(new URL("../../packages/cli/bin/sampan.cjs", import.meta.url));
 const adminPassword = "correct-horse";
 const waitMsMax = 120_000;
 const pollMs = 50;

@@ -138,6 +138,13 @@ const suites = [
   { name: "conformance", command: `npm run --silent conformance${hasGo() ? " -- --require" : ""}` },
   // The blob conformance suite on SeaweedFS. Skipped if neither `weed` nor micromamba is installed.
   { name: "s3", command: "npm run --silent s3" },
+  // The PostgreSQL store's tests, and registry tests on that store. Skipped without apt-get.
+  {
+    name: "postgres",
+    command: "npm run --silent postgres --",
+    ci: storeDependentTests,
+    soak: "packages/registry",
+  },
 
   // These stop at the first round that detects the loss, so the number of rounds is only a limit.
   ...["blob", "directory", "log"].map((fsync) => ({

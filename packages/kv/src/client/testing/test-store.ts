@@ -18,6 +18,8 @@ export async function openTestStore(env: Env, parts: { readonly engine: Engine }
   if (chosen === "embedded") return openEmbeddedStore(env, parts, {});
   if (chosen === "cluster") return openClusterStore(env, parts);
   if (chosen === "postgres") {
+    // Virtual time cannot wait for a real server. Only the real `Env` has `flush`.
+    if (!("flush" in env)) return openEmbeddedStore(env, parts, {});
     const { openSchemaOf } = await import("../../postgres/testing/test-schema.ts");
     return openSchemaOf(env, parts.engine);
   }
