@@ -1,6 +1,9 @@
-// The blob conformance suite against the bucket that main.ts passes as JSON in the first argument.
+// The conformance suites of blob stores and backup destinations, against the bucket that main.ts
+// passes as JSON in the first argument.
 
 import { randomUUID } from "node:crypto";
+import { openDestination } from "@sampan/backup";
+import { destinationConformance } from "@sampan/backup/testing";
 import { createNodeEnv } from "@sampan/env/node";
 import { blobStoreConformance } from "@sampan/registry/blobs/conformance";
 import { type OpenS3Options, openS3Blobs, type S3Blobs } from "@sampan/registry/blobs/s3";
@@ -39,3 +42,9 @@ for (const [name, mode] of [
     };
   });
 }
+
+destinationConformance("backup destination", async (t) => {
+  const destination = await openDestination(env, { s3: { ...place, prefix: randomUUID() } });
+  t.after(() => destination.close());
+  return destination;
+});
