@@ -4,7 +4,9 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { parseCommandLine, usage } from "./command-line.ts";
 
-const names = "registry, kv, kv-cluster, kv-growth, kv-partition, registry-cluster, jobs, quota";
+const names =
+  "registry, kv, backup, jobs, kv-cluster, kv-growth, kv-partition, quota, registry-cluster, " +
+  "registry-postgres, swarm";
 
 function check(line: string, expected: string | Record<string, unknown>): void {
   test(`crash ${line}`, () => {
@@ -48,13 +50,15 @@ check("quota --without-check hashes", "--without-check applies only to swarm");
 check("quota --power-loss", "quota accepts only --rounds and --seed");
 check("registry-cluster --rounds 4 --json out.json", "registry-cluster");
 check("registry-cluster --collect", "registry-cluster accepts only --rounds, --seed and --json");
+check("registry-postgres --rounds 3 --json out.json", "registry-postgres");
+check("backup --collect", "backup accepts only --rounds and --seed");
 check("kv-cluster --stores 2", "--stores 2: give a whole number, 3 to 5");
 check("kv --stores 3", "--stores applies only to kv-cluster");
 check("jobs --json out.json", "jobs accepts only --rounds and --seed");
-check("", `missing suite name: give ${names} or swarm`);
+check("", `missing suite name: give one of ${names}`);
 check("kv --power-loss", { powerLoss: true });
 check("kv --collect", "--collect applies only to registry");
-check("x", `unknown suite x: give ${names} or swarm`);
+check("x", `unknown suite x: give one of ${names}`);
 check("registry kv", "unexpected argument kv: give one suite");
 check("registry --round 3", "unknown option --round");
 check("registry -n 3", "unknown option -n");

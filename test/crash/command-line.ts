@@ -30,9 +30,9 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
        npm run crash -- kv [--rounds N] [--seed N] [--power-loss]
                            [--without-fsync log] [--json FILE]
        npm run crash -- kv-cluster [--rounds N] [--seed N] [--stores N] [--json FILE]
-       npm run crash -- kv-growth|kv-partition|registry-cluster
+       npm run crash -- kv-growth|kv-partition|registry-cluster|registry-postgres
                         [--rounds N] [--seed N] [--json FILE]
-       npm run crash -- jobs|quota [--rounds N] [--seed N]
+       npm run crash -- backup|jobs|quota [--rounds N] [--seed N]
        npm run crash -- swarm [--rounds N] [--seed N] [--without-check X]
 
   registry           kill -9 a registry while clients push and delete
@@ -44,6 +44,10 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
                      skipped without root
   registry-cluster   run a registry on three stores, kill any process or pause a store while
                      clients push with retries, and report how long they waited
+  registry-postgres  the same with two registries on PostgreSQL and SeaweedFS; any three rounds
+                     kill each registry and the database; skipped if those cannot be installed
+  backup             back up during pushes, deletes and garbage collection; kill -9 the backup,
+                     the registry and the restore; check what each restore serves
   jobs               kill -9 a registry that is running jobs; every job must finish
   quota              race 50 pushes into a project whose quota cannot hold them all
   swarm              pull through P2P agents while injecting one or two faults: kills,
@@ -75,12 +79,14 @@ export interface CommandLine {
 
 /** The suites without power-loss options. */
 const plainNames = [
+  "backup",
   "jobs",
   "kv-cluster",
   "kv-growth",
   "kv-partition",
   "quota",
   "registry-cluster",
+  "registry-postgres",
   "swarm",
 ] as const;
 type PlainName = (typeof plainNames)[number];
@@ -90,8 +96,9 @@ const measuring: readonly PlainName[] = [
   "kv-growth",
   "kv-partition",
   "registry-cluster",
+  "registry-postgres",
 ];
-const allNames = "registry, kv, kv-cluster, kv-growth, kv-partition, registry-cluster, jobs, quota";
+const allNames = ["registry", "kv", ...plainNames].join(", ");
 
 export interface PlainOptions {
   /** The first round's seed. Later rounds count up from it. */
@@ -154,7 +161,7 @@ export function parseCommandLine(args: readonly string[]): Parsed {
   }
   const [name, more] = names;
   if (name === undefined) {
-    return wrong(`missing suite name: give ${allNames} or swarm`);
+    return wrong(`missing suite name: give one of ${allNames}`);
   }
   if (more !== undefined) return wrong(`unexpected argument ${more}: give one suite`);
   const foreign = owned.find(({ option, series }) => given.has(option) && series !== name);
@@ -166,7 +173,7 @@ export function parseCommandLine(args: readonly string[]): Parsed {
   }
   const plain = plainNames.find((each) => each === name);
   if (plain === undefined) {
-    return wrong(`unknown suite ${name}: give ${allNames} or swarm`);
+    return wrong(`unknown suite ${name}: give one of ${allNames}`);
   }
   const isPlain = !powerLoss && !collect && !given.has("--without-fsync");
   if (isPlain && (measuring.includes(plain) || !given.has("--json"))) return plainOf(plain, given);

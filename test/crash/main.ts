@@ -6,15 +6,18 @@ import { existsSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { unreachable } from "@sampan/env";
 import { isOwnMachine, runOnOwnMachine } from "../clients/own-machine.ts";
+import { runBackupSeries } from "./backup/series.ts";
 import { type PlainCommand, type PlainOptions, parseCommandLine, usage } from "./command-line.ts";
 import { type ClusterRoundReport, runClusterSeries } from "./kv/cluster-series.ts";
 import { type GrowthReport, runGrowthSeries } from "./kv/growth-series.ts";
 import { whyNoNamespaces } from "./kv/network.ts";
 import { type PartitionReport, runPartitionSeries } from "./kv/partition-series.ts";
-import { type RegistryRoundReport, runRegistryClusterSeries } from "./kv/registry-series.ts";
+import { runRegistryClusterSeries } from "./kv/registry-series.ts";
 import { type KvRoundReport, type KvSeriesResult, runKvSeries } from "./kv/series.ts";
 import { isPowerLossSupported } from "./powerloss/library.ts";
+import type { RegistryRoundReport } from "./registry/deployment-series.ts";
 import { type JobSeriesOptions, runJobSeries } from "./registry/jobs.ts";
+import { runRegistryPostgresSeries } from "./registry/postgres-series.ts";
 import { runRaces } from "./registry/quota-race.ts";
 import { type RoundReport, runSeries } from "./registry/series.ts";
 import { runSwarmRounds } from "./swarm/series.ts";
@@ -60,6 +63,8 @@ async function main(args: readonly string[]): Promise<number> {
 function runPlain(command: PlainCommand): Promise<number> {
   const { type, series, line } = command;
   switch (type) {
+    case "backup":
+      return crashBackups(command);
     case "jobs":
       return crashJobs(series, line);
     case "kv-cluster":
@@ -69,7 +74,9 @@ function runPlain(command: PlainCommand): Promise<number> {
     case "kv-partition":
       return cutLinks(command);
     case "registry-cluster":
-      return crashRegistryCluster(command);
+      return crashDeployment(command, runRegistryClusterSeries);
+    case "registry-postgres":
+      return crashDeployment(command, runRegistryPostgresSeries);
     case "quota":
       return raceQuotas(series);
     case "swarm":
@@ -77,6 +84,14 @@ function runPlain(command: PlainCommand): Promise<number> {
     default:
       return unreachable(type);
   }
+}
+
+async function crashBackups({ series, line }: PlainCommand): Promise<number> {
+  const { passed, left } = await runBackupSeries(series, ({ round, seed, notes, failures }) => {
+    const verdict = `${failures.length === 0 ? "ok  " : "FAIL"} round ${round} · seed ${seed}`;
+    process.stdout.write(`${[verdict, ...notes, ...failures].join("\n     ")}\n`);
+  });
+  return conclude({ passed, left }, { rounds: series.rounds, line });
 }
 
 async function crashJobs(series: JobSeriesOptions, line: string): Promise<number> {
@@ -155,9 +170,12 @@ async function cutLinks({ series, line, json }: PlainCommand): Promise<number> {
   return conclude({ passed, left }, { rounds, line });
 }
 
-async function crashRegistryCluster({ series, line, json }: PlainCommand): Promise<number> {
+async function crashDeployment(
+  { type, series, line, json }: PlainCommand,
+  runRounds: typeof runRegistryClusterSeries,
+): Promise<number> {
   const reports: RegistryRoundReport[] = [];
-  const { passed, left } = await runRegistryClusterSeries(series, (report) => {
+  const { passed, left } = await runRounds(series, (report) => {
     const { failures, pushed, ...round } = report;
     reports.push(report);
     const fields = [`${failures.length === 0 ? "ok  " : "FAIL"} round ${round.round}`];
@@ -173,12 +191,13 @@ async function crashRegistryCluster({ series, line, json }: PlainCommand): Promi
     reports.map(({ longestMs }) => longestMs),
   );
   const { rounds } = series;
-  if (json !== null) writeJson(json, { name: "registry-cluster", line, rounds, reports, passed });
-  const again = `npm run crash -- registry-cluster --seed ${reports.at(-1)?.seed} --rounds 1`;
+  if (json !== null) writeJson(json, { name: type, line, rounds, reports, passed });
+  const again = `npm run crash -- ${type} --seed ${reports.at(-1)?.seed} --rounds 1`;
   return conclude({ passed, left }, { rounds, line: again });
 }
 
 function tellMedian(what: string, times: readonly number[]): void {
+  if (times.length === 0) return;
   const sorted = times.toSorted((a, b) => a - b);
   const median = sorted[Math.floor(sorted.length / 2)] ?? 0;
   const worst = sorted.at(-1) ?? 0;

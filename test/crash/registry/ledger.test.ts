@@ -105,3 +105,19 @@ test("a blob without a certain reference may be collected after the grace period
   second.present.attempt(false, 1);
   assert.equal(ledger.mayBeTaken(blob, 2_000), true);
 });
+
+test("a window allows the values between its start and its end, and no others", () => {
+  const ledger = new Ledger();
+  const move = (digest: string) => {
+    const { target } = ledger.tag("library/a", "v1");
+    target.attempt(digest, 1);
+    target.acknowledge(digest);
+  };
+  move("replaced before");
+  move("current");
+  const closeWindow = ledger.openWindow();
+  move("during");
+  const window = closeWindow();
+  move("after");
+  assert.deepEqual(window.tag("library/a", "v1").target.possible, ["current", "during"]);
+});

@@ -8,18 +8,31 @@ import type { Random } from "@sampan/env";
  */
 export class Register<Value> {
   #possible: Set<Value>;
+  /** Every value that was possible at some time since `openWindow`. */
+  #inWindow: Set<Value>;
   /** The round of the last attempt. */
   touchedRound: number;
 
   constructor(value: Value, round: number) {
     this.#possible = new Set([value]);
+    this.#inWindow = new Set([value]);
     this.touchedRound = round;
   }
 
   /** Records a request that may set the value. */
   attempt(value: Value, round: number): void {
     this.#possible.add(value);
+    this.#inWindow.add(value);
     this.touchedRound = round;
+  }
+
+  openWindow(): void {
+    this.#inWindow = new Set(this.#possible);
+  }
+
+  /** Makes `copy` allow exactly the values that were possible since `openWindow`. */
+  copyWindow(copy: Register<Value>): void {
+    copy.#possible = new Set(this.#inWindow);
   }
 
   /** Records an acknowledgement, which leaves only this value possible. */
@@ -155,6 +168,34 @@ export class Ledger {
 
   project(name: string): Register<boolean> {
     return entry(this.projects, name, () => new Register(false, this.round));
+  }
+
+  /**
+   * Starts a window of time. The returned function ends it, and returns a separate ledger that
+   * allows the states of that window. Only one window can be open.
+   */
+  openWindow(): () => Ledger {
+    for (const { present } of [...this.blobs.values(), ...this.manifests.values()]) {
+      present.openWindow();
+    }
+    for (const { target } of this.tags.values()) target.openWindow();
+    for (const exists of this.projects.values()) exists.openWindow();
+    return () => {
+      const copy = new Ledger(this.#graceMs);
+      for (const { repository, digest, bytes, present } of this.blobs.values()) {
+        present.copyWindow(copy.blob(repository, digest, bytes).present);
+      }
+      for (const manifest of this.manifests.values()) {
+        manifest.present.copyWindow(copy.manifest(manifest.repository, manifest).present);
+      }
+      for (const { repository, tag, target } of this.tags.values()) {
+        target.copyWindow(copy.tag(repository, tag).target);
+      }
+      for (const [name, exists] of this.projects) exists.copyWindow(copy.project(name));
+      // Garbage collection may have deleted any blob that no manifest referenced at the time.
+      for (const blob of copy.blobs.values()) blob.isLoose = true;
+      return copy;
+    };
   }
 
   tagsOf(repository: string): TagEntry[] {

@@ -69,7 +69,7 @@ async function turn(context: PusherContext): Promise<void> {
 
 // ---------------------------------------------------------------- images and tags
 
-async function pushImage(context: PusherContext, repository: string): Promise<void> {
+export async function pushImage(context: PusherContext, repository: string): Promise<void> {
   const { random } = context;
   const config = await pushBlob(context, repository, context.content.blob());
   const layers: Descriptor[] = [];
@@ -144,7 +144,7 @@ async function deleteTag(context: PusherContext, repository: string): Promise<vo
 }
 
 /** Deleting a manifest also deletes its tags. */
-async function deleteManifest(context: PusherContext, repository: string): Promise<void> {
+export async function deleteManifest(context: PusherContext, repository: string): Promise<void> {
   const { ledger, random } = context;
   const manifest = pick(random, ledger.manifestsOf(repository));
   if (manifest === undefined) return;

@@ -2,7 +2,7 @@
 // killed at a random time, optionally with a power loss and a second kill during startup. It is
 // then restarted, every acknowledged write is verified, and the same process serves the next round.
 
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -16,7 +16,7 @@ import { eventFindings } from "./events.ts";
 import { Ledger, pick } from "./ledger.ts";
 import { runPusher } from "./pusher.ts";
 import type { PusherCounts } from "./requests.ts";
-import { type Server, startServer } from "./server.ts";
+import { freedBytesIn, type Server, startServer } from "./server.ts";
 import { type Verification, verify } from "./verify.ts";
 
 export interface SeriesOptions {
@@ -186,12 +186,7 @@ class Series {
 
   /** Sums the freed bytes of all rounds from the server's log. */
   #freedBytes(): number {
-    const { logFile } = this.#layout;
-    if (!existsSync(logFile)) return 0;
-    const lines = readFileSync(logFile, "utf8").matchAll(
-      /"bytes":(\d+).*garbage collection deleted unreferenced content/g,
-    );
-    return [...lines].reduce((sum, [, bytes]) => sum + Number(bytes), 0);
+    return freedBytesIn(this.#layout.logFile);
   }
 
   async abandon(): Promise<void> {

@@ -1,7 +1,7 @@
 // Starts, pauses, kills and stops a real server process.
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { createWriteStream, readFileSync } from "node:fs";
+import { createWriteStream, existsSync, readFileSync } from "node:fs";
 import { get } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,6 +11,8 @@ import { workspaceRoot } from "../workspace.ts";
 export interface ServerOptions {
   readonly data: string;
   readonly password: string;
+  /** Defaults to a free port. */
+  readonly port?: number;
   /** The server's output is appended to this file. */
   readonly logFile: string;
   readonly environment: Readonly<Record<string, string>>;
@@ -32,7 +34,7 @@ const readyMsMax = 60_000;
 const readyPollMs = 20;
 
 export async function startServer(options: ServerOptions): Promise<Server> {
-  const port = await freePort();
+  const port = options.port ?? (await freePort());
   const environment = {
     ...options.environment,
     SAMPAN_DATA: options.data,
@@ -115,10 +117,19 @@ function statusOf(url: string): Promise<number> {
   });
 }
 
+/** Sums the bytes that garbage collection has freed, according to a server's log. */
+export function freedBytesIn(logFile: string): number {
+  if (!existsSync(logFile)) return 0;
+  const lines = readFileSync(logFile, "utf8").matchAll(
+    /"bytes":(\d+).*garbage collection deleted unreferenced content/g,
+  );
+  return [...lines].reduce((sum, [, bytes]) => sum + Number(bytes), 0);
+}
+
 export function tailOf(logFile: string): string {
   return readFileSync(logFile, "utf8").split("\n").slice(-20).join("\n");
 }
 
-function launcher(): string {
+export function launcher(): string {
   return join(workspaceRoot(), "packages", "cli", "bin", "sampan.cjs");
 }

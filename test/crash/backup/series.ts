@@ -1,0 +1,262 @@
+// Backs up a registry while clients push and delete. All rounds share one destination. A round:
+//
+// 1. takes a backup during which garbage collection deletes images that the backup must contain;
+// 2. kills a backup command, kills the registry under the next one, and completes the backup;
+// 3. restores both backups, kills one restore and resumes it, and checks the restored registries.
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { errorMessage } from "@sampan/env";
+import { createSimulatedRandom } from "@sampan/env/simulated";
+import { freePort } from "@sampan/env/testing/ports";
+import type { PlainOptions } from "../command-line.ts";
+import { createContentSource } from "../content.ts";
+import { inTime } from "../kv/series.ts";
+import { createClient } from "../registry/client.ts";
+import { Ledger } from "../registry/ledger.ts";
+import { deleteManifest, type PusherContext, pushImage } from "../registry/pusher.ts";
+import { startPushers } from "../registry/pushers.ts";
+import type { SeriesResult } from "../registry/series.ts";
+import { freedBytesIn, type Server, startServer } from "../registry/server.ts";
+import { type Command, filesIn, password, startCommand } from "./command.ts";
+import { type Gate, startGate } from "./gate.ts";
+import { type Backup, checkRestored, interruptRestore, startRestore } from "./restore.ts";
+
+export interface BackupRoundReport {
+  readonly round: number;
+  readonly seed: number;
+  /** One line for each step that passed. */
+  readonly notes: readonly string[];
+  /** Empty when the round passed. */
+  readonly failures: readonly string[];
+}
+
+/** The shortest grace period that the server accepts. */
+const graceMs = 10_000;
+const pauseMsMax = 600;
+const retryTimeoutMs = 60_000;
+/** Enough blobs that a kill can interrupt their restore. */
+const keptImages = 30;
+const doomedImages = 4;
+/** A backup is interrupted after at most this many blobs. */
+const passingMax = 6;
+const collectPollMs = 500;
+
+/** Stops at the first round that fails. */
+export async function runBackupSeries(
+  options: Pick<PlainOptions, "rounds" | "seed">,
+  report: (round: BackupRoundReport) => void,
+): Promise<SeriesResult> {
+  const directory = mkdtempSync(join(tmpdir(), "sampan-crash-backup-"));
+  const series = new BackupSeries(directory, await freePort());
+  try {
+    await series.startRegistry();
+    for (let round = 1; round <= options.rounds; round += 1) {
+      const done = await series.round(round, options.seed + round - 1);
+      report(done);
+      if (done.failures.length > 0) return { passed: round - 1, left: directory };
+    }
+  } finally {
+    await series.killRegistry();
+  }
+  rmSync(directory, { recursive: true });
+  return { passed: options.rounds, left: null };
+}
+
+/** A backup command whose blob reads the gate is holding back. */
+interface HeldBackup {
+  readonly command: Command;
+  readonly gate: Gate;
+  readonly expected: Ledger;
+  /** The file names of the blobs that the destination had before. */
+  readonly stored: ReadonlySet<string>;
+}
+
+class BackupSeries {
+  readonly #directory: string;
+  readonly #destination: string;
+  readonly #logFile: string;
+  readonly #port: number;
+  readonly #ledger = new Ledger(graceMs);
+  readonly #completeIds = new Set<string>();
+  #registry: Server | null = null;
+  #notes: string[] = [];
+
+  constructor(directory: string, port: number) {
+    this.#directory = directory;
+    this.#destination = join(directory, "backups");
+    this.#logFile = join(directory, "registry.log");
+    this.#port = port;
+  }
+
+  get #origin(): string {
+    return `http://127.0.0.1:${this.#port}`;
+  }
+
+  async startRegistry(): Promise<void> {
+    this.#registry = await startServer({
+      data: join(this.#directory, "registry"),
+      port: this.#port,
+      password,
+      logFile: this.#logFile,
+      environment: { SAMPAN_GC_GRACE: `${graceMs / 1000}s` },
+    });
+    await this.#registry.ready();
+  }
+
+  async killRegistry(): Promise<void> {
+    await this.#registry?.kill();
+  }
+
+  async round(round: number, seed: number): Promise<BackupRoundReport> {
+    this.#ledger.round = round;
+    this.#notes = [];
+    const failures: string[] = [];
+    try {
+      const [first, second] = await this.#backUpDuringPushes(seed, failures);
+      if (failures.length === 0) {
+        await this.#restore(first, { isInterrupted: false });
+        await this.#restore(second, { isInterrupted: true });
+      }
+    } catch (error) {
+      failures.push(errorMessage(error));
+    }
+    return { round, seed, notes: this.#notes, failures };
+  }
+
+  /** Adds the errors of the pushers to `failures`. */
+  async #backUpDuringPushes(seed: number, failures: string[]): Promise<[Backup, Backup]> {
+    const random = createSimulatedRandom(seed, "round");
+    const client = createClient(this.#origin, password);
+    const counts = { requests: 0, acknowledged: 0, busy: 0 };
+    const retries = { isOver: false, untilMs: Number.POSITIVE_INFINITY, longestMs: 0 };
+    const common = { client, ledger: this.#ledger, counts, retries, pauseMsMax };
+    const content = createContentSource(random, 0);
+    const own = { ...common, content, random, shared: [], name: "own", isKilled: () => true };
+    const pushing = startPushers({ ...common, seed });
+    try {
+      await pushImages(own, `library/kept-${seed}`, keptImages);
+      // This comes first, because the hold of a killed backup would protect its blobs too.
+      const first = await this.#backUpDuringCollection(own, `library/doomed-${seed}`);
+      await this.#killBackup(own, `library/killed-${seed}`);
+      return [first, await this.#killRegistryDuringBackup(own, `library/resumed-${seed}`)];
+    } finally {
+      retries.untilMs = performance.now() + retryTimeoutMs;
+      retries.isOver = true;
+      failures.push(...(await inTime(pushing)));
+      client.close();
+    }
+  }
+
+  async #backUpDuringCollection(own: PusherContext, repository: string): Promise<Backup> {
+    await pushImages(own, repository, doomedImages);
+    const doomed = [...this.#ledger.blobs.values()].filter(
+      (blob) => blob.repository === repository,
+    );
+    const doomedBytes = doomed.reduce((sum, { bytes }) => sum + bytes, 0);
+    return await this.#withHeldBackup(0, async (held) => {
+      const freedBefore = freedBytesIn(this.#logFile);
+      const acknowledgedBefore = own.counts.acknowledged;
+      const freedBytes = () => freedBytesIn(this.#logFile) - freedBefore;
+      while (this.#ledger.manifestsOf(repository).length > 0) await deleteManifest(own, repository);
+      const isCollected = async () => {
+        for (const { digest } of doomed) {
+          const path = `/v2/${repository}/blobs/${digest}`;
+          if ((await own.client.send({ method: "HEAD", path }))?.status !== 404) return false;
+        }
+        return freedBytes() >= doomedBytes;
+      };
+      await held.command.until("garbage collection had finished", isCollected, collectPollMs);
+      const changes = own.counts.acknowledged - acknowledgedBefore;
+      const meanwhile = `${changes} changes, and garbage collection deleted ${freedBytes()} bytes`;
+      const backup = await this.#complete(held);
+      this.#notes.push(
+        `backup ${backup.id}: meanwhile ${meanwhile}, with ${doomed.length} of its blobs`,
+      );
+      return backup;
+    });
+  }
+
+  async #killBackup(own: PusherContext, repository: string): Promise<void> {
+    await pushImages(own, repository, passingMax + 1);
+    await this.#withHeldBackup(1 + own.random.int(passingMax), async ({ command, stored }) => {
+      const copied = () => this.#storedBlobs().size - stored.size;
+      await command.until("it had stored a blob", () => copied() > 0);
+      await command.kill();
+      this.#notes.push(`backup command killed after ${copied()} blobs`);
+    });
+  }
+
+  /** This backup also resumes the killed one. The command must outlast the outage. */
+  async #killRegistryDuringBackup(own: PusherContext, repository: string): Promise<Backup> {
+    await pushImages(own, repository, passingMax + 1);
+    const backup = await this.#withHeldBackup(own.random.int(passingMax), async (held) => {
+      await this.killRegistry();
+      held.gate.open();
+      await this.startRegistry();
+      return await this.#complete(held);
+    });
+    this.#notes.push(`backup ${backup.id}: continued after the registry was killed`);
+    return backup;
+  }
+
+  /** Starts a backup, and calls `during` once it has requested more than `passing` blobs. */
+  async #withHeldBackup<Value>(
+    passing: number,
+    during: (held: HeldBackup) => Promise<Value>,
+  ): Promise<Value> {
+    const gate = await startGate(this.#origin, passing);
+    const stored = this.#storedBlobs();
+    const closeWindow = this.#ledger.openWindow();
+    const command = startCommand("backup", "create", this.#destination, "--url", gate.origin);
+    try {
+      await command.until(`it had requested ${passing + 1} blobs`, gate.isHolding);
+      return await during({ command, gate, stored, expected: closeWindow() });
+    } finally {
+      await command.kill();
+      gate.close();
+    }
+  }
+
+  /** Lets the backup finish. It must be the only new complete one, and copy only new blobs. */
+  async #complete({ command, gate, stored, expected }: HeldBackup): Promise<Backup> {
+    gate.open();
+    await command.succeeded();
+    const again = [...gate.requested].filter((digest) => stored.has(digest.split(":")[1] ?? ""));
+    if (again.length > 0) throw new Error(`the backup read ${again.length} stored blobs again`);
+    const destination = this.#destination;
+    const list = await startCommand("backup", "list", destination, "--quiet").succeeded();
+    const added = list.split("\n").filter((id) => id !== "" && !this.#completeIds.has(id));
+    const [id] = added;
+    if (id === undefined || added.length > 1) {
+      throw new Error(`expected one new complete backup, but the list is:\n${list}`);
+    }
+    this.#completeIds.add(id);
+    return { destination, id, expected };
+  }
+
+  #storedBlobs(): Set<string> {
+    const names = filesIn(join(this.#destination, "blobs"));
+    return new Set(names.filter((name) => /^[0-9a-f]{64}$/.test(name)));
+  }
+
+  async #restore(backup: Backup, how: { readonly isInterrupted: boolean }): Promise<void> {
+    const data = join(this.#directory, `restored-${backup.id}`);
+    if (how.isInterrupted) {
+      const written = await interruptRestore(backup, data);
+      this.#notes.push(`restore killed after ${written} blobs; a registry refused the directory`);
+    }
+    await startRestore(backup, data).succeeded();
+    const images = await checkRestored(backup, data);
+    this.#notes.push(
+      `restore of ${backup.id}: ${images} images served, store and audit log intact`,
+    );
+    rmSync(data, { recursive: true });
+  }
+}
+
+/** Each image has at least one new blob. */
+async function pushImages(own: PusherContext, repository: string, count: number): Promise<void> {
+  for (let index = 0; index < count; index += 1) await pushImage(own, repository);
+}
