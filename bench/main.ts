@@ -26,6 +26,7 @@ import { benchOneNode } from "./p2p/one.ts";
 import { benchSimulatedSwarm } from "./p2p/simulated.ts";
 import { benchSmall } from "./p2p/small.ts";
 import { benchSwarm } from "./p2p/swarm.ts";
+import { benchBackup } from "./registry/backup.ts";
 import { benchCollection } from "./registry/collection.ts";
 import { benchManagement } from "./registry/management.ts";
 import { benchPortal } from "./registry/portal.ts";
@@ -37,6 +38,7 @@ import { benchTrust } from "./registry/trust.ts";
 import { benchScan } from "./scan/scan.ts";
 
 const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
+  backup: benchBackup,
   collection: benchCollection,
   kv: benchKv,
   "kv-cluster": benchKvCluster,
@@ -65,6 +67,8 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
 const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json FILE] [--plot FILE]
 
   registry       manifests, blobs, lists and memory; peers: distribution, zot
+                 (--only store: GET and push on the embedded store, PostgreSQL and a KV cluster)
+  backup         time and memory of backups and a restore (SAMPAN_BENCH_DATA=DIR reuses the data)
   registry-size  reads of one repository, alone and among 10,000 others
   collection     garbage collection speed and its effect on concurrent pushes
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
@@ -95,6 +99,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50)
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
+  --artifacts N  for backup: number of artifacts (100000)
   --json FILE  write the results as JSON
   --plot FILE  plot the ratios as SVG`;
 
@@ -111,6 +116,7 @@ function readArguments() {
         rate: { type: "string", default: "50" },
         images: { type: "string", default: "1000" },
         "image-size": { type: "string", default: "1024" },
+        artifacts: { type: "string", default: "100000" },
         json: { type: "string" },
         plot: { type: "string" },
         help: { type: "boolean", default: false },
@@ -135,7 +141,8 @@ const replication = {
   smallImages: Number(values.images),
   largeImageMiB: Number(values["image-size"]),
 };
-const counts = [rounds, ...Object.values(swarm), ...Object.values(replication)];
+const artifacts = Number(values.artifacts);
+const counts = [rounds, artifacts, ...Object.values(swarm), ...Object.values(replication)];
 const isSound = counts.every((each) => Number.isInteger(each) && each >= 1);
 if (values.help || bench === undefined || !isSound) {
   console.error(usage);
@@ -143,7 +150,7 @@ if (values.help || bench === undefined || !isSound) {
 }
 const peers = values.peers.split(",").filter((peer) => peer !== "");
 try {
-  const rows = await bench({ peers, rounds, only: values.only, swarm, replication });
+  const rows = await bench({ peers, rounds, only: values.only, artifacts, swarm, replication });
   console.log(renderTable(rows));
   const run = runOf(name, rows);
   if (values.json !== undefined) writeJson(values.json, run);

@@ -26,6 +26,8 @@ export interface BenchOptions {
   readonly rounds: number;
   /** Runs only the workloads whose names contain this text. */
   readonly only: string;
+  /** The size of the registry in the backup benchmark. */
+  readonly artifacts: number;
   readonly swarm: SwarmOptions;
   readonly replication: ReplicationOptions;
 }

@@ -28,6 +28,8 @@ export interface Shape {
   readonly tagsOfArtifact: number;
   /** The number of artifacts in the extra repository `largeRepository`. */
   readonly artifactsOfLarge: number;
+  /** Gives every artifact its own config blob, as real images have. */
+  readonly hasOwnConfigs?: boolean;
 }
 
 export const largeRepository = "project-000/large";
@@ -89,18 +91,21 @@ async function seedProject({ env, store }: Seed, index: number): Promise<void> {
   await withRetries(() => createProject(store, { name: projectNamed(index), ...settings }));
 }
 
-/** All images of a repository share the same two blobs. */
+/** All images of a repository share their layer and, unless `hasOwnConfigs`, their config. */
 async function seedRepository(seed: Seed, name: string, artifacts: number): Promise<void> {
   const repository = name as RepositoryName;
   const created = new Date(seed.env.clock.now()).toISOString();
   const config = { architecture: "amd64", os: "linux", created, author: name };
-  const blobs = [Buffer.from(JSON.stringify(config)), Buffer.alloc(2_048, name)];
-  for (const blob of blobs) await pushBlob(seed, repository, blob);
-  const layers = blobs.map((blob) => ({ digest: computeDigest(blob), size: blob.length }));
-  await eachAtOnce(artifacts, atOnce, (index) => pushImage(seed, { repository, layers, index }));
+  const pushJson = (json: object) => pushBlob(seed, repository, Buffer.from(JSON.stringify(json)));
+  const shared = seed.shape.hasOwnConfigs ? null : await pushJson(config);
+  const layer = await pushBlob(seed, repository, Buffer.alloc(2_048, name));
+  await eachAtOnce(artifacts, atOnce, async (index) => {
+    const layers = [shared ?? (await pushJson({ ...config, comment: String(index) })), layer];
+    await pushImage(seed, { repository, layers, index });
+  });
 }
 
-async function pushBlob(seed: Seed, repository: RepositoryName, blob: Buffer): Promise<void> {
+async function pushBlob(seed: Seed, repository: RepositoryName, blob: Buffer): Promise<SeedBlob> {
   const upload = await seed.blobs.create();
   await upload.append(blob);
   await upload.commit();
@@ -114,12 +119,18 @@ async function pushBlob(seed: Seed, repository: RepositoryName, blob: Buffer): P
     nowMs: seed.env.clock.now(),
   };
   await withRetries(() => commitBlob(seed.store, commit));
+  return { digest: commit.digest, size: blob.length };
+}
+
+interface SeedBlob {
+  readonly digest: Digest;
+  readonly size: number;
 }
 
 interface SeedImage {
   readonly repository: RepositoryName;
   /** The config comes first. */
-  readonly layers: readonly { readonly digest: Digest; readonly size: number }[];
+  readonly layers: readonly SeedBlob[];
   readonly index: number;
 }
 

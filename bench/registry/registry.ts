@@ -12,6 +12,7 @@ import { catalogWork, prepareLists, tagsWorks } from "./lists.ts";
 import { loadProgramsMissing } from "./load.ts";
 import { manyGetsWork, memoryWork, prepareManyGets } from "./pulls.ts";
 import { skopeoMissing, skopeoPushWork } from "./skopeo.ts";
+import { storeWorks, withRegistryOnEachStore } from "./stores.ts";
 import { firstGetWork, getWork, manifestWork, prepare, putWork, type Work } from "./works.ts";
 
 const peersKnown: Record<string, Contender> = { distribution, zot };
@@ -33,13 +34,33 @@ export async function benchRegistry(options: BenchOptions): Promise<Row[]> {
   const complaints = missing.filter((text) => text !== null);
   if (complaints.length > 0) throw new BenchRefusal(complaints.join("\n"));
   const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
+  try {
+    // No other workload has this word in its name.
+    const isStoresOnly = options.only.includes("store");
+    const rows = isStoresOnly ? [] : await comparePeers(contenders, directory, options);
+    return [...rows, ...(await compareStores(directory, options))];
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+async function compareStores(directory: string, options: BenchOptions): Promise<Row[]> {
+  const works = storeWorks(directory).filter(({ name }) => name.includes(options.only));
+  if (works.length === 0) return [];
+  return await withRegistryOnEachStore(directory, async (registries) => {
+    const rows: Row[] = [];
+    for (const work of works) rows.push(...(await compare(work, registries, options)));
+    return rows;
+  });
+}
+
+async function comparePeers(contenders: Contender[], directory: string, options: BenchOptions) {
   const running: Running[] = [];
   try {
     for (const contender of contenders) running.push(await contender.start(directory));
     return await measure(running, directory, options);
   } finally {
     await Promise.all(running.map((server) => server.stop()));
-    rmSync(directory, { recursive: true, force: true });
   }
 }
 

@@ -1,0 +1,137 @@
+// Measures the time and the peak memory of a full backup, an incremental one and a restore, with
+// the real commands. Every artifact has a small blob of its own, so the cost is in their number.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { adminPassword, createSampan, sampanProgram } from "../contenders/sampan.ts";
+import { type Running, readMemory, untilQuiet } from "../harness/process.ts";
+import { type BenchOptions, type Row, row } from "../harness/result.ts";
+import { type Shape, seedRegistry } from "./management-seed.ts";
+import { type Client, createClient, eachAtOnce } from "./requests.ts";
+import { pushSmallImage, smallImage } from "./small-images.ts";
+
+const megabytesTarget = 300;
+const artifactsOfRepository = 10;
+const repositoriesOfProject = 100;
+/** The share of the artifacts that is pushed between the two backups. */
+const addedShare = 0.01;
+const addedRepository = "library/added";
+const atOnce = 16;
+const memoryPollMs = 10;
+const contender = createSampan("password");
+
+export async function benchBackup({ artifacts }: BenchOptions): Promise<Row[]> {
+  const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
+  const seeded = join(process.env["SAMPAN_BENCH_DATA"] ?? directory, `backup-${artifacts}`);
+  const destination = join(directory, "backups");
+  const added = Math.ceil(artifacts * addedShare);
+  const mark = String(Date.now());
+  const count = (number: number) => number.toLocaleString("en");
+  const rows: Row[] = [];
+  try {
+    const server = await startSeeded(seeded, artifacts);
+    try {
+      const create = ["backup", "create", destination, "--url", server.url];
+      rows.push(...(await measure(`full backup of ${count(artifacts)} artifacts`, create, server)));
+      await withClient(server, (client) =>
+        eachAtOnce(added, atOnce, (index) => {
+          const tag = `${mark}-${index}`;
+          return pushSmallImage(client, addedRepository, [tag], smallImage(tag));
+        }),
+      );
+      await untilQuiet(server);
+      rows.push(...(await measure(`next backup, after ${count(added)} pushes`, create, server)));
+    } finally {
+      await server.stop();
+    }
+    const target = join(directory, "restored");
+    mkdirSync(join(target, contender.name), { recursive: true });
+    const restore = ["backup", "restore", destination, "--data", dataIn(target)];
+    rows.push(...(await measure("restore", restore, null)));
+    // A restore counts only if it has the last push.
+    const restored = await contender.start(target);
+    const path = `/v2/${addedRepository}/manifests/${mark}-${added - 1}`;
+    await withClient(restored, (client) => client.send("GET", path)).finally(restored.stop);
+    return rows;
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+const dataIn = (directory: string) => join(directory, contender.name, "data");
+
+async function startSeeded(directory: string, artifacts: number): Promise<Running> {
+  if (!existsSync(dataIn(directory))) {
+    // The first start creates the administrator.
+    await (await contender.start(directory)).stop();
+    await seedRegistry(dataIn(directory), shapeOf(artifacts));
+    // This process appends the seed's events to the log. Its memory must not count.
+    const first = await contender.start(directory);
+    await untilQuiet(first).finally(first.stop);
+  }
+  const server = await contender.start(directory);
+  await untilQuiet(server);
+  return server;
+}
+
+/** The large repository has at least one artifact, and takes what does not fill a project. */
+function shapeOf(artifacts: number): Shape {
+  const ofProject = repositoriesOfProject * artifactsOfRepository;
+  const full = Math.floor((artifacts - 1) / ofProject);
+  return {
+    projects: Math.max(full, 1),
+    repositoriesOfProject: full === 0 ? 0 : repositoriesOfProject,
+    artifactsOfRepository,
+    tagsOfArtifact: 1,
+    artifactsOfLarge: artifacts - full * ofProject,
+    hasOwnConfigs: true,
+  };
+}
+
+async function withClient(server: Running, use: (client: Client) => Promise<unknown>) {
+  const { send, close } = createClient(server.url, atOnce);
+  const Authorization = `Basic ${Buffer.from(`admin:${adminPassword}`).toString("base64")}`;
+  const client: Client = {
+    send: (method, path, sent) =>
+      send(method, path, { ...sent, headers: { ...sent?.headers, Authorization } }),
+    close,
+  };
+  await use(client).finally(close);
+}
+
+/** Runs a `sampan` command. `server` is the registry that it reads from, if any. */
+async function measure(work: string, args: string[], server: Running | null): Promise<Row[]> {
+  console.error(work);
+  server?.startRecentPeak();
+  const startMs = performance.now();
+  const child = spawn(process.execPath, [sampanProgram, ...args], {
+    stdio: ["ignore", "ignore", "inherit"],
+    env: {
+      ...process.env,
+      SAMPAN_USER: "admin",
+      SAMPAN_PASSWORD: adminPassword,
+      SAMPAN_BACKUP_PASSPHRASE: "bench-passphrase",
+    },
+  });
+  let peak = 0;
+  const poll = setInterval(() => {
+    // The kernel tracks the peak, but reports none for a process that has exited.
+    peak = readMemory(child.pid ?? 0).recent || peak;
+  }, memoryPollMs);
+  child.on("exit", () => clearInterval(poll));
+  const [code] = await once(child, "exit");
+  if (code !== 0) throw new Error(`${work}: the command exited with ${code}`);
+  const seconds = (performance.now() - startMs) / 1000;
+  const what = { work, better: "less", bar: 1, rounds: 1 } as const;
+  const target = { name: "target", figures: [megabytesTarget] };
+  const memory = (of: string, megabytes: number) =>
+    row({ ...what, unit: `MB, peak of the ${of}` }, [megabytes], target);
+  return [
+    row({ ...what, unit: "s" }, [seconds], null),
+    memory("command", peak),
+    ...(server === null ? [] : [memory("registry", server.memory().recent)]),
+  ];
+}
