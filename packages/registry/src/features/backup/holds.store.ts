@@ -1,6 +1,6 @@
 // The holds of running backups, and the deletions that wait for them.
 //
-// A backup commits its hold and then opens its snapshot. Whoever deletes bytes first commits the
+// A backup commits its hold and then opens its snapshot. A deleter of bytes first commits the
 // removal of their record and then looks for holds. If the snapshot refers to the bytes, the removal
 // committed after the snapshot, so the deleter sees the hold. Neither side has to wait.
 //
