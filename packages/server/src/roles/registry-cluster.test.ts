@@ -8,8 +8,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { freePort } from "@sampan/env/testing/ports";
+import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
 import type { ApiKvStatus, ApiKvStore } from "@sampan/registry/schema";
-import { readFlags, resolveConfig } from "../config/config.ts";
+import { readEnvironment, readFlags, resolveConfig } from "../config/config.ts";
 import { kvSettings, resolveKvConfig } from "../config/kv-config.ts";
 import { type KvReady, runKv } from "./kv.ts";
 import { adoptDataDirectory } from "./kv-adoption.ts";
@@ -58,6 +59,7 @@ function startRegistry(
   path: string,
   store: string,
   registryEnv = env,
+  variables: Record<string, string> = {},
 ): Promise<Running<RegistryReady>> {
   const flags = {
     listen: "127.0.0.1:0",
@@ -67,7 +69,7 @@ function startRegistry(
     storeWait: "5m",
     advisoryFeed: "off",
   };
-  const resolved = resolveConfig([readFlags(flags)]);
+  const resolved = resolveConfig([readFlags(flags), readEnvironment(variables, [])]);
   if (!resolved.ok) throw new Error(resolved.error.join());
   const role = {
     config: resolved.value.config,
@@ -257,6 +259,41 @@ test("an adopted registry serves its images from its cluster, and joins no other
     await kv.stop();
     await rm(root, { recursive: true });
   }
+});
+
+test("an adopted registry with S3 is joined only by registries with the same blobs", async (t) => {
+  const root = await mkdtemp(join(tmpdir(), "sampan-adopted-"));
+  const s3 = await startTestS3(env.clock, { bucket: "images", accessKeyId: "AKID" });
+  const running: Pick<Running<unknown>, "stop">[] = [];
+  t.after(async () => {
+    for (const role of running.reverse()) await role.stop();
+    await s3.close();
+    await rm(root, { recursive: true });
+  });
+  const bucket = {
+    SAMPAN_BLOBS: "s3://images/eu",
+    SAMPAN_S3_ENDPOINT: s3.endpoint,
+    SAMPAN_S3_ACCESS_KEY: "AKID",
+    SAMPAN_S3_SECRET_KEY: "secret",
+  };
+  const start = async (name: string, store: string, variables: Record<string, string>) => {
+    const registry = await startRegistry(join(root, name), store, env, variables);
+    running.push(registry);
+    return registry;
+  };
+  const before = await start("first", "embedded", bucket);
+  const manifest = await pushImage(before, "a layer");
+  await before.stop();
+  const adopted = await adoptDataDirectory(env, { path: join(root, "first"), version: "1.2.3" });
+  if (!adopted.ok) throw new Error(adopted.error);
+  const kv = await startKv(adopted.value.node, "127.0.0.1:0");
+  running.push(kv);
+  const store = `tikv://${kv.ready.pd}`;
+  await start("first", store, bucket);
+
+  const forgotten = await start("second", store, {}).catch(String);
+  match(String(forgotten), /start with --blobs s3:\/\/images\/eu\//);
+  deepEqual(await pullImage(await start("second", store, bucket)), [manifest, "a layer"]);
 });
 
 test("a registry that starts before its cluster waits for it", async () => {

@@ -109,6 +109,16 @@ check(
   },
 );
 
+check("orphaned bytes stay while another installation may need them", async (scene) => {
+  const unnamed = await scene.blobs.create();
+  await unnamed.commit();
+  scene.blobs.mayDelete = async () => false;
+  await scene.sweep.pass(never);
+  await scene.world.env.clock.sleep(2 * hourMs);
+  await scene.sweep.pass(never);
+  assert.notEqual(await scene.blobs.stat(unnamed.location), null);
+});
+
 check("a wall clock that jumps does not age bytes that are about to be named", async (scene) => {
   const fresh = await scene.blobs.create();
   await fresh.commit();

@@ -1,0 +1,434 @@
+// Copies, moves and clones of an installation, on real data directories and the test S3 server.
+
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { cp, mkdir, mkdtemp, readdir, rename, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { createNodeEnv } from "@sampan/env/node";
+import { createSimulatedWorld } from "@sampan/env/simulated";
+import { openEmbeddedStore } from "@sampan/kv/embedded";
+import { createMemoryEngine } from "@sampan/kv/engine/memory";
+import type { Store } from "@sampan/kv/txn";
+import { computeDigest, parseRepositoryName } from "@sampan/oci/model";
+import type { BlobLocation, BlobStore } from "@sampan/registry/blobs";
+import { createFilesystemBlobs } from "@sampan/registry/blobs/filesystem";
+import { createMemoryBlobs } from "@sampan/registry/blobs/memory";
+import { openS3Blobs } from "@sampan/registry/blobs/s3";
+import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
+import { commitBlob, install } from "@sampan/registry/meta";
+import { readEnvironment, resolveConfig } from "../config/config.ts";
+import { openDataDirectory } from "../data-directory/data-directory.ts";
+import { claimBlobs } from "./blob-claims.ts";
+import { type BlobStoreOptions, openBlobStore } from "./blob-store.ts";
+import { openLocalStore } from "./local-store.ts";
+
+type Records = BlobStoreOptions["records"];
+
+interface Start {
+  readonly blobs?: string;
+  readonly code?: string;
+  readonly mustBeEmpty?: boolean;
+}
+
+/** The S3 server ignores conditional writes. */
+async function createWorld(t: TestContext) {
+  const logged: string[] = [];
+  const stream = { write: (line: string) => void logged.push(line) };
+  const env = createNodeEnv({ service: "test", log: { level: "warn", format: "json", stream } });
+  const root = await mkdtemp(join(tmpdir(), "sampan-claims-"));
+  const s3Options = { bucket: "images", accessKeyId: "AKID", ignoresConditions: true };
+  const s3 = await startTestS3(env.clock, s3Options);
+  const closers: (() => unknown)[] = [];
+  t.after(async () => {
+    for (const close of closers.reverse()) await close();
+    await s3.close();
+    await rm(root, { recursive: true });
+  });
+  const path = (name: string) => join(root, name);
+
+  async function openDirectory(name: string) {
+    const data = { path: path(name), create: "directory", version: "1" } as const;
+    const opened = await openLocalStore(env, { data, cacheBytes: 1024 * 1024 });
+    if (!opened.ok) throw new Error(opened.error);
+    closers.push(opened.value.close);
+    return opened.value;
+  }
+
+  async function newStore(): Promise<Store> {
+    const store = await openEmbeddedStore(env, { engine: createMemoryEngine(env, {}) }, {});
+    closers.push(() => store.close());
+    return store;
+  }
+
+  /** Throws the refusal. */
+  async function start(records: Records, options: Start = {}): Promise<BlobStore> {
+    const { blobs = "s3://images/eu", code, mustBeEmpty = false } = options;
+    const s3Settings = {
+      SAMPAN_S3_ENDPOINT: s3.endpoint,
+      SAMPAN_S3_ACCESS_KEY: "AKID",
+      SAMPAN_S3_SECRET_KEY: "secret",
+    };
+    const variables = {
+      SAMPAN_BLOBS: blobs,
+      ...(blobs === "filesystem" ? {} : s3Settings),
+      ...(code === undefined ? {} : { SAMPAN_BLOBS_TAKE_OVER: code }),
+    };
+    const resolved = resolveConfig([readEnvironment(variables, [])]);
+    if (!resolved.ok) throw new Error(resolved.error.join());
+    const opened = await openBlobStore(env, {
+      records,
+      config: resolved.value.config,
+      mustBeEmpty,
+    });
+    if (!opened.ok) throw new Error(opened.error);
+    closers.push(opened.value.close);
+    return opened.value.blobs;
+  }
+
+  return {
+    env,
+    s3,
+    path,
+    openDirectory,
+    newStore,
+    start,
+    /** Creates an installation, stops it, and copies its directory. */
+    async copyStopped(from: string, to: string): Promise<void> {
+      const records = await openDirectory(from);
+      await start(records);
+      await records.close();
+      await cp(path(from), path(to), { recursive: true, preserveTimestamps: true });
+    },
+    /** Returns the records of a registry with its own directory on a shared store. */
+    async member(name: string, store: Store, fingerprint = "first"): Promise<Records> {
+      const data = { path: path(name), create: "directory", version: "1" } as const;
+      const opened = await openDataDirectory(env.log, data);
+      if (!opened.ok) throw new Error(opened.error);
+      const directory = opened.value;
+      closers.push(directory.release);
+      return { directory, store: store as Records["store"], sharedBy: "shared", fingerprint };
+    },
+    /** Returns an independent store with the same records. */
+    async clone(of: Store): Promise<Store> {
+      const store = await newStore();
+      const snapshot = await of.snapshot();
+      const entries = await snapshot.scan({ start: Buffer.from("S"), end: null }, { limit: 1000 });
+      snapshot.release();
+      await store.transact(async (transaction) => {
+        for (const { key, value } of entries) transaction.put(key, value);
+      });
+      return store;
+    },
+    /** Opens the bucket as a release without claims does. */
+    async openUnclaimed(owner: string): Promise<BlobStore> {
+      const credentials = { accessKeyId: "AKID", secretAccessKey: "secret" };
+      const { endpoint } = s3;
+      const place = {
+        bucket: "images",
+        region: "us-east-1",
+        endpoint,
+        pathStyle: true,
+        credentials,
+      };
+      const opened = await openS3Blobs(env, { place, prefix: "eu/", owner, redirectSeconds: null });
+      if (!opened.ok) throw new Error(opened.error);
+      closers.push(opened.value.close);
+      return opened.value.blobs;
+    },
+    keys: (prefix: string) => [...s3.bucket.objects.keys()].filter((key) => key.startsWith(prefix)),
+    loggedCode(): string {
+      env.flush();
+      return codeIn(logged.join(""));
+    },
+  };
+}
+
+function codeIn(text: string): string {
+  const code = [...text.matchAll(/--blobs-take-over (\w+)/g)].at(-1)?.[1];
+  ok(code !== undefined, text);
+  return code;
+}
+
+const refusal = (start: Promise<unknown>): Promise<string> => start.then(() => "started", String);
+
+async function addBlob(blobs: BlobStore): Promise<BlobLocation> {
+  const upload = await blobs.create();
+  await upload.append(Buffer.from("abc"));
+  await upload.commit();
+  return upload.location;
+}
+
+/** Tries both ways of deleting, and returns whether they worked. */
+async function deletes(blobs: BlobStore): Promise<boolean> {
+  const first = await addBlob(blobs);
+  const second = await addBlob(blobs);
+  await blobs.delete(first);
+  await blobs.deleteAll([second]);
+  const isGone = (await blobs.stat(first)) === null;
+  equal((await blobs.stat(second)) === null, isGone);
+  return isGone;
+}
+
+async function installIn(store: Store): Promise<void> {
+  ok((await install(store, { adminPasswordHash: "none", nowMs: 0 })).ok);
+}
+
+async function pushBlob(store: Store, blobs: BlobStore): Promise<void> {
+  const name = parseRepositoryName("library/app");
+  ok(name.ok);
+  const location = await addBlob(blobs);
+  const committed = await commitBlob(store, {
+    repository: name.value,
+    digest: computeDigest(Buffer.from("abc")),
+    location,
+    bytes: 3,
+    uploadId: null,
+    isStored: async () => true,
+    nowMs: 0,
+  });
+  ok(committed.ok);
+}
+
+test("a copy is refused once the original has started again, until it takes over", async (t) => {
+  const world = await createWorld(t);
+  await world.copyStopped("original", "copy");
+  const original = await world.openDirectory("original");
+  const copy = await world.openDirectory("copy");
+  const blobs = await world.start(original);
+  const said = await refusal(world.start(copy));
+  match(said, /claimed by another installation, or by a later state of this one/);
+  equal(await deletes(blobs), true);
+
+  await rejects(world.start(copy, { code: "t000000000" }), /claimed by another/);
+  const code = codeIn(said);
+  equal(await deletes(await world.start(copy, { code })), true);
+  await rejects(world.start(original, { code }), /claimed by another/, "the code works once");
+  equal(await deletes(await world.start(copy, { code })), true, "and may stay set");
+});
+
+test("if a copy starts first, both serve and neither deletes until one takes over", async (t) => {
+  const world = await createWorld(t);
+  await world.copyStopped("original", "copy");
+  const copy = await world.openDirectory("copy");
+  equal(await deletes(await world.start(copy)), false);
+  equal(await deletes(await world.start(copy)), false, "also after a restart");
+  const original = await world.openDirectory("original");
+  equal(await deletes(await world.start(original)), false);
+
+  equal(await deletes(await world.start(original, { code: world.loggedCode() })), true);
+  await rejects(world.start(copy), /claimed by another/);
+});
+
+test("a directory that was renamed goes on deleting; one that was carried over asks", async (t) => {
+  const world = await createWorld(t);
+  await world.copyStopped("old", "unused");
+  await rename(world.path("old"), world.path("renamed"));
+  const renamed = await world.openDirectory("renamed");
+  equal(await deletes(await world.start(renamed)), true);
+  await renamed.close();
+
+  await cp(world.path("renamed"), world.path("carried"), { recursive: true });
+  const carried = await world.openDirectory("carried");
+  equal(await deletes(await world.start(carried)), false);
+  equal(await deletes(await world.start(carried, { code: world.loggedCode() })), true);
+});
+
+for (const blobs of ["s3://images/eu", "filesystem"]) {
+  for (const fingerprint of ["second", "first"]) {
+    const kind = fingerprint === "first" ? "physical" : "logical";
+    test(`a ${kind} clone of a running store stops deletion in both (${blobs})`, async (t) => {
+      const world = await createWorld(t);
+      const store = await world.newStore();
+      const original = await world.start(await world.member("a", store), { blobs });
+      await mkdir(world.path("b"));
+      await symlink(world.path("a/blobs"), world.path("b/blobs"));
+      const cloned = await world.member("b", await world.clone(store), fingerprint);
+      const clone = await world.start(cloned, { blobs });
+      if (kind === "logical") equal(await deletes(clone), false);
+      equal(await deletes(original), false);
+      equal(await deletes(clone), false);
+    });
+  }
+
+  test(`registries of one store start at once, and all delete (${blobs})`, async (t) => {
+    const world = await createWorld(t);
+    const store = await world.newStore();
+    const members = [await world.member("a", store)];
+    for (const name of ["b", "c"]) {
+      await mkdir(world.path(name));
+      await symlink(world.path("a/blobs"), world.path(`${name}/blobs`));
+      members.push(await world.member(name, store));
+    }
+    const started = await Promise.all(members.map((member) => world.start(member, { blobs })));
+    for (const opened of started) equal(await deletes(opened), true);
+  });
+}
+
+test("an idle registry writes a new claim when a clone has replaced its own", async () => {
+  const world = createSimulatedWorld(1);
+  const { env } = world;
+  const ids = new Set<string>();
+  const claims = {
+    list: async () => [...ids],
+    add: async (id: string) => void ids.add(id),
+    remove: async (id: string) => void ids.delete(id),
+  };
+  const run = async (): Promise<void> => {
+    const store = await openEmbeddedStore(env, { engine: createMemoryEngine(env, {}) }, {});
+    const held = await claimBlobs(
+      env,
+      { store, blobs: createMemoryBlobs(env), claims },
+      {
+        place: "filesystem",
+        name: "blobs",
+        owner: null,
+        fingerprint: "first",
+        directoryFingerprint: "directory",
+        isShared: true,
+        takeOverCode: null,
+      },
+    );
+    ok(held.ok);
+    const stop = new AbortController();
+    const running = held.value.run(stop.signal);
+    ids.clear();
+    ids.add("clone");
+    await env.clock.sleep(60_000);
+    equal(ids.size, 2);
+    stop.abort();
+    await running;
+    await store.close();
+  };
+  await world.drive(run());
+});
+
+test("a start that fails at any write leaves nothing that hinders the next", async (t) => {
+  const world = await createWorld(t);
+  for (const isFirst of [true, false]) {
+    for (let crashAt = 1; ; crashAt += 1) {
+      const prefix = `${isFirst}-${crashAt}`;
+      const blobs = `s3://images/${prefix}`;
+      const records = await world.member(prefix, await world.newStore());
+      if (!isFirst) await world.start(records, { blobs });
+      let writes = 0;
+      const isDead = () => ++writes >= crashAt;
+      world.s3.fault = ({ operation, key }) =>
+        key.includes("sampan.claims") && /^(Put|Delete)/.test(operation) && isDead()
+          ? { type: "refuse", status: 403, code: "AccessDenied" }
+          : null;
+      const dying: Records["store"] = Object.assign(Object.create(null), {
+        snapshot: () => records.store.snapshot(),
+        transact: (fn: Parameters<Store["transact"]>[0]) =>
+          isDead() ? Promise.reject(new Error("killed")) : records.store.transact(fn),
+      });
+      const said = await refusal(world.start({ ...records, store: dying }, { blobs }));
+      world.s3.fault = () => null;
+      equal(await deletes(await world.start(records, { blobs })), true, prefix);
+      equal(world.keys(`${prefix}/sampan.claims/`).length, 1);
+      if (said !== "started") continue;
+      equal(crashAt, isFirst ? 4 : 5, "every write has failed once");
+      break;
+    }
+  }
+});
+
+test("nothing is deleted while the claims cannot be listed or are missing", async (t) => {
+  const world = await createWorld(t);
+  const blobs = await world.start(await world.openDirectory("a"));
+  const location = await addBlob(blobs);
+  world.s3.fault = ({ operation }) => {
+    if (operation !== "ListObjectsV2") return null;
+    world.s3.fault = () => null;
+    return { type: "refuse", status: 403, code: "AccessDenied" };
+  };
+  await rejects(blobs.delete(location), /AccessDenied/);
+  ok((await blobs.stat(location)) !== null);
+  equal(await deletes(blobs), true);
+  for (const key of world.keys("eu/sampan.claims/")) world.s3.bucket.objects.delete(key);
+  equal(await deletes(blobs), false);
+});
+
+test("a shared store refuses other blobs, and the mistake can be corrected", async (t) => {
+  const world = await createWorld(t);
+  const store = await world.newStore();
+  await world.start(await world.member("a", store));
+  const second = await world.member("b", store);
+  for (const blobs of ["filesystem", "s3://images/us"]) {
+    await rejects(world.start(second, { blobs }), /start with --blobs s3:\/\/images\/eu\//);
+  }
+  deepEqual(world.keys("us/"), []);
+  deepEqual(await readdir(second.directory.blobs), []);
+  equal(await deletes(await world.start(second)), true);
+});
+
+test("a mounted blob directory is refused to other stores", async (t) => {
+  const world = await createWorld(t);
+  const store = await world.newStore();
+  const blobs = "filesystem";
+  await addBlob(await world.start(await world.member("a", store), { blobs }));
+  await mkdir(world.path("b"));
+  await symlink(world.path("a/blobs"), world.path("b/blobs"));
+  await rejects(world.start(await world.openDirectory("b"), { blobs }), /claimed by another/);
+});
+
+test("a store without the record accepts only the place that has its blobs", async (t) => {
+  const world = await createWorld(t);
+  const store = await world.newStore();
+  await installIn(store);
+  await pushBlob(store, await world.openUnclaimed("shared"));
+  const records = await world.member("a", store);
+  for (const blobs of ["filesystem", "s3://images/us"]) {
+    await rejects(world.start(records, { blobs }), /lacks 1 of 1 sampled blobs/);
+  }
+  equal(await deletes(await world.start(records)), true);
+  // The marker still names the owner that older releases expect.
+  await world.openUnclaimed("shared");
+});
+
+test("in a store without the record or blobs, the first start does not bind", async (t) => {
+  const world = await createWorld(t);
+  const store = await world.newStore();
+  await installIn(store);
+  const wrong = await world.member("wrong", store);
+  await world.start(wrong, { blobs: "filesystem" });
+  await pushBlob(store, await world.start(await world.member("right", store)));
+  await rejects(world.start(wrong, { blobs: "filesystem" }), /lacks 1 of 1 sampled blobs/);
+});
+
+test("a second registry joins an adopted store, before or after the first", async (t) => {
+  for (const order of ["first", "second"]) {
+    const world = await createWorld(t);
+    const embedded = await world.openDirectory("a");
+    await world.start(embedded);
+    const adopted = { ...embedded, sharedBy: "shared", fingerprint: "first" };
+    const members = [adopted, await world.member("b", embedded.store)];
+    if (order === "second") members.reverse();
+    const started: BlobStore[] = [];
+    for (const member of members) started.push(await world.start(member));
+    for (const blobs of started) equal(await deletes(blobs), true, order);
+  }
+});
+
+test("a directory and a bucket without claims keep working", async (t) => {
+  const world = await createWorld(t);
+  const records = await world.openDirectory("a");
+  await world.openUnclaimed("old");
+  const note = { place: "s3://images/eu/", owner: "old", claimed: true };
+  await writeFile(world.path("a/BLOBS"), JSON.stringify(note));
+  equal(await deletes(await world.start(records)), true);
+});
+
+test("a blob store that must be empty is refused before anything is written", async (t) => {
+  const world = await createWorld(t);
+  await addBlob(await world.openUnclaimed("gone"));
+  world.s3.bucket.objects.delete("eu/sampan.json");
+  const records = await world.openDirectory("a");
+  await rejects(world.start(records, { mustBeEmpty: true }), /already contains blobs/);
+  deepEqual(world.keys("eu/sampan"), []);
+
+  const directory = records.directory.blobs;
+  await addBlob(createFilesystemBlobs(world.env, { directory, pageCacheBytes: 1024 }));
+  const start = world.start(records, { blobs: "filesystem", mustBeEmpty: true });
+  await rejects(start, /already contains blobs/);
+});
