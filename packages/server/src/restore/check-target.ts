@@ -3,7 +3,6 @@
 import { IoError } from "@sampan/env";
 import type { BlobStore } from "@sampan/registry/blobs";
 import { isSameRestore, type RestoreMarker, type RestoreTarget } from "@sampan/registry/restore";
-import type { Records } from "../storage/records.ts";
 
 /**
  * Returns the marker of the restore to resume, or null if the store is empty. Throws `IoError` with
@@ -12,14 +11,13 @@ import type { Records } from "../storage/records.ts";
 export function markerToResume(
   target: RestoreTarget,
   wanted: RestoreMarker,
-  { directory, sharedBy }: Pick<Records, "directory" | "sharedBy">,
+  { isShared }: { readonly isShared: boolean },
 ): RestoreMarker | null {
   if (target.type === "empty") return null;
-  const store = sharedBy === null ? directory.path : "the store of --store";
-  const startOver =
-    sharedBy === null
-      ? "choose a new directory with --data"
-      : "choose an empty database or keyspace with --store and a new directory with --data";
+  const store = isShared ? "the metadata store" : wanted.directory;
+  const startOver = isShared
+    ? "choose an empty database or keyspace with --store and a new directory with --data"
+    : "choose a new directory with --data";
   if (target.type === "occupied") {
     const why =
       target.restoredFrom === wanted.backup

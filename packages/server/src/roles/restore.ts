@@ -99,7 +99,8 @@ export async function restoreBackup(
     const { blobs } = blobStore.value;
     if (marker === null) {
       await checkSpace(blobs, checked.total.blobBytes);
-      marker = markerToResume(await beginRestore(store, wanted), wanted, records) ?? wanted;
+      const isShared = records.sharedBy !== null;
+      marker = markerToResume(await beginRestore(store, wanted), wanted, { isShared }) ?? wanted;
     }
 
     const missingBlobs = new Set(reader.backup.missingBlobs);
@@ -136,7 +137,8 @@ async function checkRecords(
   const { records, reader, wanted } = what;
   const { directory, store } = records;
   try {
-    const marker = markerToResume(await inspectRestoreTarget(store), wanted, records);
+    const isShared = records.sharedBy !== null;
+    const marker = markerToResume(await inspectRestoreTarget(store), wanted, { isShared });
     if (marker === null && (await holdsAnything(directory.cluster))) {
       throw new IoError(
         "refused",
