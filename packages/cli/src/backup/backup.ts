@@ -1,14 +1,121 @@
-// The `sampan backup` command group.
+// The `sampan backup` command group. The actions load on first use.
 
+import {
+  backupCount,
+  backupPassphraseSettingNames,
+  backupS3SettingNames,
+} from "@sampan/server/config/backup";
 import type { Command } from "commander";
+import { addServerOptions, loginHelp } from "../admin/client/server-options.ts";
+import { addSettings } from "../host/settings-options.ts";
+import { expectParsed } from "../input.ts";
+import { rejectSecretFlag } from "../secret-flag.ts";
 import type { Terminal } from "../terminal.ts";
+import type { CreateOptions } from "./create.ts";
+import { locationHelp } from "./location.ts";
+import { addRestore } from "./restore.ts";
+import type { StoredOptions } from "./with-destination.ts";
 
-export function addBackup(program: Command, _terminal: Terminal): void {
-  program
+export function addBackup(program: Command, terminal: Terminal): void {
+  const group = program
     .command("backup")
     .summary("back up and restore the registry")
     .description(
       "Back up and restore the registry. A backup holds the metadata, blobs, keys and settings " +
         "of one point in time, in a directory or in S3. See docs/guides/backup.md.",
     );
+  addCreate(group, terminal);
+  addList(group, terminal);
+  addVerify(group, terminal);
+  addRestore(group, terminal);
+  addDelete(group, terminal);
+}
+
+function addCreate(group: Command, terminal: Terminal): void {
+  const command = group
+    .command("create")
+    .argument("<DESTINATION>", locationHelp)
+    .summary("back up a running registry")
+    .description(
+      "Back up a running registry. This command writes the backup, so a directory is on this " +
+        "machine. Blobs that the destination already has are not copied again; to resume an " +
+        "interrupted backup, run it again. Requires an administrator.",
+    )
+    .option("--keep <COUNT>", "then delete all but the newest COUNT backups", (text) =>
+      expectParsed(text, backupCount.parse(text), backupCount.allowed),
+    )
+    .option("--allow-missing-blobs", "finish even if the registry has lost some blobs")
+    .option("-q, --quiet", "print the ID only");
+  addAccess(command, { withPassphrase: true });
+  addServerOptions(command);
+  command
+    .addHelpText(
+      "after",
+      `${loginHelp}
+Examples:
+  sampan backup create /mnt/backups --backup-passphrase-file passphrase.txt
+  sampan backup create s3://backups/sampan --keep 14`,
+    )
+    .action(async (location: string, options: CreateOptions) => {
+      const { create } = await import("./create.ts");
+      await create(terminal, location, options);
+    });
+}
+
+function addList(group: Command, terminal: Terminal): void {
+  const command = group
+    .command("list")
+    .argument("<LOCATION>", locationHelp)
+    .summary("list the backups in a location")
+    .description("List the backups in a location, oldest first. Needs no registry or passphrase.")
+    .option("-q, --quiet", "print the IDs of complete backups only")
+    .option("--json", "print JSON");
+  addAccess(command, { withPassphrase: false })
+    .addHelpText("after", "\nExamples:\n  sampan backup list /mnt/backups")
+    .action(async (location: string, options: StoredOptions) => {
+      const { list } = await import("./stored.ts");
+      await list(terminal, location, options);
+    });
+}
+
+function addVerify(group: Command, terminal: Terminal): void {
+  const command = group
+    .command("verify")
+    .argument("<LOCATION>", locationHelp)
+    .summary("check that a backup is complete and undamaged")
+    .description(
+      "Check that a backup is complete and undamaged. This reads all of its metadata and blobs, " +
+        "and needs no registry. The exit code is 0 if nothing is wrong, and 1 otherwise.",
+    )
+    .option("--backup <ID>", "the backup to check [default: the newest]")
+    .option("--json", "print JSON");
+  addAccess(command, { withPassphrase: true })
+    .addHelpText("after", "\nExamples:\n  sampan backup verify /mnt/backups")
+    .action(async (location: string, options: StoredOptions) => {
+      const { verify } = await import("./stored.ts");
+      await verify(terminal, location, options);
+    });
+}
+
+function addDelete(group: Command, terminal: Terminal): void {
+  const command = group
+    .command("delete")
+    .argument("<LOCATION>", locationHelp)
+    .argument("<ID>", "the ID that the list shows")
+    .summary("delete a backup")
+    .description("Delete a backup, and the blobs that no other backup in the location needs.")
+    .option("--json", "print JSON");
+  addAccess(command, { withPassphrase: false })
+    .addHelpText("after", "\nExamples:\n  sampan backup delete /mnt/backups ID")
+    .action(async (location: string, id: string, options: StoredOptions) => {
+      const { remove } = await import("./stored.ts");
+      await remove(terminal, location, { ...options, backup: id });
+    });
+}
+
+function addAccess(command: Command, { withPassphrase }: { withPassphrase: boolean }): Command {
+  if (!withPassphrase) return addSettings(command, backupS3SettingNames);
+  const instead = "in SAMPAN_BACKUP_PASSPHRASE, or in a file with --backup-passphrase-file";
+  rejectSecretFlag(command, "--passphrase", instead);
+  return addSettings(command, [...backupPassphraseSettingNames, ...backupS3SettingNames]);
 }

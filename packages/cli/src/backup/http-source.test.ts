@@ -10,6 +10,7 @@ import { encodeEnd, encodeItem } from "@sampan/backup/items";
 import type { BlobItem } from "@sampan/backup/source";
 import type { Clock } from "@sampan/env";
 import { backupOriginHeader } from "@sampan/registry/schema";
+import { checkBlobOverlap } from "@sampan/server/config/backup";
 import { createServerClient } from "../admin/client/server-client.ts";
 import { createHttpSource } from "./http-source.ts";
 
@@ -58,8 +59,10 @@ async function open(context: TestContext, script: Partial<Record<string, Reply[]
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const warnings: string[] = [];
   const stopping = new AbortController();
+  context.after(() => stopping.abort());
   const deps = { clock, server: createServerClient(url, null), warn: warnings.push.bind(warnings) };
-  const session = await createHttpSource(deps).open(stopping.signal);
+  const checkBlobLocation = (blobs: string) => checkBlobOverlap("s3://images/backups/", blobs);
+  const session = await createHttpSource({ ...deps, checkBlobLocation }).open(stopping.signal);
   const read = async () => String(await buffer(await session.readBlob(blob)));
   return { session, read, seen, warnings, stopping };
 }
@@ -85,13 +88,12 @@ test("a lost blob is reported without a retry", async (context) => {
 });
 
 test("renewals continue after failures, and a lapsed hold ends the reads", async (context) => {
-  const renewals: Reply[] = [];
   const opened = new AbortController();
   const afterOpen: Reply = (response) => {
     if (opened.signal.aborted) status(200)(response);
     else opened.signal.addEventListener("abort", () => status(200)(response));
   };
-  renewals.push(afterOpen, reset, status(503), status(200), status(412, "the hold has lapsed"));
+  const renewals = [afterOpen, reset, status(503), status(200), status(412, "the hold has lapsed")];
   const { read } = await open(context, { PUT: renewals });
   opened.abort();
   await assert.rejects(read(), /the hold has lapsed/);
@@ -111,4 +113,10 @@ test("metadata that ends early is an error", async (context) => {
   await assert.rejects(async () => {
     for await (const batch of session.items()) assert.deepEqual(batch, [blob]);
   }, /cannot read the metadata .*run the backup again/);
+});
+
+test("a destination among the registry's blobs is refused", async (context) => {
+  const hold = { id: "h", renew_in_seconds: 60, blob_location: "s3://images" };
+  const created: Reply = (response) => response.writeHead(201).end(JSON.stringify(hold));
+  await assert.rejects(open(context, { POST: [created] }), /overlaps s3:\/\/images\//);
 });

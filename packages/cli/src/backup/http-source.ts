@@ -30,6 +30,8 @@ export interface HttpSourceDeps {
   readonly clock: Clock;
   readonly server: ServerClient;
   warn(message: string): void;
+  /** Receives the registry's S3 location, if it has one. Returns a reason to refuse, or null. */
+  checkBlobLocation?(location: string): string | null;
 }
 
 export function createHttpSource(deps: HttpSourceDeps): BackupSource {
@@ -63,6 +65,8 @@ async function openSession(deps: HttpSourceDeps, signal: AbortSignal): Promise<B
   };
 
   try {
+    const refusal = hold.blob_location && deps.checkBlobLocation?.(hold.blob_location);
+    if (refusal) throw new IoError("refused", refusal);
     const response = await get(server, `${path}/items`, ended.signal);
     return {
       origin: originOf(server, response),

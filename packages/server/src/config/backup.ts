@@ -89,16 +89,17 @@ export async function checkBackupDestination(
       "with it; choose a directory on another disk"
     );
   }
-  const { blobs } = config;
-  if (blobs?.bucket !== location.bucket || config.s3Endpoint !== config.backupS3Endpoint) {
-    return null;
-  }
-  if (!location.prefix.startsWith(blobs.prefix) && !blobs.prefix.startsWith(location.prefix)) {
-    return null;
-  }
+  if (config.blobs === null || config.s3Endpoint !== config.backupS3Endpoint) return null;
+  return checkBlobOverlap(name, formatBucketLocation(config.blobs));
+}
+
+/** Takes two formatted locations. Returns an error message if one contains the other, or null. */
+export function checkBlobOverlap(destination: string, blobs: string): string | null {
+  const folder = blobs.replace(/\/?$/, "/");
+  if (!destination.startsWith(folder) && !folder.startsWith(destination)) return null;
   return (
-    `cannot back up to ${name}: it overlaps ${formatBucketLocation(blobs)}, where the registry ` +
-    "stores and deletes its blobs; choose another bucket or prefix"
+    `cannot back up to ${destination}: it overlaps ${folder}, where the registry stores and ` +
+    "deletes its blobs; choose another bucket or prefix"
   );
 }
 

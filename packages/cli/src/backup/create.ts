@@ -1,0 +1,76 @@
+// `sampan backup create`: reads a running registry over HTTP and writes the backup from here.
+
+import { createBackup } from "@sampan/backup";
+import { checkBackupDestination, checkBlobOverlap } from "@sampan/server/config/backup";
+import { connect, type ServerOptions } from "../admin/client/server-client.ts";
+import { binarySize } from "../admin/client/sizes.ts";
+import { CommandFailure } from "../failure.ts";
+import { printFacts, printJson } from "../output.ts";
+import type { Terminal } from "../terminal.ts";
+import { createHttpSource } from "./http-source.ts";
+import { backupJson, timeOf } from "./stored.ts";
+import {
+  describeProgress,
+  plural,
+  readTarget,
+  type StoredOptions,
+  withDestination,
+} from "./with-destination.ts";
+
+export type CreateOptions = StoredOptions &
+  ServerOptions & { readonly keep?: number; readonly allowMissingBlobs?: boolean };
+
+const interrupted = "the backup was interrupted; run it again to copy the remaining blobs";
+
+export async function create(
+  terminal: Terminal,
+  text: string,
+  options: CreateOptions,
+): Promise<void> {
+  const { config, location, access } = await readTarget(terminal, text, options);
+  const refusal = await checkBackupDestination(config, location);
+  if (refusal !== null) throw new CommandFailure(refusal, 2);
+  const server = await connect(terminal, options);
+
+  const created = await withDestination(terminal, { access, interrupted }, (work) => {
+    const { env, destination, line, signal } = work;
+    const source = createHttpSource({
+      clock: env.clock,
+      server,
+      warn: line.warn,
+      checkBlobLocation: (blobs) => checkBlobOverlap(access.name, blobs),
+    });
+    return createBackup(
+      env,
+      { source, destination },
+      {
+        passphrase: access.passphrase,
+        keep: options.keep,
+        allowMissingBlobs: options.allowMissingBlobs,
+        onProgress: (progress) => line.show(describeProgress(progress)),
+      },
+      signal,
+    );
+  });
+
+  const { backup, copiedBlobs, copiedBytes, deleted, warnings } = created;
+  for (const warning of warnings) terminal.err(`sampan: ${warning}\n`);
+  if (!backup.encrypted) {
+    terminal.err(
+      "sampan: this backup is not encrypted and contains the registry's keys and credentials; " +
+        "to encrypt the next one, set --backup-passphrase-file\n",
+    );
+  }
+  if (options.json === true) {
+    printJson(terminal, { ...backupJson(backup), copiedBlobs, copiedBytes, deleted, warnings });
+  } else if (options.quiet === true) terminal.out(`${backup.id}\n`);
+  else {
+    printFacts(terminal, `created backup ${backup.id} in ${access.name}`, {
+      time: timeOf(backup),
+      metadata: `${plural(backup.records, "record")}${backup.encrypted ? ", encrypted" : ""}`,
+      blobs: `${backup.blobs}, ${binarySize(backup.blobBytes)}`,
+      copied: `${copiedBlobs}, ${binarySize(copiedBytes)}`,
+      ...(deleted.length === 0 ? {} : { deleted: plural(deleted.length, "older backup") }),
+    });
+  }
+}

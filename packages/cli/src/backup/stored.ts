@@ -1,0 +1,107 @@
+// `sampan backup list`, `verify` and `delete`, which work on stored backups without a registry.
+
+import { type BackupInfo, deleteBackup, listBackups, verifyBackup } from "@sampan/backup";
+import { binarySize } from "../admin/client/sizes.ts";
+import { CommandFailure } from "../failure.ts";
+import { printJson, printTable } from "../output.ts";
+import type { Terminal } from "../terminal.ts";
+import {
+  describeProgress,
+  plural,
+  readTarget,
+  type StoredOptions,
+  withDestination,
+} from "./with-destination.ts";
+
+export function timeOf({ origin }: BackupInfo): string {
+  return new Date(origin.timeMs).toISOString().replace(/\.\d+Z$/, "Z");
+}
+
+export function backupJson(backup: BackupInfo): object {
+  return { ...backup, time: timeOf(backup) };
+}
+
+export async function list(terminal: Terminal, text: string, options: StoredOptions) {
+  const { access } = await readTarget(terminal, text, options);
+  const entries = await withDestination(terminal, { access, interrupted: "interrupted" }, (work) =>
+    listBackups(work.destination),
+  );
+  if (options.json === true) {
+    const all = entries.map((entry) => (entry.status === "complete" ? backupJson(entry) : entry));
+    return printJson(terminal, all);
+  }
+  for (const entry of entries) {
+    if (entry.status === "unreadable") terminal.err(`sampan: ${entry.problem}\n`);
+    if (entry.status === "complete" && options.quiet === true) terminal.out(`${entry.id}\n`);
+  }
+  if (options.quiet === true) return;
+  if (entries.length === 0) return terminal.err(`no backups in ${access.name}\n`);
+  const rows = entries.map((entry) => {
+    if (entry.status !== "complete") return [entry.id, entry.status, "-", "-", "-", "-", "-"];
+    return [
+      entry.id,
+      entry.missingBlobs.length === 0 ? "complete" : "missing-blobs",
+      timeOf(entry),
+      entry.origin.version,
+      entry.encrypted ? "yes" : "no",
+      String(entry.blobs),
+      binarySize(entry.blobBytes + entry.metadataBytes),
+    ];
+  });
+  printTable(terminal, ["ID", "STATE", "TIME", "VERSION", "ENCRYPTED", "BLOBS", "SIZE"], rows);
+}
+
+export async function verify(terminal: Terminal, text: string, options: StoredOptions) {
+  const { access } = await readTarget(terminal, text, options);
+  const interrupted = "the check was interrupted";
+  const report = await withDestination(terminal, { access, interrupted }, (work) =>
+    verifyBackup(
+      work.env,
+      work.destination,
+      {
+        id: options.backup?.trim(),
+        passphrase: access.passphrase,
+        onProgress: (progress) => work.line.show(describeProgress(progress)),
+      },
+      work.signal,
+    ),
+  );
+  const { backup, problems, problemCount, authenticated } = report;
+  if (backup.encrypted && !authenticated) {
+    terminal.err(
+      "sampan: without the passphrase, the metadata was compared with its hashes but not " +
+        "decrypted; set --backup-passphrase-file for a full check\n",
+    );
+  }
+  if (backup.missingBlobs.length > 0) {
+    const lost = plural(backup.missingBlobs.length, "blob");
+    terminal.err(`sampan: this backup lacks ${lost} that the registry had already lost\n`);
+  }
+  if (options.json === true) printJson(terminal, { ...report, backup: backupJson(backup) });
+  else if (problemCount > 0) for (const problem of problems) terminal.out(`${problem}\n`);
+  else {
+    const content = `${plural(backup.records, "record")}, ${plural(backup.blobs, "blob")}`;
+    terminal.out(`backup ${backup.id} is intact: ${content}, ${binarySize(backup.blobBytes)}\n`);
+  }
+  if (problemCount === 0) return;
+  throw new CommandFailure(
+    `backup ${backup.id} has ${plural(problemCount, "problem")}; see "Verify a backup" in ` +
+      "docs/guides/backup.md",
+  );
+}
+
+export async function remove(
+  terminal: Terminal,
+  text: string,
+  options: StoredOptions & { readonly backup: string },
+) {
+  const { access } = await readTarget(terminal, text, options);
+  const id = options.backup.trim();
+  const interrupted = "the deletion was interrupted; other backups are not affected";
+  const done = await withDestination(terminal, { access, interrupted }, (work) =>
+    deleteBackup(work.env, work.destination, id, work.signal),
+  );
+  for (const warning of done.warnings) terminal.err(`sampan: ${warning}\n`);
+  if (options.json === true) printJson(terminal, { id, ...done });
+  else terminal.out(`deleted backup ${id} and ${plural(done.removedBlobs, "blob")}\n`);
+}

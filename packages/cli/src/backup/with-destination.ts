@@ -1,0 +1,90 @@
+// What the backup commands share: settings, the open destination, progress and Ctrl-C.
+
+import { type Destination, openDestination, type Progress } from "@sampan/backup";
+import type { Env } from "@sampan/env";
+import { createNodeEnv } from "@sampan/env/node";
+import { type Config, flagOf } from "@sampan/server/config";
+import {
+  type BackupAccess,
+  type BackupLocation,
+  backupS3SettingNames,
+} from "@sampan/server/config/backup";
+import { binarySize } from "../admin/client/sizes.ts";
+import { CommandFailure } from "../failure.ts";
+import { resolveSettings, type SettingsOptions } from "../host/settings-options.ts";
+import { rejectUnused } from "../input.ts";
+import type { Terminal } from "../terminal.ts";
+import { parseLocation, readAccess } from "./location.ts";
+import { createProgressLine, type ProgressLine } from "./progress.ts";
+
+export type StoredOptions = SettingsOptions & {
+  readonly json?: boolean;
+  readonly quiet?: boolean;
+  readonly backup?: string;
+};
+
+export interface Target {
+  readonly config: Config;
+  readonly location: BackupLocation;
+  readonly access: BackupAccess;
+}
+
+export async function readTarget(
+  terminal: Terminal,
+  text: string,
+  options: StoredOptions,
+): Promise<Target> {
+  if (options.json === true) rejectUnused({ "--quiet": options.quiet }, "with --json");
+  const location = parseLocation(text);
+  if ("directory" in location) {
+    const flags = backupS3SettingNames.map((name) => [flagOf(name), options[name]]);
+    rejectUnused(Object.fromEntries(flags), "for a directory; a bucket is written s3://BUCKET");
+  }
+  const { config } = await resolveSettings(terminal, options);
+  return { config, location, access: await readAccess(config, location) };
+}
+
+export interface Work {
+  readonly env: Env;
+  readonly destination: Destination;
+  readonly line: ProgressLine;
+  /** Aborts on Ctrl-C. */
+  readonly signal: AbortSignal;
+}
+
+/** `interrupted` is the message after Ctrl-C. */
+export async function withDestination<Value>(
+  terminal: Terminal,
+  { access, interrupted }: { readonly access: BackupAccess; readonly interrupted: string },
+  run: (work: Work) => Promise<Value>,
+): Promise<Value> {
+  const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
+  const env = createNodeEnv({
+    service: "backup",
+    log: { level: "error", format: "pretty", ...stream },
+  });
+  const destination = await openDestination(env, access.destination);
+  const signal = terminal.stopSignal();
+  const line = createProgressLine(terminal, env.clock);
+  try {
+    return await run({ env, destination, line, signal });
+  } catch (error) {
+    throw signal.aborted ? new CommandFailure(interrupted, 130) : error;
+  } finally {
+    line.close();
+    destination.close();
+    env.flush();
+  }
+}
+
+export function describeProgress(progress: Progress): string {
+  const { phase, records, doneBlobs, blobs, doneBytes, blobBytes } = progress;
+  if (phase === "waiting") return "waiting for another backup command to finish";
+  if (phase === "records") return `metadata: ${plural(records, "record")}`;
+  if (phase === "pruning") return "deleting old backups";
+  return `blobs: ${doneBlobs} of ${blobs}, ${binarySize(doneBytes)} of ${binarySize(blobBytes)}`;
+}
+
+export function plural(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+}
