@@ -5,6 +5,10 @@ import type { Restored } from "@sampan/server/roles/restore";
 import { binarySize } from "../admin/client/sizes.ts";
 
 const namesShownMax = 10;
+const leaveReadOnly = [
+  "It is in read-only mode, which refuses pushes and the store check. To leave that mode:",
+  "  sampan config set read_only false",
+];
 
 export interface RestoreReport {
   readonly text: string;
@@ -19,23 +23,23 @@ export function restoreReport(
   const lines = [
     `Restored the backup ${backup} of ${new Date(restored.timeMs).toISOString()}: ` +
       `${records} records and ${blobs} blobs (${binarySize(blobBytes)}).`,
-    "",
-    "Start the registry, adding the original's other settings, then check it:",
-    `  sampan up ${startFlags(restored.dataDirectory, config).map(shellWord).join(" ")}`,
-    "  sampan store check",
-    "  sampan audit verify",
-    "",
     "Users, robots and tokens log in as before.",
   ];
   if (restored.needsMigration) {
     lines.push("The backup is from an older release; the first start migrates its records.");
   }
-  if (restored.isReadOnly) {
-    lines.push("The registry is in read-only mode. To accept pushes again, run:");
-    lines.push("  sampan config set read_only false");
-  } else {
-    lines.push("The registry is not in read-only mode: it accepts pushes once it starts.");
-  }
+  const flags = startFlags(restored.dataDirectory, config).map(shellWord);
+  const steps = [
+    "",
+    "Start the registry, adding the original's other settings:",
+    `  sampan up ${flags.join(" ")}`,
+    ...(restored.isReadOnly
+      ? leaveReadOnly
+      : ["It is not in read-only mode, so it accepts pushes."]),
+    "Then check it:",
+    "  sampan audit verify",
+    "  sampan store check",
+  ];
 
   const warnings: string[] = [];
   for (const [kind, names] of Object.entries(restored.policies)) {
@@ -54,7 +58,7 @@ export function restoreReport(
         "sampan store check lists what is affected",
     );
   }
-  return { text: `${lines.join("\n")}\n`, warnings };
+  return { text: `${[...lines, ...steps].join("\n")}\n`, warnings };
 }
 
 /** Leaves out secrets, such as the password in a store's URL. */
