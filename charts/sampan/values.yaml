@@ -179,6 +179,34 @@ blobs:
     # Key of the secret access key in that Secret.
     existingSecretSecretKey: secret-key
 
+backup:
+  # Back up the registry to S3 on a schedule.
+  enabled: false
+  # When to back up: hourly, daily, weekly or a cron expression in UTC.
+  schedule: daily
+  # Number of backups to keep; 0 keeps all.
+  keep: 0
+  passphrase:
+    # Secret with a passphrase that encrypts the metadata and keys in the backups. Keep a copy outside the cluster.
+    existingSecret: ""
+    # Key of the passphrase in that Secret.
+    existingSecretKey: passphrase
+  s3:
+    # Name of the bucket, which must exist.
+    bucket: ""
+    # Prefix of the backups in the bucket. It must not overlap `blobs.s3.prefix` in the same bucket.
+    prefix: ""
+    # Region of the bucket.
+    region: us-east-1
+    # URL of a service other than AWS.
+    endpoint: ""
+    # Secret with the access key ID and the secret access key. Without it, the pod's AWS role is used.
+    existingSecret: ""
+    # Key of the access key ID in that Secret.
+    existingSecretAccessKey: access-key
+    # Key of the secret access key in that Secret.
+    existingSecretSecretKey: secret-key
+
 kv:
   # Run the replicated key-value store.
   enabled: false

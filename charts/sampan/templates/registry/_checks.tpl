@@ -42,6 +42,7 @@
 {{- else if and $s3.accessKey $s3.existingSecret }}
   {{- fail "blobs.s3.accessKey and blobs.s3.existingSecret are both set: set only one" }}
 {{- end }}
+{{- include "sampan.backup.check" . }}
 
 {{- if and (not $expose.host) (or (include "sampan.registry.isProxied" .) $expose.tls.certManager.issuer) }}
   {{- fail "an Ingress, a route or a cert-manager certificate needs a host name: set expose.host" }}
@@ -56,7 +57,7 @@
 {{- end }}
 
 {{- /* Overriding these would bypass the checks above, or put a secret into the pod's manifest. */}}
-{{- $managed := concat (include "sampan.registry.settings" . | fromYaml | keys) (list "adminPassword" "storePassword" "s3AccessKey" "s3SecretKey") }}
+{{- $managed := concat (include "sampan.registry.settings" . | fromYaml | keys) (list "adminPassword" "storePassword" "s3AccessKey" "s3SecretKey" "backupPassphrase" "backupS3AccessKey" "backupS3SecretKey") }}
 {{- range $name := $managed }}
   {{- if hasKey ($registry.settings | default dict) $name }}
     {{- fail (printf "registry.settings.%s is set by the chart: use the value for it in the chart's README" $name) }}

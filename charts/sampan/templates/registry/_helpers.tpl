@@ -88,6 +88,7 @@ s3:
   name: {{ $s3.existingSecret | default (include "sampan.name" (list . "s3")) | quote }}
   files: {access-key: {{ quote $s3.existingSecretAccessKey }}, secret-key: {{ quote $s3.existingSecretSecretKey }}}
 {{- end }}
+{{- include "sampan.backup.secrets" . }}
 {{- if eq (include "sampan.registry.scheme" .) "https" }}
 tls:
   name: {{ include "sampan.registry.tlsSecret" . | quote }}
@@ -158,4 +159,5 @@ s3Endpoint: {{ quote .Values.blobs.s3.endpoint }}
 s3AccessKeyFile: /etc/sampan/s3/access-key
 s3SecretKeyFile: /etc/sampan/s3/secret-key
 {{- end }}
+{{- include "sampan.backup.settings" . }}
 {{- end }}

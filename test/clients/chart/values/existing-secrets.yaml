@@ -17,3 +17,9 @@ blobs:
 outbound:
   caBundle: {secret: my-cas}
   existingSecret: my-proxy
+backup:
+  enabled: true
+  schedule: "30 2 * * *"
+  keep: 14
+  passphrase: {existingSecret: my-backup-passphrase}
+  s3: {bucket: backups, prefix: sampan, endpoint: "https://s3.example.com", existingSecret: my-backup-s3}
