@@ -42,7 +42,7 @@ export async function collectCatalog(sandbox: Sandbox): Promise<Catalog> {
   };
   const data = (name: string) => join(sandbox.directory, name);
 
-  const flags = { auth: "none", supernodeListen: "off" };
+  const flags = { auth: "none", supernodeListen: "off", backupTo: data("backups") };
   const registry = await sandbox.start(registryRole(envOf("registry"), data("registry"), flags));
   const up = await sandbox.start(registryRole(createQuietEnv(), data("up"), { auth: "none" }));
   await useProxyCache(

@@ -68,3 +68,12 @@ groups:
           severity: warning
         annotations:
           summary: "The advisories of {{ $labels.ecosystem }} cannot be updated."
+      - alert: SampanBackupFailing
+        expr: |
+          max by (namespace, job) (sampan_backup_consecutive_failures) > 0
+          or max by (namespace, job) (sampan_backup_overdue_seconds) > 86400
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The scheduled backups of {{ $labels.job }} fail or do not finish."

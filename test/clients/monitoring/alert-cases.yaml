@@ -124,3 +124,24 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, ecosystem: npm }
             exp_annotations: { summary: "The advisories of npm cannot be updated." }
+  - name: backups that keep failing or never finish are reported, but one failure is not
+    interval: 1m
+    input_series:
+      - series: 'sampan_backup_consecutive_failures{job="failing",instance="a"}'
+        values: 3x70
+      - series: 'sampan_backup_consecutive_failures{job="failing",instance="b"}'
+        values: 3x70
+      - series: 'sampan_backup_consecutive_failures{job="recovered"}'
+        values: 1x30 0x40
+      - series: 'sampan_backup_overdue_seconds{job="recovered"}'
+        values: 1800x70
+      - series: 'sampan_backup_overdue_seconds{job="stuck"}'
+        values: 90000x70
+    alert_rule_test:
+      - eval_time: 70m
+        alertname: SampanBackupFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, job: failing }
+            exp_annotations: { summary: "The scheduled backups of failing fail or do not finish." }
+          - exp_labels: { severity: warning, job: stuck }
+            exp_annotations: { summary: "The scheduled backups of stuck fail or do not finish." }

@@ -61,6 +61,8 @@ export type { TagPage } from "../content/tags.ts";
 export { listTags, listTagsOf } from "../content/tags.ts";
 export type { Upload, UploadPage } from "../content/uploads.ts";
 export { createUpload, deleteUpload, findUpload, listUploadsOlder } from "../content/uploads.ts";
+export type { BackupScheduleState } from "../features/backup/schedule.store.ts";
+export { changeBackupSchedule } from "../features/backup/schedule.store.ts";
 export type { ConfigurationSetting } from "../features/configuration/configuration.store.ts";
 export {
   changeConfiguration,

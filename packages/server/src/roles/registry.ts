@@ -29,6 +29,8 @@ import {
 import { createAdminServer } from "../admin/admin-server.ts";
 import { answerHealth } from "../admin/health.ts";
 import { createStateGauges } from "../admin/state-gauges.ts";
+import type { BackupSchedule } from "../backup/schedule.ts";
+import type { ScheduledBackupDeps } from "../backup/scheduled-backups.ts";
 import { Closers } from "../closers.ts";
 import { formatBucketLocation } from "../config/blob-location.ts";
 import { type Address, type Config, isLoopback, localUrl, schemeOf } from "../config/config.ts";
@@ -117,6 +119,9 @@ export async function runRegistry(
     closers.add("registry", () => registry.close());
     await registry.ready();
 
+    const backups = await openBackups(env, { config: role.config, store, registry });
+    if (!backups.ok) return backups;
+
     const life = createRegistryLife(env, store, blobs);
     const background = createBackground(env, life);
     closers.add("background tasks", () => background.stop());
@@ -132,6 +137,7 @@ export async function runRegistry(
     background.start("MVCC garbage collection", (until) => store.run(until));
     background.start("registry background jobs", (until) => registry.run(until));
     if (watch !== null) background.start("blob store claim check", watch);
+    if (backups.value !== null) background.start("backup schedule", backups.value.run);
     const { certificate } = ports.value;
     if (certificate !== null) {
       background.start("TLS certificate reload", (until) => certificate.run(until));
@@ -161,6 +167,15 @@ export async function runRegistry(
   } finally {
     await closers.close();
   }
+}
+
+async function openBackups(
+  env: NodeEnv,
+  parts: ScheduledBackupDeps,
+): Promise<Result<BackupSchedule | null, string>> {
+  if (parts.config.backupTo === null) return ok(null);
+  const { openScheduledBackups } = await import("../backup/scheduled-backups.ts");
+  return await openScheduledBackups(env, parts, parts.config.backupTo);
 }
 
 /** Loads the P2P code on demand, so that a registry without a supernode does not pay for it. */

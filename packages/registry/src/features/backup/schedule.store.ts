@@ -1,0 +1,44 @@
+// The state of scheduled backups, which the registries of one store share.
+//
+//   SV backup 48 destination:text   the results of the backups to that destination, and the lease
+
+import { ok, type Result } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import { textSegment } from "../../meta/key-segments.ts";
+import { bytes, featurePrefix } from "../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+
+/** Times are in milliseconds since the epoch. */
+export interface BackupScheduleState {
+  /** When a registry first ran with this destination. */
+  readonly createdMs: number;
+  /** When the last successful backup started. */
+  readonly succeededMs: number | null;
+  /** The number of failed attempts since then. */
+  readonly failures: number;
+  readonly failedMs: number | null;
+  /** Set while a backup is running. `holder` is unique to the attempt. */
+  readonly lease: { readonly holder: string; readonly untilMs: number } | null;
+}
+
+const recordVersion = 1;
+
+/**
+ * Stores and returns the result of `change`, which must be idempotent. Nothing is written if it
+ * returns its argument.
+ */
+export async function changeBackupSchedule(
+  store: Store,
+  destination: string,
+  change: (state: BackupScheduleState | null) => BackupScheduleState,
+): Promise<Result<BackupScheduleState, CommitFailure>> {
+  const key = bytes(featurePrefix("backup", 48) + textSegment(destination));
+  return await runTransaction<BackupScheduleState, never>(store, async (transaction) => {
+    const stored = await transaction.get(key);
+    const before = stored === null ? null : decodeJson<BackupScheduleState>(stored, recordVersion);
+    const after = change(before);
+    if (after !== before) transaction.put(key, encodeJson(recordVersion, after));
+    return ok(after);
+  });
+}

@@ -1,0 +1,137 @@
+// Runs the schedules of several registries on one store, in virtual time.
+
+import assert from "node:assert/strict";
+import test from "node:test";
+import { type Env, IoError } from "@sampan/env";
+import { createSimulatedWorld } from "@sampan/env/simulated";
+import { openEmbeddedStore } from "@sampan/kv/embedded";
+import { createMemoryEngine } from "@sampan/kv/engine/memory";
+import type { Store } from "@sampan/kv/txn";
+import { parseCron } from "@sampan/registry/jobs";
+import { createBackupSchedule } from "./schedule.ts";
+
+const minuteMs = 60_000;
+type Work = (env: Env, signal: AbortSignal) => Promise<void>;
+const lasting =
+  (minutes: number): Work =>
+  (env, signal) =>
+    env.clock.sleep(minutes * minuteMs, signal);
+
+/** The world starts at 22:13:20, so the hourly backups are due at the minutes 46.7, 106.7, …. */
+async function setUp() {
+  const world = createSimulatedWorld(1);
+  const engine = createMemoryEngine(world.env, {});
+  const shared = await world.drive(openEmbeddedStore(world.env, { engine }, {}));
+  const cron = parseCron("@hourly");
+  assert.ok(cron.ok);
+  const minute = () => Math.floor(world.nowMs() / minuteMs);
+  const started: number[] = [];
+  const aborted: number[] = [];
+  const start = (name: string, work: Work) => {
+    const process = world.process(name);
+    const stopping = new AbortController();
+    const link = { isCut: false };
+    const transact: Store["transact"] = (body) =>
+      link.isCut ? Promise.reject(new IoError("unreachable", "no route")) : shared.transact(body);
+    const backUp = async (signal: AbortSignal) => {
+      started.push(minute());
+      signal.addEventListener("abort", () => aborted.push(minute()));
+      await work(process.env, signal);
+      return {};
+    };
+    const store = Object.assign(Object.create(shared) as Store, { transact });
+    const options = { destination: "/backups", cron: cron.value };
+    const ended = createBackupSchedule(process.env, { store, backUp }, options).run(
+      stopping.signal,
+    );
+    const stop = () => {
+      stopping.abort();
+      return world.drive(ended);
+    };
+    const metric = (suffix: string) => process.metrics.value(`sampan_backup_${suffix}`);
+    return { process, link, stop, metric };
+  };
+  const until = (minutes: number) => world.runUntil(minutes * minuteMs);
+  return { world, start, started, aborted, until };
+}
+
+test("one of three registries runs each backup, even if it outlasts the lease", async () => {
+  const { start, started, aborted, until } = await setUp();
+  const registries = ["a", "b", "c"].map((name) => start(name, lasting(10)));
+  await until(130);
+  assert.deepEqual(started, [0, 46, 106]);
+  assert.deepEqual(aborted, []);
+  for (const { metric } of registries) {
+    const seconds = Math.floor(metric("last_success_timestamp_seconds") ?? 0);
+    assert.equal(seconds, Date.parse("2023-11-15T00:00:00Z") / 1000);
+    assert.equal(metric("overdue_seconds"), 0);
+  }
+});
+
+test("a restart runs missed backups once, and repeats none", async () => {
+  const { start, started, until } = await setUp();
+  for (const [name, from] of [
+    ["first", 0],
+    ["soon after", 10],
+    ["much later", 200],
+  ] as const) {
+    await until(from);
+    const registry = start(name, lasting(1));
+    await until(from + 5);
+    await registry.stop();
+  }
+  assert.deepEqual(started, [0, 200]);
+});
+
+test("a shutdown releases the lease and is not a failure", async () => {
+  const { start, started, until } = await setUp();
+  const first = start("a", lasting(10));
+  await until(2);
+  await first.stop();
+  const second = start("b", lasting(10));
+  await until(3);
+  assert.deepEqual(started, [0, 2]);
+  assert.equal(second.metric("consecutive_failures"), 0);
+});
+
+test("a failure is logged, counted and retried with backoff", async () => {
+  const { world, start, started, until } = await setUp();
+  world.expectError(/scheduled backup failed/);
+  const { metric } = start("a", async () => {
+    if (started.length <= 3) throw new IoError("disk-full", "the destination is full");
+  });
+  await until(5);
+  assert.deepEqual([metric("consecutive_failures"), metric("failures_total")], [3, 3]);
+  assert.ok((metric("overdue_seconds") ?? 0) > 200);
+  assert.match(JSON.stringify(world.lines), /the destination is full/);
+  await until(30);
+  assert.deepEqual(started, [0, 1, 3, 7]);
+  assert.equal(metric("consecutive_failures"), 0);
+});
+
+test("another registry takes over after a crash", async () => {
+  const { start, started, until } = await setUp();
+  const first = start("a", lasting(10));
+  await until(0.5);
+  const second = start("b", lasting(10));
+  await until(2.1);
+  first.process.kill();
+  await until(8);
+  assert.deepEqual(started, [0, 5]);
+  assert.equal(second.metric("consecutive_failures"), 1);
+});
+
+test("a registry that loses the store stops its backup before another starts", async () => {
+  const { world, start, started, aborted, until } = await setUp();
+  world.expectError(/scheduled backup failed/);
+  const first = start("a", lasting(10));
+  await until(0.5);
+  start("b", lasting(10));
+  await until(2.1);
+  first.link.isCut = true;
+  await until(20);
+  first.link.isCut = false;
+  await until(30);
+  assert.deepEqual({ started, aborted }, { started: [0, 5], aborted: [4] });
+  assert.equal(first.metric("consecutive_failures"), 0);
+});

@@ -1,0 +1,171 @@
+// Runs backups on a schedule. The registries of one store compete for a lease, so that one of them
+// runs each backup. A backup stays due until one succeeds, which covers restarts and failures.
+
+import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
+import type { Store } from "@sampan/kv/txn";
+import type { CronExpression } from "@sampan/registry/jobs";
+import { changeBackupSchedule, type BackupScheduleState as State } from "@sampan/registry/meta";
+
+/** The time between reads of the shared state, and between renewals of the lease. */
+const pollMs = 20_000;
+const leaseMs = 180_000;
+/** A holder that cannot renew stops this long before its lease ends, in case clocks differ. */
+const leaseMarginMs = 60_000;
+/** The delay after a failure doubles from the first value to the second. */
+const retryMsMin = 60_000;
+const retryMsMax = 3_600_000;
+
+export interface ScheduleDeps {
+  readonly store: Store;
+  /** Makes one backup and returns fields for the log. Throws if it fails or is aborted. */
+  backUp(signal: AbortSignal): Promise<Readonly<Record<string, unknown>>>;
+}
+
+export interface ScheduleOptions {
+  readonly destination: string;
+  readonly cron: CronExpression;
+}
+
+export interface BackupSchedule {
+  run(signal: AbortSignal): Promise<void>;
+}
+
+export function createBackupSchedule(
+  env: Env,
+  deps: ScheduleDeps,
+  { destination, cron }: ScheduleOptions,
+): BackupSchedule {
+  const { clock } = env;
+  const log = env.log.with({ destination });
+  const metrics = createMetrics(env);
+  const startedMs = clock.now();
+
+  /** The first backup to a destination is due at once, so that a wrong setting is noticed early. */
+  const dueMs = ({ createdMs, succeededMs }: State): number =>
+    succeededMs === null ? createdMs : (cron.next(succeededMs) ?? Number.POSITIVE_INFINITY);
+
+  /** A registry that started after the last failure retries at once: its settings may be new. */
+  const nextAttemptMs = (state: State): number => {
+    const { failedMs, failures } = state;
+    if (failedMs === null || failedMs < startedMs) return dueMs(state);
+    return failedMs + Math.min(retryMsMin * 2 ** (failures - 1), retryMsMax);
+  };
+
+  async function update(change: (state: State, nowMs: number) => State): Promise<State> {
+    const changed = await changeBackupSchedule(deps.store, destination, (state) => {
+      const nowMs = clock.now();
+      const first = { createdMs: nowMs, succeededMs: null, failures: 0, failedMs: null };
+      return change(state ?? { ...first, lease: null }, nowMs);
+    });
+    if (!changed.ok) throw new IoError(changed.error.code, "the metadata store is overloaded");
+    const state = changed.value;
+    metrics.lastSuccess.set((state.succeededMs ?? 0) / 1000);
+    metrics.failing.set(state.failures);
+    metrics.overdue.set(Math.max(0, clock.now() - dueMs(state)) / 1000);
+    return state;
+  }
+
+  function claim(holder: string): Promise<State> {
+    return update((state, nowMs) => {
+      const lease = { holder, untilMs: nowMs + leaseMs };
+      if (state.lease === null) return nowMs < nextAttemptMs(state) ? state : { ...state, lease };
+      // An expired lease means that its holder crashed or lost the store, which is a failure too.
+      if (nowMs < state.lease.untilMs) return state;
+      return { ...state, failures: state.failures + 1, failedMs: nowMs, lease };
+    });
+  }
+
+  /** Applies `change` unless another attempt has taken over. */
+  function updateOwn(holder: string, change: (state: State, nowMs: number) => State) {
+    return update((state, nowMs) =>
+      state.lease?.holder === holder ? change(state, nowMs) : state,
+    );
+  }
+
+  /** Renews the lease until `ended` is aborted. Aborts it if the lease may be lost. */
+  async function keepLease(holder: string, ended: AbortController): Promise<void> {
+    const lose = () => ended.abort(new IoError("lease-lost", "cannot renew the backup's lease"));
+    let expiry = clock.timer(leaseMs - leaseMarginMs, lose);
+    while (await sleepUnlessAborted(clock, pollMs, ended.signal)) {
+      try {
+        const { lease } = await updateOwn(holder, (state, nowMs) => ({
+          ...state,
+          lease: { holder, untilMs: nowMs + leaseMs },
+        }));
+        expiry.cancel();
+        if (lease?.holder !== holder) lose();
+        else expiry = clock.timer(lease.untilMs - leaseMarginMs - clock.now(), lose);
+      } catch (error) {
+        log.warn("cannot renew the lease of the scheduled backup", { error: errorMessage(error) });
+      }
+    }
+    expiry.cancel();
+  }
+
+  /** Runs one backup under the lease, and returns the change that records its result. */
+  async function attempt(holder: string, stopping: AbortSignal) {
+    const beganMs = clock.now();
+    const ended = new AbortController();
+    const renewing = keepLease(holder, ended);
+    log.info("scheduled backup started");
+    try {
+      const fields = await withAnySignal([stopping, ended.signal], deps.backUp);
+      log.info("scheduled backup finished", { ...fields, durationMs: clock.now() - beganMs });
+      return (state: State) => ({ ...state, succeededMs: beganMs, failures: 0, failedMs: null });
+    } catch (error) {
+      if (stopping.aborted) return (state: State) => state;
+      metrics.failures.add();
+      const cause: unknown = ended.signal.aborted ? ended.signal.reason : error;
+      log.error("scheduled backup failed; it will be retried", {
+        error: errorCode(cause) === null ? cause : errorMessage(cause),
+      });
+      return (state: State) => ({ ...state, failures: state.failures + 1, failedMs: clock.now() });
+    } finally {
+      ended.abort();
+      await renewing;
+    }
+  }
+
+  return {
+    async run(signal) {
+      // This outlives a failure of the store, so that a finished backup is not made again.
+      let record: (() => Promise<State>) | null = null;
+      for (let waitMs = 0; await sleepUnlessAborted(clock, Math.max(0, waitMs), signal); ) {
+        waitMs = pollMs;
+        try {
+          await record?.();
+          record = null;
+          const holder = env.random.uuid();
+          const state = await claim(holder);
+          if (state.lease === null) waitMs = Math.min(pollMs, nextAttemptMs(state) - clock.now());
+          if (state.lease?.holder !== holder) continue;
+          const result = await attempt(holder, signal);
+          record = () => updateOwn(holder, (held) => ({ ...result(held), lease: null }));
+          await record();
+          record = null;
+        } catch (error) {
+          if (errorCode(error) === null) throw error;
+          log.warn("cannot update the backup schedule; retrying", { error: errorMessage(error) });
+        }
+      }
+    },
+  };
+}
+
+function createMetrics({ metrics }: Env) {
+  return {
+    failures: metrics.counter("sampan_backup_failures_total", {
+      help: "Scheduled backups that failed in this process.",
+    }),
+    lastSuccess: metrics.gauge("sampan_backup_last_success_timestamp_seconds", {
+      help: "Start time of the last successful scheduled backup, or 0 if there is none.",
+    }),
+    failing: metrics.gauge("sampan_backup_consecutive_failures", {
+      help: "Scheduled backups that failed on any registry since the last success.",
+    }),
+    overdue: metrics.gauge("sampan_backup_overdue_seconds", {
+      help: "Time since an unfinished scheduled backup became due, or 0.",
+    }),
+  };
+}
