@@ -2,6 +2,7 @@
 // the session closes. Blob reads and renewals survive a restart of the registry; the items come
 // from one snapshot and cannot be resumed.
 
+import { setMaxListeners } from "node:events";
 import { decodeItems } from "@sampan/backup/items";
 import type { BackupSession, BackupSource, BlobItem, Item } from "@sampan/backup/source";
 import { type Clock, errorCode, errorMessage, IoError } from "@sampan/env";
@@ -52,6 +53,8 @@ async function openSession(deps: HttpSourceDeps, signal: AbortSignal): Promise<B
   const path = `${backupsPath}/${encodeURIComponent(hold.id)}`;
 
   const ended = new AbortController();
+  // Each blob that is being read adds a listener.
+  setMaxListeners(0, ended.signal);
   const follow = () => ended.abort(signal.reason);
   signal.addEventListener("abort", follow);
   if (signal.aborted) follow();
