@@ -14,6 +14,8 @@ export type DestinationOptions =
 /** Reads and writes nothing yet. The caller must close the result. */
 export async function openDestination(env: Env, options: DestinationOptions): Promise<Destination> {
   if ("directory" in options) return createDirectoryDestination(options.directory);
+  // Operators cannot act on the SDK's warning about future Node requirements.
+  process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
   const { createS3Destination } = await import("./s3.ts");
   return createS3Destination(env, options.s3);
 }
