@@ -4,6 +4,7 @@
 import { type Env, IoError } from "@sampan/env";
 import { openEmbeddedStore } from "../../embedded/embedded.ts";
 import type { Engine } from "../../engine/engine.ts";
+import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { LongSnapshots, Store } from "../../txn/txn.ts";
 import { openClient } from "../client.ts";
 import { createHandlerTransport } from "./handler-transport.ts";
@@ -20,10 +21,22 @@ export async function openTestStore(env: Env, parts: { readonly engine: Engine }
   if (chosen === "postgres") {
     // Virtual time cannot wait for a real server. Only the real `Env` has `flush`.
     if (!("flush" in env)) return openEmbeddedStore(env, parts, {});
-    const { openSchemaOf } = await import("../../postgres/testing/test-schema.ts");
-    return openSchemaOf(env, parts.engine);
+    const { openTestSchema } = await import("../../postgres/testing/test-schema.ts");
+    return openTestSchema(env, await schemaOf(env, parts.engine));
   }
   throw new IoError("refused", `SAMPAN_TEST_STORE is embedded, cluster or postgres, not ${chosen}`);
+}
+
+/** The engine keeps the name, so that a store on the reopened engine finds the same data. */
+async function schemaOf(env: Env, engine: Engine): Promise<string> {
+  const key = Buffer.from("postgres-schema");
+  const known = await engine.get("raft", key, null);
+  if (known !== null) return known.toString();
+  const schema = `test-${env.random.uuid()}`;
+  const batch = createWriteBatch();
+  batch.put("raft", key, Buffer.from(schema));
+  await engine.write(batch, { sync: true });
+  return schema;
 }
 
 async function openClusterStore(
