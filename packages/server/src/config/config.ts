@@ -141,7 +141,8 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
   ({ store }, origins) => {
     const given = store === null ? storeSettings.find((name) => origins.has(name)) : undefined;
     if (given === undefined) return null;
-    return `${originOf(origins, given)}: has no effect with the embedded store; set --store postgres://… or tikv://…`;
+    const remedy = "set --store postgres://… or tikv://…";
+    return `${originOf(origins, given)}: has no effect with the embedded store; ${remedy}`;
   },
   ({ store }, origins) => {
     const given = origins.get("storePassword") ?? origins.get("storePasswordFile");
@@ -150,7 +151,8 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
       return `${given}: has no effect without PostgreSQL; set --store postgres://…`;
     }
     if (!store.hasPassword) return null;
-    return `${given}: cannot be combined with the password in ${originOf(origins, "store")}; remove one of them`;
+    const url = originOf(origins, "store");
+    return `${given}: cannot be combined with the password in ${url}; remove one of them`;
   },
   ({ store, storeCa, storeCertificate }, origins) => {
     if (store === null || "endpoints" in store || storeCa === null) return null;
@@ -161,7 +163,9 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
       ? `sslmode=${mode}`
       : replaced.find((name) => parameters.has(name));
     if (conflict === undefined) return null;
-    return `${originOf(origins, "storeCa")}: cannot be combined with ${conflict} in ${originOf(origins, "store")}; remove one of them`;
+    const given = originOf(origins, "storeCa");
+    const url = originOf(origins, "store");
+    return `${given}: cannot be combined with ${conflict} in ${url}; remove one of them`;
   },
   ({ storeCa, storeCertificate, storeKey }, origins) => {
     if ((storeCertificate === null) !== (storeKey === null)) {
