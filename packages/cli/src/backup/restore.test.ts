@@ -1,0 +1,157 @@
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { cp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { createBackup, openDestination } from "@sampan/backup";
+import { createMemorySource, type MemoryContents } from "@sampan/backup/testing";
+import { createNodeEnv } from "@sampan/env/node";
+import { computeDigest, digestHex } from "@sampan/oci/model";
+import { createDirectory, password, run, up } from "../testing/running-server.ts";
+
+const ports = { SAMPAN_SUPERNODE_LISTEN: "127.0.0.1:0" };
+const layer = Buffer.from("the content of a layer");
+const digest = computeDigest(layer);
+const authorization = `Basic ${Buffer.from(`admin:${password}`).toString("base64")}`;
+
+const restore = (from: string, data: string, ...flags: string[]) =>
+  run(["backup", "restore", from, "--data", data, ...flags], {});
+
+async function ask(url: string, ...argv: string[]): Promise<string> {
+  const result = await run(argv, { environment: { SAMPAN_URL: url, SAMPAN_PASSWORD: password } });
+  assert.equal(result.code, 0, result.err);
+  return result.out.trim();
+}
+
+function assertRefused(result: Awaited<ReturnType<typeof run>>, says: RegExp): void {
+  assert.notEqual(result.code, 0);
+  assert.match(result.err + result.log, says);
+}
+
+test("a backup of a real registry", async (t) => {
+  const root = await createDirectory(t);
+  const at = (name: string): string => join(root, name);
+  const backups = at("backups");
+  const original = await up(t, at("original"), { ...ports, SAMPAN_ADMIN_PASSWORD: password });
+  const { url } = original;
+  const pushed = await fetch(`${url}/v2/library/app/blobs/uploads/?digest=${digest}`, {
+    method: "POST",
+    headers: { authorization },
+    body: layer,
+  });
+  assert.equal(pushed.status, 201);
+  const older = await ask(url, "backup", "create", backups, "-q");
+  await ask(url, "registry", "create", "east", url, "--type", "harbor");
+  await ask(url, "replication", "create", "to-east", "--to", "east", "--trigger", "0 0 0 1 1 *");
+  await ask(url, "preheat-policy", "create", "library", "warm", "--trigger", "event");
+  const newest = await ask(url, "backup", "create", backups, "-q");
+  await original.stop();
+  const blobFile = join("blobs", "sha256", digestHex(digest).slice(0, 2), digestHex(digest));
+
+  await t.test("is restored with its keys, a warning and the next steps", async () => {
+    const result = await restore(backups, at("a b"));
+    assert.equal(result.code, 0, result.err);
+    assert.ok(result.out.includes(`Restored the backup ${newest}`));
+    assert.ok(result.out.includes(`sampan up --data '${at("a b")}'\n`));
+    assert.match(result.out, /not in read-only mode/);
+    assert.match(result.err, /replication policies are enabled.*to-east/);
+    assert.match(result.err, /preheat policies are enabled.*library\/warm/);
+    const names = await readdir(at("original/cluster"));
+    assert.ok(names.length > 0);
+    assert.equal((await stat(at("a b/cluster"))).mode & 0o777, 0o700);
+    for (const name of names) {
+      const file = at(`a b/cluster/${name}`);
+      assert.deepEqual(await readFile(file), await readFile(at(`original/cluster/${name}`)));
+      assert.equal((await stat(file)).mode & 0o777, 0o600);
+    }
+    assertRefused(await restore(backups, at("a b")), /was already restored there/);
+  });
+
+  await t.test("is not restored over a registry", async () => {
+    assertRefused(await restore(backups, at("original")), /not empty.*choose a new directory/);
+  });
+
+  await t.test("with a missing or truncated blob is refused before any write", async () => {
+    await cp(backups, at("lost"), { recursive: true });
+    await writeFile(join(at("lost"), blobFile), layer.subarray(1));
+    assertRefused(await restore(at("lost"), at("never")), /missing or truncated/);
+    await rm(join(at("lost"), blobFile));
+    assertRefused(await restore(at("lost"), at("never")), /missing or truncated/);
+    assert.equal(existsSync(at("never")), false);
+  });
+
+  await t.test("with an altered blob blocks the target until the restore is resumed", async (t) => {
+    await cp(backups, at("altered"), { recursive: true });
+    await writeFile(join(at("altered"), blobFile), Buffer.alloc(layer.length));
+    const data = at("drill");
+    assertRefused(await restore(at("altered"), data), /incomplete.*does not match its digest/);
+    await assert.rejects(up(t, data, ports), /is not completely restored/);
+    const reset = await run(["user", "reset-password", "admin", "--data", data], {});
+    assertRefused(reset, /is not completely restored/);
+    assertRefused(
+      await restore(backups, data, "--backup", older),
+      new RegExp(`--backup ${newest}`),
+    );
+
+    const resumed = await restore(backups, data, "--disable-policies", "--json");
+    assert.equal(resumed.code, 0, resumed.err);
+    assert.equal(JSON.parse(resumed.out).wasResumed, true);
+    const drill = await up(t, data, ports);
+    const served = await fetch(`${drill.url}/v2/library/app/blobs/${digest}`, {
+      headers: { authorization },
+    });
+    assert.deepEqual(Buffer.from(await served.arrayBuffer()), layer);
+    for (const list of ["replication list", "preheat-policy list library"]) {
+      const policies = JSON.parse(await ask(drill.url, ...list.split(" "), "--json"));
+      assert.deepEqual(
+        policies.map(({ enabled }: { enabled: boolean }) => enabled),
+        [false],
+      );
+    }
+    await ask(drill.url, "audit", "verify");
+  });
+});
+
+async function backupOf(context: TestContext, contents: MemoryContents, passphrase?: string) {
+  const root = await createDirectory(context);
+  const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
+  const directory = join(root, "backups");
+  const deps = {
+    source: createMemorySource(contents),
+    destination: await openDestination(env, { directory }),
+  };
+  await createBackup(env, deps, { passphrase }, new AbortController().signal);
+  return { directory, data: join(root, "data") };
+}
+
+const records = { Sv: Uint8Array.of(3) };
+const unsuitable: readonly [string, MemoryContents, RegExp, string?][] = [
+  ["a newer record format", { records, origin: { recordFormat: 99 } }, /record format 99/],
+  ["another kind", { records, origin: { kind: "kv" } }, /is not of a registry/],
+  ["no format record", { records: { Sx: "" } }, /holds no registry/],
+  ["a file other than a key", { records, files: { FORMAT: "" } }, /unexpected file: "FORMAT"/],
+  ["an invalid blob location", { records, blobs: ["x"] }, /invalid blob location/],
+  ["a passphrase that is not given", { records }, /is encrypted/, "a long passphrase"],
+];
+for (const [name, contents, says, passphrase] of unsuitable) {
+  test(`a backup with ${name} is refused before the target is created`, async (t) => {
+    const { directory, data } = await backupOf(t, contents, passphrase);
+    assertRefused(await restore(directory, data), says);
+    assert.equal(existsSync(data), false);
+  });
+}
+
+test("a backup from the future is refused, and the target stays usable", async (t) => {
+  const timestamp = String(BigInt(Date.now() + 86_400_000) << 18n);
+  const future = await backupOf(t, { records, origin: { timestamp } });
+  assertRefused(await restore(future.directory, future.data), /clock is \d+ s behind the backup/);
+  const { directory } = await backupOf(t, { records });
+  assert.equal((await restore(directory, future.data)).code, 0);
+});
+
+test("the records of an older release are migrated at the first start", async (t) => {
+  const { directory, data } = await backupOf(t, { records: { Sv: Uint8Array.of(2) } });
+  assert.match((await restore(directory, data)).out, /the first start migrates/);
+  const server = await up(t, data, { SAMPAN_SUPERNODE_LISTEN: "off" });
+  assert.match(server.terminal.logs(), /migration finished/);
+});
