@@ -12,12 +12,14 @@ export interface Gate {
   readonly requested: ReadonlySet<string>;
   /** True while a read is held back. The backup's point in time is fixed by then. */
   isHolding(): boolean;
+  /** The path of the backup's hold, once a blob was requested. */
+  holdPath(): string;
   /** Lets the held reads and all later ones pass. */
   open(): void;
   close(): void;
 }
 
-const blobPath = /\/backups\/[^/]+\/blobs\/([^/?]+)/;
+const blobPath = /^(.*\/backups\/[^/]+)\/blobs\/([^/?]+)/;
 
 /** The first `passing` blob reads are not held back. */
 export async function startGate(registryOrigin: string, passing: number): Promise<Gate> {
@@ -25,6 +27,7 @@ export async function startGate(registryOrigin: string, passing: number): Promis
   const requested = new Set<string>();
   const held: (() => void)[] = [];
   let left = passing;
+  let holdPath = "";
 
   function forward(incoming: IncomingMessage, outgoing: ServerResponse): void {
     const { method, headers, url = "/" } = incoming;
@@ -38,8 +41,9 @@ export async function startGate(registryOrigin: string, passing: number): Promis
   }
 
   const server = createServer((incoming, outgoing) => {
-    const digest = blobPath.exec(incoming.url ?? "")?.[1];
+    const [, hold = "", digest] = blobPath.exec(incoming.url ?? "") ?? [];
     if (digest === undefined) return forward(incoming, outgoing);
+    holdPath = hold;
     requested.add(decodeURIComponent(digest));
     left -= 1;
     if (left >= 0) return forward(incoming, outgoing);
@@ -52,6 +56,7 @@ export async function startGate(registryOrigin: string, passing: number): Promis
     origin: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     requested,
     isHolding: () => held.length > 0,
+    holdPath: () => holdPath,
     open: () => {
       left = Number.POSITIVE_INFINITY;
       for (const resume of held.splice(0)) resume();

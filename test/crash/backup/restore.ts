@@ -37,7 +37,7 @@ export async function interruptRestore(backup: Backup, data: string): Promise<nu
   for (let kills = 0; kills < killsMax; kills += 1) {
     rmSync(data, { recursive: true, force: true });
     const restore = startRestore(backup, data);
-    await restore.until("it wrote a blob", () => written() > 0, 2).finally(restore.kill);
+    await restore.until("it wrote a blob", () => written() > 0, 5).finally(restore.kill);
     if (written() >= requiredBlobs) continue;
     await expectRefusal(data);
     return written();

@@ -1,8 +1,9 @@
 // Backs up a registry while clients push and delete. All rounds share one destination. A round:
 //
-// 1. takes a backup during which garbage collection deletes images that the backup must contain;
-// 2. kills a backup command, kills the registry under the next one, and completes the backup;
-// 3. restores both backups, kills one restore and resumes it, and checks the restored registries.
+// 1. kills a backup command and runs it again;
+// 2. kills the registry under that second backup;
+// 3. deletes images that the backup must contain, and waits until garbage collection has run;
+// 4. completes the backup, kills its restore, resumes it, and checks the restored registry.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -34,7 +35,7 @@ export interface BackupRoundReport {
 
 /** The shortest grace period that the server accepts. */
 const graceMs = 10_000;
-const pauseMsMax = 600;
+const pauseMsMax = 1_000;
 const retryTimeoutMs = 60_000;
 /** Enough blobs that a kill can interrupt their restore. */
 const keptImages = 30;
@@ -114,11 +115,8 @@ class BackupSeries {
     this.#notes = [];
     const failures: string[] = [];
     try {
-      const [first, second] = await this.#backUpDuringPushes(seed, failures);
-      if (failures.length === 0) {
-        await this.#restore(first, { isInterrupted: false });
-        await this.#restore(second, { isInterrupted: true });
-      }
+      const backup = await this.#backUpDuringPushes(seed, failures);
+      if (failures.length === 0) await this.#restore(backup);
     } catch (error) {
       failures.push(errorMessage(error));
     }
@@ -126,7 +124,7 @@ class BackupSeries {
   }
 
   /** Adds the errors of the pushers to `failures`. */
-  async #backUpDuringPushes(seed: number, failures: string[]): Promise<[Backup, Backup]> {
+  async #backUpDuringPushes(seed: number, failures: string[]): Promise<Backup> {
     const random = createSimulatedRandom(seed, "round");
     const client = createClient(this.#origin, password);
     const counts = { requests: 0, acknowledged: 0, busy: 0 };
@@ -137,10 +135,8 @@ class BackupSeries {
     const pushing = startPushers({ ...common, seed });
     try {
       await pushImages(own, `library/kept-${seed}`, keptImages);
-      // This comes first, because the hold of a killed backup would protect its blobs too.
-      const first = await this.#backUpDuringCollection(own, `library/doomed-${seed}`);
-      await this.#killBackup(own, `library/killed-${seed}`);
-      return [first, await this.#killRegistryDuringBackup(own, `library/resumed-${seed}`)];
+      await this.#killBackup(own);
+      return await this.#backUpThroughFaults(own, `library/doomed-${seed}`);
     } finally {
       retries.untilMs = performance.now() + retryTimeoutMs;
       retries.isOver = true;
@@ -149,13 +145,15 @@ class BackupSeries {
     }
   }
 
-  async #backUpDuringCollection(own: PusherContext, repository: string): Promise<Backup> {
+  async #backUpThroughFaults(own: PusherContext, repository: string): Promise<Backup> {
     await pushImages(own, repository, doomedImages);
     const doomed = [...this.#ledger.blobs.values()].filter(
       (blob) => blob.repository === repository,
     );
     const doomedBytes = doomed.reduce((sum, { bytes }) => sum + bytes, 0);
     return await this.#withHeldBackup(0, async (held) => {
+      await this.killRegistry();
+      await this.startRegistry();
       const freedBefore = freedBytesIn(this.#logFile);
       const acknowledgedBefore = own.counts.acknowledged;
       const freedBytes = () => freedBytesIn(this.#logFile) - freedBefore;
@@ -169,36 +167,24 @@ class BackupSeries {
       };
       await held.command.until("garbage collection had finished", isCollected, collectPollMs);
       const changes = own.counts.acknowledged - acknowledgedBefore;
-      const meanwhile = `${changes} changes, and garbage collection deleted ${freedBytes()} bytes`;
-      const backup = await this.#complete(held);
       this.#notes.push(
-        `backup ${backup.id}: meanwhile ${meanwhile}, with ${doomed.length} of its blobs`,
+        `registry killed during the next backup; then ${changes} changes, and garbage collection ` +
+          `deleted ${freedBytes()} bytes, including ${doomed.length} blobs of that backup`,
       );
-      return backup;
+      return await this.#complete(held);
     });
   }
 
-  async #killBackup(own: PusherContext, repository: string): Promise<void> {
-    await pushImages(own, repository, passingMax + 1);
-    await this.#withHeldBackup(1 + own.random.int(passingMax), async ({ command, stored }) => {
+  async #killBackup({ client, random }: PusherContext): Promise<void> {
+    await this.#withHeldBackup(1 + random.int(passingMax), async ({ command, gate, stored }) => {
       const copied = () => this.#storedBlobs().size - stored.size;
       await command.until("it had stored a blob", () => copied() > 0);
       await command.kill();
       this.#notes.push(`backup command killed after ${copied()} blobs`);
+      // Until it expires, the abandoned hold could hide a failure of the next backup's hold.
+      const released = await client.send({ method: "DELETE", path: gate.holdPath() });
+      if (released?.status !== 200) throw new Error(`cannot release the hold: ${released?.status}`);
     });
-  }
-
-  /** This backup also resumes the killed one. The command must outlast the outage. */
-  async #killRegistryDuringBackup(own: PusherContext, repository: string): Promise<Backup> {
-    await pushImages(own, repository, passingMax + 1);
-    const backup = await this.#withHeldBackup(own.random.int(passingMax), async (held) => {
-      await this.killRegistry();
-      held.gate.open();
-      await this.startRegistry();
-      return await this.#complete(held);
-    });
-    this.#notes.push(`backup ${backup.id}: continued after the registry was killed`);
-    return backup;
   }
 
   /** Starts a backup, and calls `during` once it has requested more than `passing` blobs. */
@@ -241,12 +227,10 @@ class BackupSeries {
     return new Set(names.filter((name) => /^[0-9a-f]{64}$/.test(name)));
   }
 
-  async #restore(backup: Backup, how: { readonly isInterrupted: boolean }): Promise<void> {
+  async #restore(backup: Backup): Promise<void> {
     const data = join(this.#directory, `restored-${backup.id}`);
-    if (how.isInterrupted) {
-      const written = await interruptRestore(backup, data);
-      this.#notes.push(`restore killed after ${written} blobs; a registry refused the directory`);
-    }
+    const written = await interruptRestore(backup, data);
+    this.#notes.push(`restore killed after ${written} blobs; a registry refused the directory`);
     await startRestore(backup, data).succeeded();
     const images = await checkRestored(backup, data);
     this.#notes.push(
