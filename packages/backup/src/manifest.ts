@@ -53,8 +53,8 @@ interface Encryption {
 
 export interface StoredManifest {
   readonly manifest: Manifest;
-  /** Derives the keys and checks the manifest's signature. Returns null if it is not encrypted. */
-  unlock(passphrase: string): Promise<Keys | null>;
+  /** Derives the keys and checks the manifest's signature. Throws if it is not encrypted. */
+  unlock(passphrase: string): Promise<Keys>;
 }
 
 export function encodeManifest(manifest: Manifest, keys: Keys | null): Buffer {
@@ -82,8 +82,14 @@ export async function readManifest(
   if (digest !== computeDigest(body)) throw damaged("is truncated or altered");
   if (!isManifest(fields)) throw damaged("is malformed");
   if (fields.id !== id) throw damaged(`belongs to backup ${JSON.stringify(fields.id)}`);
+  const { encryption } = fields;
 
-  async function unlock(encryption: Encryption, passphrase: string): Promise<Keys> {
+  async function unlock(passphrase: string): Promise<Keys> {
+    // Otherwise a forged backup could be passed off as a signed one by leaving out its encryption.
+    if (encryption === null) {
+      const remedy = "if that is expected, leave out the passphrase";
+      throw new IoError("passphrase", `${what} is not encrypted; ${remedy}`);
+    }
     const keys = await deriveKeys(passphrase, Buffer.from(encryption.salt, "hex"));
     if (keys.check !== encryption.check) {
       throw new IoError("passphrase", `cannot decrypt ${what}: the passphrase is wrong`);
@@ -95,11 +101,7 @@ export async function readManifest(
     }
     return keys;
   }
-  const { encryption } = fields;
-  return {
-    manifest: fields,
-    unlock: async (passphrase) => (encryption === null ? null : unlock(encryption, passphrase)),
-  };
+  return { manifest: fields, unlock };
 }
 
 export function describe(manifest: Manifest): BackupInfo {

@@ -140,6 +140,7 @@ test("a passphrase hides the records and detects a manifest with a corrected has
   await assert.rejects(restore(destination, { passphrase }), /altered after it was signed/);
   rewrite({ encryption: null, recordChunks: [] });
   await assert.rejects(restore(destination, { passphrase }), /is not encrypted/);
+  await assert.rejects(verifyBackup(env, destination, { passphrase }, signal), /is not encrypted/);
 });
 
 test("a chunk decrypts only in its own position", async () => {

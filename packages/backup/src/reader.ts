@@ -43,11 +43,6 @@ export async function openBackup(
     if (passphrase === null && manifest.encryption !== null) {
       throw new IoError("passphrase", `${what} is encrypted; give its passphrase`);
     }
-    // Otherwise a forged backup could be passed off as a signed one by leaving out its encryption.
-    if (passphrase !== null && manifest.encryption === null) {
-      const remedy = "if that is expected, leave out the passphrase";
-      throw new IoError("passphrase", `${what} is not encrypted; ${remedy}`);
-    }
     const keys = passphrase === null ? null : await unlock(passphrase);
     const blobItems = () =>
       readSeries({ destination, id, kind: "blobs", keys: null }, manifest.blobChunks);
