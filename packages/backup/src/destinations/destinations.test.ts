@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { mkdir, mkdtemp, readdir, rm, stat, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, rename, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { backUp } from "../testing/fixtures.ts";
+import { backUp, restore } from "../testing/fixtures.ts";
 import {
   createMemoryDestination,
   createMemorySource,
@@ -36,6 +36,18 @@ test("only its owner can read a backup, and the leftovers of a killed one are re
     assert.doesNotMatch(path, /killed/);
     assert.equal((await stat(join(folder, path))).mode & 0o077, 0, path);
   }
+});
+
+test("a backup whose folder is a symbolic link is not taken for a leftover", async (t) => {
+  const folder = await temporaryFolder(t);
+  const contents = { records: { a: "1" }, files: {}, blobs: ["only in the first"] };
+  const destination = createDirectoryDestination(join(folder, "destination"));
+  const { id } = (await backUp(createMemorySource(contents), destination)).backup;
+  const link = join(folder, "destination", "backups", id);
+  await rename(link, join(folder, "moved"));
+  await symlink(join(folder, "moved"), link);
+  await backUp(createMemorySource(), destination);
+  assert.deepEqual(await restore(destination, { id }), contents);
 });
 
 test("a directory with other files is refused and left as it was", async (t) => {

@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { mkdir, open, opendir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { isBackupId } from "../layout.ts";
 import type { Destination, SizedStream } from "./destination.ts";
 
 const partialFolder = ".partial";
@@ -56,7 +57,9 @@ export function createDirectoryDestination(directory: string): Destination {
     try {
       for await (const entry of (await unlessAbsent(opendir(join(root, folder)))) ?? []) {
         if (ignoredNames.includes(entry.name)) continue;
-        if (entry.isDirectory()) yield* list(`${folder}${entry.name}/`);
+        // A backup may have been moved to another disk. Without its manifest it would be removed.
+        const isLinkedBackup = entry.isSymbolicLink() && isBackupId(entry.name);
+        if (entry.isDirectory() || isLinkedBackup) yield* list(`${folder}${entry.name}/`);
         else yield `${folder}${entry.name}`;
       }
     } catch (error) {
