@@ -52,9 +52,16 @@ export async function findBackup(
   const folders = await listFolders(destination);
   const folder = folders.findLast((each) => (id === null ? each.hasManifest : each.id === id));
   if (folder === undefined) throw noSuchBackup(destination, id);
-  const stored = await readManifest(destination, folder.id);
+  return await requireManifest(destination, folder.id);
+}
+
+export async function requireManifest(
+  destination: Destination,
+  id: string,
+): Promise<StoredManifest> {
+  const stored = await readManifest(destination, id);
   if (stored !== null) return stored;
-  const what = `backup ${folder.id} in ${destination.name}`;
+  const what = `backup ${id} in ${destination.name}`;
   throw new IoError("not-found", `${what} is incomplete: it has no manifest; use another backup`);
 }
 

@@ -71,6 +71,22 @@ test("after a kill at any change, complete backups restore and a rerun cleans up
   }
 });
 
+test("pruning lists the backups a fixed number of times, however many there are", async () => {
+  const destination = createMemoryDestination();
+  let listings = 0;
+  const list = (folder: string) => {
+    if (folder === "backups/") listings += 1;
+    return destination.list(folder);
+  };
+  const counts = new Set<number>();
+  for (let round = 0; round < 3; round += 1) {
+    listings = 0;
+    await backUp(createMemorySource(older), { ...destination, list }, { keep: 10 });
+    counts.add(listings);
+  }
+  assert.equal(counts.size, 1);
+});
+
 test("the manifest is written between two syncs, after everything else", async () => {
   const destination = createMemoryDestination();
   const changes: string[] = [];

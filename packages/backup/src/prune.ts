@@ -6,12 +6,12 @@
 import { type Env, errorCode, errorMessage } from "@sampan/env";
 import { blobsIn } from "./blobs.ts";
 import {
-  findBackup,
   type ListedBackup,
   listBackups,
   listFolders,
   noSuchBackup,
   requireBackups,
+  requireManifest,
 } from "./catalog.ts";
 import { readSeries } from "./chunks.ts";
 import type { Destination } from "./destinations/destination.ts";
@@ -92,7 +92,7 @@ async function deleteChosen(
     for (const { id } of folders.filter(({ hasManifest }) => hasManifest)) {
       signal.throwIfAborted();
       try {
-        const { blobChunks } = (await findBackup(destination, id)).manifest;
+        const { blobChunks } = (await requireManifest(destination, id)).manifest;
         const items = readSeries({ destination, id, kind: "blobs", keys: null }, blobChunks);
         for await (const { digest } of blobsIn(items)) referenced.add(digest);
       } catch (error) {
