@@ -19,7 +19,7 @@ export function restoreReport(
   restored: Restored,
   { config, disablePolicies }: { readonly config: Config; readonly disablePolicies: boolean },
 ): RestoreReport {
-  const { backup, blobBytes, blobs, missingBlobs, records } = restored;
+  const { backup, blobBytes, blobs, missingBlobs, records, skippedBlobs } = restored;
   const lines = [
     `Restored the backup ${backup} of ${new Date(restored.timeMs).toISOString()}: ` +
       `${records} records and ${blobs} blobs (${binarySize(blobBytes)}).`,
@@ -55,6 +55,12 @@ export function restoreReport(
   if (missingBlobs.length > 0) {
     warnings.push(
       `these blobs were already lost when the backup was taken: ${some(missingBlobs)}; ` +
+        "sampan store check lists what is affected",
+    );
+  }
+  if (skippedBlobs.length > 0) {
+    warnings.push(
+      `these blobs are missing from the backup or damaged, and were not restored: ${some(skippedBlobs)}; ` +
         "sampan store check lists what is affected",
     );
   }

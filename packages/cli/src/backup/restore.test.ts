@@ -80,6 +80,31 @@ test("a backup of a real registry", async (t) => {
     assert.equal(existsSync(at("never")), false);
   });
 
+  await t.test("is restored without a lost or altered blob on request", async (t) => {
+    const flags = ["--allow-missing-blobs", "--disable-policies"];
+    await cp(backups, at("rotten"), { recursive: true });
+    await writeFile(join(at("rotten"), blobFile), Buffer.alloc(layer.length));
+    assertRefused(await restore(at("rotten"), at("resumed")), /add --allow-missing-blobs/);
+    const resumed = JSON.parse(
+      (await restore(at("rotten"), at("resumed"), ...flags, "--json")).out,
+    );
+    assert.deepEqual([resumed.skippedBlobs, resumed.blobs, resumed.blobBytes], [[digest], 0, 0]);
+
+    await rm(join(at("rotten"), blobFile));
+    const result = await restore(at("rotten"), at("partial"), ...flags);
+    assert.match(result.err, new RegExp(`were not restored: ${digest}`));
+    const { url } = await up(t, at("partial"), ports);
+    const environment = { SAMPAN_URL: url, SAMPAN_PASSWORD: password };
+    const check = () => run(["store", "check"], { environment });
+    assert.match((await check()).out, new RegExp(digest));
+    await fetch(`${url}/v2/library/app/blobs/uploads/?digest=${digest}`, {
+      method: "POST",
+      headers: { authorization },
+      body: layer,
+    });
+    assert.equal((await check()).code, 0);
+  });
+
   await t.test("with an altered blob blocks the target until the restore is resumed", async (t) => {
     await cp(backups, at("altered"), { recursive: true });
     await writeFile(join(at("altered"), blobFile), Buffer.alloc(layer.length));

@@ -33,6 +33,7 @@ export function addRestore(group: Command, terminal: Terminal): void {
     )
     .option("--backup <ID>", "the backup to restore [default: the newest]")
     .option("--disable-policies", "disable replication and preheat policies, for a drill")
+    .option("--allow-missing-blobs", "finish without the blobs that are missing or damaged")
     .option("--json", "print JSON")
     .addHelpText("after", examples)
     .action((source: string, options: RestoreOptions) => runRestore(terminal, source, options));
@@ -53,6 +54,7 @@ Examples:
 type RestoreOptions = SettingsOptions & {
   readonly backup?: string;
   readonly disablePolicies?: boolean;
+  readonly allowMissingBlobs?: boolean;
   readonly json?: boolean;
 };
 
@@ -81,7 +83,8 @@ async function runRestore(
       config,
       data: { ...dataPath(config.data, terminal.environment), version: readVersion() },
       source,
-      backup: options.backup ?? null,
+      backup: options.backup?.trim() ?? null,
+      allowMissingBlobs: options.allowMissingBlobs === true,
       disablePolicies,
       onProgress: (done, total) =>
         progress.show(

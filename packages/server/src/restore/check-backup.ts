@@ -21,6 +21,7 @@ export interface CheckedBackup {
 /** Throws `IoError` with a message for the operator. */
 export async function checkBackup(
   reader: BackupReader,
+  { allowMissingBlobs }: { readonly allowMissingBlobs: boolean },
   signal: AbortSignal,
 ): Promise<CheckedBackup> {
   const { id, origin } = reader.backup;
@@ -56,7 +57,9 @@ export async function checkBackup(
     for (let start = 0; start < blobs.length; start += blobChecksAtOnce) {
       signal.throwIfAborted();
       const group = blobs.slice(start, start + blobChecksAtOnce);
-      const problems = await Promise.all(group.map((blob) => problemOf(reader, blob)));
+      const problems = await Promise.all(
+        group.map((blob) => problemOf(reader, blob, allowMissingBlobs)),
+      );
       const problem = problems.find((each) => each !== null);
       if (problem !== undefined) throw refuse(problem);
     }
@@ -70,13 +73,17 @@ export async function checkBackup(
   return { formatRecord, files, total };
 }
 
-async function problemOf(reader: BackupReader, blob: BlobItem): Promise<string | null> {
+async function problemOf(
+  reader: BackupReader,
+  blob: BlobItem,
+  mayBeMissing: boolean,
+): Promise<string | null> {
   if (parseBlobLocation(blob.location) === null) {
     return `has an invalid blob location: ${JSON.stringify(blob.location)}`;
   }
-  if (await reader.hasBlob(blob)) return null;
+  if (mayBeMissing || (await reader.hasBlob(blob))) return null;
   return (
     `needs the blob ${blob.digest}, which is missing or truncated; ` +
-    "run sampan backup verify, or choose another backup with --backup"
+    "choose another backup with --backup, or restore everything else with --allow-missing-blobs"
   );
 }

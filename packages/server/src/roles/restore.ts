@@ -9,7 +9,7 @@
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { type BackupReader, openBackup, openDestination } from "@sampan/backup";
-import type { FileItem } from "@sampan/backup/source";
+import type { BlobItem, FileItem } from "@sampan/backup/source";
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { formatVersion, readConfiguration } from "@sampan/registry/meta";
 import {
@@ -43,6 +43,8 @@ export interface RestoreRole {
   /** Null selects the newest backup. */
   readonly backup: string | null;
   readonly disablePolicies: boolean;
+  /** Finishes without the blobs that are missing from the backup or damaged there. */
+  readonly allowMissingBlobs: boolean;
   readonly onProgress: (done: RestoreCounts, total: RestoreCounts) => void;
 }
 
@@ -54,6 +56,8 @@ export interface Restored extends RestoreCounts {
   readonly wasResumed: boolean;
   /** The digests of blobs that were already lost when the backup was taken. */
   readonly missingBlobs: readonly string[];
+  /** The digests of blobs that `allowMissingBlobs` left out. */
+  readonly skippedBlobs: readonly string[];
   /** The first start migrates the records of an older release. */
   readonly needsMigration: boolean;
   readonly isReadOnly: boolean;
@@ -75,7 +79,7 @@ export async function restoreBackup(
     const which = { id: role.backup, passphrase: role.source.passphrase };
     const reader = await openBackup(env, destination, which, signal);
     closers.add("backup", () => reader.close());
-    const checked = await checkBackup(reader, signal);
+    const checked = await checkBackup(reader, role, signal);
 
     const opened = await openRecords(env, { data: role.data, config: role.config, signal });
     if (!opened.ok) return opened;
@@ -105,9 +109,11 @@ export async function restoreBackup(
 
     const missingBlobs = new Set(reader.backup.missingBlobs);
     const onProgress = (done: RestoreCounts) => role.onProgress(done, checked.total);
-    await copyBackup({ store, blobs, backup: reader, missingBlobs, onProgress }, marker, signal);
+    const { allowMissingBlobs } = role;
+    const copy = { store, blobs, backup: reader, missingBlobs, allowMissingBlobs, onProgress };
+    const skipped = await copyBackup(copy, marker, signal);
     await writeKeys(directory, checked.files);
-    const restored = await describe(records, reader, checked);
+    const restored = await describe(records, reader, { ...checked, skipped });
     if (role.disablePolicies) await disablePolicies(store, env.clock.now());
     await finishRestore(store, marker, checked.formatRecord);
     return ok({ ...restored, wasResumed });
@@ -173,7 +179,7 @@ async function writeKeys(directory: DataDirectory, files: readonly FileItem[]): 
 async function describe(
   { directory, store }: Records,
   { backup }: BackupReader,
-  { formatRecord, total }: CheckedBackup,
+  { formatRecord, total, skipped }: CheckedBackup & { readonly skipped: readonly BlobItem[] },
 ): Promise<Omit<Restored, "wasResumed">> {
   const snapshot = await store.snapshot();
   const configuration = await readConfiguration(snapshot).finally(() => snapshot.release());
@@ -181,8 +187,11 @@ async function describe(
     backup: backup.id,
     timeMs: backup.origin.timeMs,
     dataDirectory: directory.path,
-    ...total,
+    records: total.records,
+    blobs: total.blobs - skipped.length,
+    blobBytes: skipped.reduce((rest, { bytes }) => rest - bytes, total.blobBytes),
     missingBlobs: backup.missingBlobs,
+    skippedBlobs: [...new Set(skipped.map(({ digest }) => digest))].sort(),
     needsMigration: Buffer.compare(formatRecord, Uint8Array.of(formatVersion)) !== 0,
     isReadOnly: configuration.read_only,
     policies: await listEnabledPolicies(store),

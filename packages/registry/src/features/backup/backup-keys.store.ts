@@ -4,8 +4,8 @@
 //   1  id:text                      hold of a running backup (holds.store.ts)
 //   2  startTs:u64 location:text    (empty) bytes to delete when no older hold remains
 //   3                               the incarnation (origin.store.ts)
-//   9                               the schedule (schedule.store.ts)
 //   16                              which installation owns the blobs
+//   48 destination:text             the schedule (schedule.store.ts)
 
 import type { Entry, Key, Range, Timestamp } from "@sampan/kv/txn";
 import type { BlobLocation } from "../../blobs/blobs.ts";

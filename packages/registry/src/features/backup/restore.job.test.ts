@@ -68,6 +68,7 @@ function depsOf(env: Env, store: Store, items: readonly Item[], onRead = (_: Blo
       },
     },
     missingBlobs: new Set(),
+    allowMissingBlobs: false,
     onProgress: () => {},
   } satisfies RestoreDeps;
 }
@@ -153,6 +154,22 @@ test("a resumed restore skips the counted blobs and replaces the unfinished ones
       const body = deps.blobs.body(checkBlobLocation(location), { start: 0, end });
       assert.equal(String(await readBlobBody(body)), location);
     }
+  }));
+
+test("allowing missing blobs skips a damaged blob, but not one that is only unreachable", () =>
+  withEmptyStore(async (env, store) => {
+    const [good, bad] = [blobItem(env), blobItem(env)];
+    let code = "unavailable";
+    const failing = depsOf(env, store, [good, bad], (blob) => {
+      if (blob === bad) throw new IoError(code, "unreadable");
+    });
+    const deps = { ...failing, allowMissingBlobs: true };
+    await beginRestore(store, marker);
+    await assert.rejects(copyBackup(deps, marker, signal), { code });
+    code = "corrupt";
+    assert.deepEqual(await copyBackup(deps, marker, signal), [bad]);
+    assert.equal((await deps.blobs.stat(checkBlobLocation(good.location)))?.bytes, good.bytes);
+    assert.equal(await deps.blobs.stat(checkBlobLocation(bad.location)), null);
   }));
 
 test("a store that is a little behind the backup is waited for; one far behind is reported", () =>

@@ -3,7 +3,7 @@
 // again and skips the blobs that the marker counts.
 
 import type { BackupSession, BlobItem, Item, RecordItem } from "@sampan/backup/source";
-import { assert, type Env, IoError } from "@sampan/env";
+import { assert, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { type Store, transactionBytesMax, transactionKeysMax } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { checkBlobLocation } from "../../blobs/location.ts";
@@ -21,6 +21,7 @@ const groupBytesMax = 1024 * 1024 * 1024;
 /** The longest wait for the store's time to pass the time of the backup. */
 const clockWaitMsMax = 60_000;
 const clockPollMs = 250;
+const skippedBlobsMax = 10_000;
 
 export interface RestoreCounts {
   readonly records: number;
@@ -35,6 +36,8 @@ export interface RestoreDeps {
   readonly backup: Pick<BackupSession, "items" | "readBlob">;
   /** The digests of blobs that the source had lost, which the backup lists but does not hold. */
   readonly missingBlobs: ReadonlySet<string>;
+  /** Skips the blobs that are missing from the backup or damaged there. */
+  readonly allowMissingBlobs: boolean;
   readonly onProgress: (done: RestoreCounts) => void;
 }
 
@@ -65,13 +68,23 @@ export async function waitForTimestamp(
   }
 }
 
-/** Copies all blobs and all records but the format record. Throws `IoError` or the signal's reason. */
+/**
+ * Copies all blobs and all records but the format record. Returns the blobs that
+ * `allowMissingBlobs` skipped. Throws `IoError` or the signal's reason.
+ */
 export async function copyBackup(
   deps: RestoreDeps,
   marker: RestoreMarker,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<BlobItem[]> {
   const done = { records: 0, blobs: 0, blobBytes: 0 };
+  const skipped: BlobItem[] = [];
+  function skip(blob: BlobItem, error: unknown): void {
+    if (errorCode(error) !== "blob-lost" || !deps.allowMissingBlobs) throw error;
+    if (skipped.push(blob) <= skippedBlobsMax) return;
+    const problem = `more than ${skippedBlobsMax} blobs are missing or damaged, such as ${blob.digest}`;
+    throw new IoError("missing-blobs", `${problem}; check that the backup was copied completely`);
+  }
   const records = new Batch<RecordItem>(pageKeysMax, pageBytesMax, async (page) => {
     await putRestoredRecords(deps.store, marker, page);
     done.records += page.length;
@@ -80,7 +93,8 @@ export async function copyBackup(
   const blobs = new Batch<BlobItem>(groupBlobsMax, groupBytesMax, async (group) => {
     const first = done.blobs;
     await inParallel([...group.entries()], async ([index, blob]) => {
-      await copyBlob(deps, { blob, wasCopied: first + index < marker.blobsDone }, signal);
+      const wasCopied = first + index < marker.blobsDone;
+      await copyBlob(deps, { blob, wasCopied }, signal).catch((error) => skip(blob, error));
       done.blobs += 1;
       done.blobBytes += blob.bytes;
       deps.onProgress({ ...done });
@@ -101,6 +115,21 @@ export async function copyBackup(
   }
   await records.flush();
   await blobs.flush();
+  return skipped;
+}
+
+/** Gives a missing or damaged blob the code `blob-lost`, which no failure of the target has. */
+async function* readBlob(
+  backup: RestoreDeps["backup"],
+  blob: BlobItem,
+): AsyncGenerator<Uint8Array> {
+  try {
+    yield* await backup.readBlob(blob);
+  } catch (error) {
+    if (errorCode(error) !== "not-found" && errorCode(error) !== "corrupt") throw error;
+    const remedy = "to restore everything else, add --allow-missing-blobs";
+    throw new IoError("blob-lost", `${errorMessage(error)}; ${remedy}`, error);
+  }
 }
 
 async function copyBlob(
@@ -117,7 +146,7 @@ async function copyBlob(
   if (stored !== null) await blobs.delete(location);
   const upload = await blobs.createAt(location);
   try {
-    for await (const chunk of await backup.readBlob(blob)) {
+    for await (const chunk of readBlob(backup, blob)) {
       signal.throwIfAborted();
       await upload.append(chunk);
     }
