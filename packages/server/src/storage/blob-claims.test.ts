@@ -19,8 +19,9 @@ import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
 import { commitBlob, install } from "@sampan/registry/meta";
 import { readEnvironment, resolveConfig } from "../config/config.ts";
 import { openDataDirectory } from "../data-directory/data-directory.ts";
-import { claimBlobs } from "./blob-claims.ts";
+import { type ClaimOptions, claimBlobs } from "./blob-claims.ts";
 import { type BlobStoreOptions, openBlobStore } from "./blob-store.ts";
+import { directoryClaims } from "./directory-claims.ts";
 import { openLocalStore } from "./local-store.ts";
 
 type Records = BlobStoreOptions["records"];
@@ -30,6 +31,16 @@ interface Start {
   readonly code?: string;
   readonly mustBeEmpty?: boolean;
 }
+
+const sharedClaimant: ClaimOptions = {
+  place: "filesystem",
+  name: "blobs",
+  owner: null,
+  fingerprint: "first",
+  directoryFingerprint: "directory",
+  isShared: true,
+  takeOverCode: null,
+};
 
 /** The S3 server ignores conditional writes. */
 async function createWorld(t: TestContext) {
@@ -234,6 +245,21 @@ test("a directory that was renamed goes on deleting; one that was carried over a
   equal(await deletes(await world.start(carried, { code: world.loggedCode() })), true);
 });
 
+test("a copy whose blobs directory links to the original's deletes nothing", async (t) => {
+  const world = await createWorld(t);
+  const blobs = "filesystem";
+  await mkdir(world.path("disk"));
+  await mkdir(world.path("original"), { mode: 0o700 });
+  await symlink(world.path("disk"), world.path("original/blobs"));
+  const original = await world.openDirectory("original");
+  equal(await deletes(await world.start(original, { blobs })), true);
+  await original.close();
+  await cp(world.path("original"), world.path("linked"), { recursive: true });
+  await cp(world.path("original"), world.path("whole"), { recursive: true, dereference: true });
+  equal(await deletes(await world.start(await world.openDirectory("linked"), { blobs })), false);
+  equal(await deletes(await world.start(await world.openDirectory("whole"), { blobs })), true);
+});
+
 for (const blobs of ["s3://images/eu", "filesystem"]) {
   for (const fingerprint of ["second", "first"]) {
     const kind = fingerprint === "first" ? "physical" : "logical";
@@ -279,15 +305,7 @@ test("an idle registry writes a new claim when a clone has replaced its own", as
     const held = await claimBlobs(
       env,
       { store, blobs: createMemoryBlobs(env), claims },
-      {
-        place: "filesystem",
-        name: "blobs",
-        owner: null,
-        fingerprint: "first",
-        directoryFingerprint: "directory",
-        isShared: true,
-        takeOverCode: null,
-      },
+      sharedClaimant,
     );
     ok(held.ok);
     const stop = new AbortController();
@@ -331,6 +349,22 @@ test("a start that fails at any write leaves nothing that hinders the next", asy
       break;
     }
   }
+});
+
+test("any number of failed starts leaves the current claim known", async (t) => {
+  const world = await createWorld(t);
+  const blobs = "filesystem";
+  const records = await world.member("a", await world.newStore());
+  const running = await world.start(records, { blobs });
+  const claims = {
+    ...directoryClaims(records.directory.blobs),
+    add: () => Promise.reject(new Error("disk full")),
+  };
+  const deps = { store: records.store, blobs: running, claims };
+  for (let start = 0; start < 130; start += 1) {
+    await rejects(claimBlobs(world.env, deps, sharedClaimant), /disk full/);
+  }
+  equal(await deletes(await world.start(records, { blobs })), true);
 });
 
 test("nothing is deleted while the claims cannot be listed or are missing", async (t) => {

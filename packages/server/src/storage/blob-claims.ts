@@ -40,7 +40,7 @@ const checkIntervalMs = 10_000;
 /** An attempt fails only if another registry of the same store starts at the same time. */
 const attemptsMax = 50;
 const retryPauseMsMax = 200;
-/** Older IDs are forgotten. A leftover claim with such an ID counts as foreign. */
+/** Older IDs are forgotten, except the current one. A leftover with such an ID counts as foreign. */
 const knownClaimsMax = 128;
 const sampleSize = 32;
 
@@ -138,7 +138,7 @@ async function replaceClaim(
   const expected = current?.id ?? null;
   const announced = await changeBlobOwnership(store, expected, (found) => ({
     ...found,
-    claims: [next.id, ...found.claims].slice(0, knownClaimsMax),
+    claims: [next.id, ...found.claims].filter((id, at) => at < knownClaimsMax || id === expected),
   }));
   if (!announced.ok) return false;
   await claims.add(next.id);

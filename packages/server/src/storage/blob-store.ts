@@ -8,7 +8,7 @@
 // The file is written before and after the bucket is claimed. After a crash in between, or an
 // attempt with the wrong bucket, the location can still be changed.
 
-import { readFile, stat } from "node:fs/promises";
+import { lstat, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import type { BlobStore } from "@sampan/registry/blobs";
@@ -75,7 +75,7 @@ async function openFilesystem(
   const deps = { store, blobs, claims };
   const where = { place: "filesystem", name: directory.blobs, owner: null };
   const claimant = await describeClaimant(options, where);
-  if (sharedBy === null) {
+  if (sharedBy === null && !(await hasExternalBlobs(directory))) {
     // A copy of the directory has its own blobs, so the embedded store needs no claim.
     const refused = await previewClaim(deps, { ...claimant, takeOverCode: null });
     if (refused === null) return ok({ blobs, watch: null, close: () => undefined });
@@ -84,6 +84,12 @@ async function openFilesystem(
   if (!claim.ok) return claim;
   const watch = claim.value.run;
   return ok({ blobs: guardDeletions(blobs, claim.value), watch, close: () => undefined });
+}
+
+/** A symbolic link or a mount point can lead a copy of the directory to the original's blobs. */
+async function hasExternalBlobs({ path, blobs }: DataDirectory): Promise<boolean> {
+  const entry = await lstat(blobs);
+  return entry.isSymbolicLink() || entry.dev !== (await stat(path)).dev;
 }
 
 interface S3Start extends BlobStoreOptions {

@@ -1,5 +1,5 @@
-// The claims on a blob directory that registries of a shared store use (blob-claims.ts): one empty
-// file each in DIR/blobs/sampan.claims/.
+// The claims on a blob directory that several data directories may reach (blob-claims.ts): one
+// empty file each in DIR/blobs/sampan.claims/.
 
 import { mkdir, open, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";

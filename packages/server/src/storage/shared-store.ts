@@ -57,7 +57,7 @@ export async function recordSharedStore(
       `the metadata of ${directory.path} is in ${directory.kv}; start without --store, or ${move}`,
     );
   }
-  // `openBlobStore` checks whose a claimed directory is.
+  // `openBlobStore` checks who owns a claimed directory.
   const isClaimed = await holdsAnything(join(directory.blobs, claimsName));
   if (known === null && !isClaimed && (await holdsAnything(directory.blobs))) {
     // Metadata that does not reference these blobs would get them deleted.
