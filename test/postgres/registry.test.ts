@@ -1,7 +1,7 @@
 // A registry process on a real PostgreSQL server. `npm run postgres` runs these tests.
 
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { startPostgres } from "@sampan/kv/postgres/testing";
@@ -97,7 +97,18 @@ test("--store-ca verifies the server, and the password can come from a file", {
   match(wrong, /password authentication failed/);
   doesNotMatch(wrong, /hunter/);
 
-  const registry = await start();
+  const data = newFolder();
+  const ca = join(newFolder(), "ca.pem");
+  copyFileSync(variables.SAMPAN_STORE_CA, ca);
+  const registry = await spawnRegistry(t, data, { ...variables, SAMPAN_STORE_CA: ca });
   await registry.ready();
   await registry.addProject("encrypted");
+  await registry.stop();
+
+  // A command that finds the database in the directory verifies it too.
+  const reset = () =>
+    sampan(["user", "reset-password", "admin", "--data", data], { PGPASSWORD: password });
+  match((await reset()).stdout, /admin has a new password/);
+  copyFileSync(stranger.caFile ?? "", ca);
+  match((await reset()).stderr, /self.signed certificate/);
 });

@@ -158,8 +158,9 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
     if (store === null || "endpoints" in store || storeCa === null) return null;
     const { parameters } = store;
     const replaced = ["sslrootcert", ...(storeCertificate === null ? [] : ["sslcert", "sslkey"])];
-    const mode = parameters.get("sslmode") ?? "";
-    const conflict = ["disable", "allow", "prefer"].includes(mode)
+    const mode = parameters.get("sslmode")?.trim().toLowerCase() ?? "verify-full";
+    // The store treats an empty mode as unset, and may then connect without TLS.
+    const conflict = ["", "disable", "allow", "prefer"].includes(mode)
       ? `sslmode=${mode}`
       : replaced.find((name) => parameters.has(name));
     if (conflict === undefined) return null;

@@ -31,6 +31,7 @@ test("an error about the store's location explains it without quoting the passwo
     ["postgres://u:12?hunter2@db/app", /must be percent-encoded/],
     ["postgres://u:hunter2#@db/app", /must be percent-encoded/],
     ["postgres://u:hunter2%@db/app", /must be percent-encoded/],
+    ["postgres://db?password=a&hunter2", /must be percent-encoded/],
     ["postgres://u:hunter2", /invalid host or port/],
     ["postgres://u:hunter2@db:70000", /invalid host or port/],
     ["postgres://u:hunter2@a:5432,b:5432/app", /several hosts/],
@@ -59,6 +60,8 @@ test("settings that would be ignored or would contradict the URL are refused", (
   match(said({ storePasswordFile }), /no effect without PostgreSQL/);
   match(said({ store: "tikv://pd:2379", storePasswordFile }), /no effect without PostgreSQL/);
   match(said({ store: "postgres://u:p@db", storePasswordFile }), /with the password in --store/);
-  match(said({ store: `${store}?sslmode=disable`, storeCa }), /with sslmode=disable/);
+  for (const mode of ["disable", "Disable", "%20prefer", ""]) {
+    match(said({ store: `${store}?sslmode=${mode}`, storeCa }), /cannot be combined with sslmode/);
+  }
   match(said({ store: `${store}?sslrootcert=/other.pem`, storeCa }), /with sslrootcert/);
 });

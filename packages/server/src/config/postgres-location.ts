@@ -22,13 +22,15 @@ export function parsePostgresLocation(text: string): Result<PostgresLocation, st
   if (text.length > urlCharactersMax) return err(`is longer than ${urlCharactersMax} characters`);
   if (/\p{Cc}/u.test(text)) return err("contains a line break or another control character");
   const parts = urlParts.exec(text);
-  if (parts === null || !isDecodable(text)) {
+  const [, credentials = "", host = "", path = "", query = ""] = parts ?? [];
+  const pairs = query.split("&").filter((pair) => pair !== "");
+  // A parameter without a value may be the rest of a password.
+  if (parts === null || !isDecodable(text) || pairs.some((pair) => !pair.includes("="))) {
     return err(
       "has a character that must be percent-encoded (/ as %2F, ? as %3F, # as %23, @ as %40, " +
-        "% as %25); a password in SAMPAN_STORE_PASSWORD needs no encoding",
+        "& as %26, % as %25); a password in SAMPAN_STORE_PASSWORD needs no encoding",
     );
   }
-  const [, credentials = "", host = "", path = "", query = ""] = parts;
   if (host.includes(","))
     return err("lists several hosts; give one name that leads to the primary");
   const address = hostAndPort.exec(host);
@@ -37,7 +39,6 @@ export function parsePostgresLocation(text: string): Result<PostgresLocation, st
 
   const [user = "", ...rest] = credentials.split(":");
   const password = rest.join(":");
-  const pairs = query.split("&").filter((pair) => pair !== "");
   const isPublic = (pair: string) =>
     !secretParameter.test(decodeURIComponent(pair.split("=")[0] ?? ""));
   const format = (login: readonly string[], kept: readonly string[]): string => {

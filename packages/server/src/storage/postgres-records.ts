@@ -1,6 +1,7 @@
 // Opens a registry's metadata in PostgreSQL. The data directory records the database and holds the
 // local state: keys, caches, and blobs unless they are in S3.
 
+import { resolve } from "node:path";
 import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import { openPostgresStore, type PostgresStore } from "@sampan/kv/postgres";
 import { Closers } from "../closers.ts";
@@ -27,7 +28,7 @@ export async function openPostgresRecords(
   const password = await readSecretSetting(config, "storePassword");
   if (!password.ok) return password;
   const options = {
-    url: withTlsSettings(location, config),
+    url: withTlsSettings(location.url, location, config),
     variables: { ...process.env, ...(password.value !== null && { PGPASSWORD: password.value }) },
   };
   const place = location.withoutPassword;
@@ -40,7 +41,9 @@ export async function openPostgresRecords(
     const store = await openWhenUp(env, wait, () => openPostgresStore(env, options));
     closers.add("store", () => store.close());
     const sharedBy = `postgres ${store.id}`;
-    const identity = { kind: "database", place, cluster: sharedBy } as const;
+    // Commands that take the location from the directory must verify the server too.
+    const recorded = withTlsSettings(place, location, config);
+    const identity = { kind: "database", place: recorded, cluster: sharedBy } as const;
     const { instance } = await recordSharedStore(env, directory.value, identity);
     return ok({
       directory: directory.value,
@@ -67,13 +70,13 @@ export async function openPostgresRecords(
 }
 
 /** Adds `--store-ca` and the client certificate. A CA implies that the server is verified. */
-function withTlsSettings({ url, parameters }: PostgresLocation, config: Config): string {
+function withTlsSettings(url: string, { parameters }: PostgresLocation, config: Config): string {
   if (config.storeCa === null) return url;
   const added = Object.entries({
     sslmode: parameters.has("sslmode") ? null : "verify-full",
-    sslrootcert: config.storeCa,
-    sslcert: config.storeCertificate,
-    sslkey: config.storeKey,
+    sslrootcert: resolve(config.storeCa),
+    sslcert: config.storeCertificate && resolve(config.storeCertificate),
+    sslkey: config.storeKey && resolve(config.storeKey),
   }).flatMap(([name, value]) => (value === null ? [] : `${name}=${encodeURIComponent(value)}`));
   return `${url}${url.includes("?") ? "&" : "?"}${added.join("&")}`;
 }
