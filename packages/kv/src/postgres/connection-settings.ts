@@ -50,6 +50,17 @@ const parameters = {
 } as const;
 type Parameter = keyof typeof parameters;
 
+/** Variables of libpq that are not implemented, with the values that ask for more protection. */
+const unsupportedProtections = {
+  PGCHANNELBINDING: /^require$/,
+  PGGSSENCMODE: /^require$/,
+  PGREQUIREAUTH: /./,
+  PGREQUIRESSL: /^1/,
+  PGSSLCRL: /./,
+  PGSSLCRLDIR: /./,
+  PGSSLMINPROTOCOLVERSION: /^TLSv1\.3$/i,
+};
+
 const encodingHint = "percent-encode special characters in the password, such as / as %2F";
 
 /** Fails with the `IoError` `invalid`, whose message never quotes the URL. */
@@ -59,6 +70,11 @@ export function resolveSettings({ url, variables = {} }: PostgresOptions): Conne
     const variable = parameters[name];
     return given.get(name) || (variable !== null && variables[variable]) || null;
   };
+  for (const [variable, values] of Object.entries(unsupportedProtections)) {
+    if (values.test(variables[variable] ?? "")) {
+      throw invalid(`${variable} is not supported; unset it, and use sslmode=verify-full`);
+    }
+  }
   const host = setting("host") ?? "localhost";
   if (host.includes(",")) throw invalid("name one host, the one that leads to the primary");
   const port = Number(setting("port") ?? 5432);

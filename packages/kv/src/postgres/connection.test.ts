@@ -62,6 +62,19 @@ test("bad settings are explained without showing the password", () => {
   }
 });
 
+test("a variable that asks for an unsupported protection is refused", () => {
+  const url = "postgres://u@h";
+  for (const variables of [
+    { PGSSLCRL: "/revoked.pem" },
+    { PGCHANNELBINDING: "require" },
+    { PGREQUIRESSL: "1" },
+  ]) {
+    assert.throws(() => resolveSettings({ url, variables }), /is not supported; unset it/);
+  }
+  const variables = { PGSSLCRL: "", PGCHANNELBINDING: "prefer", PGGSSENCMODE: "disable" };
+  assert.equal(resolveSettings({ url, variables }).sslMode, "prefer");
+});
+
 test("the first matching line of a private password file gives the password", async (t) => {
   const file = join(temporaryDirectory(t), "pgpass");
   const lines = ["\uFEFFdb:1:*:u:first", "# comment", "\\:\\:1:*:*:u:a\\:b\\\\", "*:*:d:*:any", ""];

@@ -251,7 +251,7 @@ test("with misleading statistics, requests still read only the rows they need", 
       AND (SELECT count(*) FROM ${name}.scan(${startTs}, 'k2', 'l', 10, false, false)) = 10
       AND (SELECT count(*) FROM ${name}.scan(${startTs}, 'a', 'k2', 10, true, true)) = 10
       AND (SELECT value FROM ${name}.get('{k2000}', '{${startTs}}')) = '1'
-      AND (SELECT outcome FROM ${name}.commit(${startTs}, 0, '{b,c}', '{1}')) = 'committed'`);
+      AND (SELECT outcome FROM ${name}.commit(${name}.tick(0), 0, '{b,c}', '{1}')) = 'committed'`);
   const rows = Number(results[0]?.["rows"]);
   assert.ok(rows >= 20 && rows < 300, `${rows} rows were read`);
 });
