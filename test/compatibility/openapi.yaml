@@ -11347,6 +11347,164 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/backups:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanStartBackup
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  blob_location:
+                    type: string
+                  expires_in_seconds:
+                    type: integer
+                  id:
+                    type: string
+                  renew_in_seconds:
+                    type: integer
+                required:
+                  - id
+                  - expires_in_seconds
+                  - renew_in_seconds
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/backups/{backup}:
+    delete:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanEndBackup
+      parameters:
+        - in: path
+          name: backup
+          required: true
+          schema:
+            maxLength: 64
+            pattern: ^[0-9A-Za-z-]+$
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanRenewBackup
+      parameters:
+        - in: path
+          name: backup
+          required: true
+          schema:
+            maxLength: 64
+            pattern: ^[0-9A-Za-z-]+$
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  blob_location:
+                    type: string
+                  expires_in_seconds:
+                    type: integer
+                  id:
+                    type: string
+                  renew_in_seconds:
+                    type: integer
+                required:
+                  - id
+                  - expires_in_seconds
+                  - renew_in_seconds
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/backups/{backup}/blobs/{digest}:
+    get:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanGetBackupBlob
+      parameters:
+        - in: path
+          name: backup
+          required: true
+          schema:
+            maxLength: 64
+            pattern: ^[0-9A-Za-z-]+$
+            type: string
+        - in: path
+          name: digest
+          required: true
+          schema:
+            maxLength: 135
+            type: string
+        - in: query
+          name: location
+          required: true
+          schema:
+            maxLength: 128
+            type: string
+        - in: query
+          name: bytes
+          required: true
+          schema:
+            minimum: 0
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/backups/{backup}/items:
+    get:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanGetBackupItems
+      parameters:
+        - in: path
+          name: backup
+          required: true
+          schema:
+            maxLength: 64
+            pattern: ^[0-9A-Za-z-]+$
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/system/gc:
     get:
       description: Requires system permission `garbage-collection:list`.
@@ -11893,6 +12051,19 @@ paths:
                       - writable
                       - open_transactions
                       - pending_commits
+                    type: object
+                  postgres:
+                    properties:
+                      address:
+                        type: string
+                      open_connections:
+                        type: integer
+                      open_transactions:
+                        type: integer
+                    required:
+                      - address
+                      - open_connections
+                      - open_transactions
                     type: object
                 type: object
           description: Success.
