@@ -68,6 +68,13 @@ groups:
           severity: warning
         annotations:
           summary: "The advisories of {{ $labels.ecosystem }} cannot be updated."
+      - alert: SampanBlobDeletionPaused
+        expr: max by (namespace, job) (sampan_blob_deletion_paused) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }} deletes no blobs, so its storage only grows."
       - alert: SampanBackupFailing
         expr: |
           max by (namespace, job) (sampan_backup_consecutive_failures) > 0

@@ -145,3 +145,16 @@ tests:
             exp_annotations: { summary: "The scheduled backups of failing fail or do not finish." }
           - exp_labels: { severity: warning, job: stuck }
             exp_annotations: { summary: "The scheduled backups of stuck fail or do not finish." }
+  - name: a lasting pause of blob deletion is reported, but a short one is not
+    interval: 1m
+    input_series:
+      - series: 'sampan_blob_deletion_paused{job="copied"}'
+        values: 1x20
+      - series: 'sampan_blob_deletion_paused{job="moved"}'
+        values: 1x10 0x10
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: SampanBlobDeletionPaused
+        exp_alerts:
+          - exp_labels: { severity: warning, job: copied }
+            exp_annotations: { summary: "copied deletes no blobs, so its storage only grows." }

@@ -310,10 +310,16 @@ test("an idle registry writes a new claim when a clone has replaced its own", as
     ok(held.ok);
     const stop = new AbortController();
     const running = held.value.run(stop.signal);
+    const paused = () => world.main.metrics.value("sampan_blob_deletion_paused");
+    equal(paused(), 0);
     ids.clear();
     ids.add("clone");
     await env.clock.sleep(60_000);
     equal(ids.size, 2);
+    equal(paused(), 1);
+    ids.delete("clone");
+    await env.clock.sleep(60_000);
+    equal(paused(), 0);
     stop.abort();
     await running;
     await store.close();

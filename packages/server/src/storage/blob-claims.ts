@@ -15,7 +15,7 @@
 // the fingerprint was copied, it replaces the claim; a running original then writes a new one, and a
 // stopped original is refused.
 
-import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { type Env, err, errorMessage, type Gauge, IoError, ok, type Result } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import type { BlobStore, ClaimList } from "@sampan/registry/blobs";
@@ -151,7 +151,14 @@ async function replaceClaim(
   return true;
 }
 
+export function deletionPausedGauge(env: Env): Gauge {
+  return env.metrics.gauge("sampan_blob_deletion_paused", {
+    help: "1 while no blobs are deleted because another installation may need them, else 0.",
+  });
+}
+
 function holdClaim(env: Env, deps: ClaimDeps, name: string, first: string): HeldClaim {
+  const paused = deletionPausedGauge(env);
   let ownId = first;
   let isReclaiming = false;
   /** The last reason for not deleting that was logged. */
@@ -163,6 +170,7 @@ function holdClaim(env: Env, deps: ClaimDeps, name: string, first: string): Held
       else env.log.warn(`no blobs are deleted: ${reason}`);
     }
     reported = reason;
+    paused.set(reason === null ? 0 : 1);
     return reason === null;
   }
 

@@ -18,7 +18,13 @@ import { readBlobOwnership } from "@sampan/registry/meta";
 import { type BucketLocation, type Config, formatBucketLocation } from "../config/config.ts";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
 import { writeFileDurably } from "../data-directory/durable-file.ts";
-import { type ClaimOptions, claimBlobs, guardDeletions, previewClaim } from "./blob-claims.ts";
+import {
+  type ClaimOptions,
+  claimBlobs,
+  deletionPausedGauge,
+  guardDeletions,
+  previewClaim,
+} from "./blob-claims.ts";
 import { directoryClaims } from "./directory-claims.ts";
 import type { Records } from "./records.ts";
 
@@ -43,6 +49,7 @@ export async function openBlobStore(
 ): Promise<Result<OpenBlobs, string>> {
   const { config } = options;
   const { directory } = options.records;
+  deletionPausedGauge(env).set(0);
   let remembered: Remembered | null;
   try {
     remembered = await readRemembered(directory);
