@@ -109,6 +109,9 @@ const suites = [
     command: `${crash} registry-cluster --seed 9`,
     ...rounds(2, 4),
   },
+  // The first rounds kill a registry and the database. Skipped if a server cannot be installed.
+  { name: "crash-registry-postgres", command: `${crash} registry-postgres`, ...rounds(2, 12) },
+  { name: "crash-backup", command: `${crash} backup`, ...rounds(1, 4) },
   { name: "crash-kv-cluster", command: `${crash} kv-cluster`, ...rounds(2, 7) },
   // With a fourth store, regions also move.
   { name: "crash-kv-cluster-moves", command: `${crash} kv-cluster --stores 4`, ...soakRounds(3) },
