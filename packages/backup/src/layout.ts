@@ -67,7 +67,9 @@ export async function readOwner(destination: Destination): Promise<Owner | null>
     bytes = await readWhole(destination, markerPath, markerBytesMax);
     if (bytes === null) {
       const found = `it contains ${JSON.stringify(stranger)} but no ${markerPath}`;
-      const remedy = "check the path; a first backup needs an empty directory or prefix";
+      const remedy = isBackupId(destination.name.split("/").findLast(Boolean) ?? "")
+        ? "name the location above backups/, and select this backup with --backup"
+        : "check the path; a first backup needs an empty directory or prefix";
       const message = `${destination.name} is not a backup destination: ${found}; ${remedy}`;
       throw new IoError("refused", message);
     }

@@ -41,7 +41,8 @@ export async function openBackup(
     const { id } = manifest;
     const what = `backup ${id} in ${destination.name}`;
     if (passphrase === null && manifest.encryption !== null) {
-      throw new IoError("passphrase", `${what} is encrypted; give its passphrase`);
+      const remedy = "give its passphrase with --backup-passphrase-file";
+      throw new IoError("passphrase", `${what} is encrypted; ${remedy}`);
     }
     const keys = passphrase === null ? null : await unlock(passphrase);
     const blobItems = () =>

@@ -100,6 +100,10 @@ export function createDirectoryDestination(directory: string): Destination {
       const remedy = "free some space or delete old backups, then run the command again";
       return new IoError("disk-full", `${what}: the destination is full; ${remedy}`, error);
     }
+    if (code === "ENOTDIR") {
+      const remedy = "backups are kept in a directory, so check the path";
+      return new IoError("io", `${what}: part of the path is a file; ${remedy}`, error);
+    }
     return new IoError("io", `${what}: ${errorMessage(error)}`, error);
   }
 

@@ -59,6 +59,38 @@ test("create, list, verify and delete", async (context) => {
   }
 });
 
+test("mistakes in a restore name their remedy, and its report asks for a login", async (context) => {
+  const root = await createDirectory(context);
+  const { url } = await up(context, join(root, "data"), withoutLogin);
+  const backups = join(root, "backups");
+  const environment = { SAMPAN_URL: url, SAMPAN_BACKUP_PASSPHRASE: "a long passphrase" };
+  const id = (await run(["backup", "create", backups, "--quiet"], { environment })).out.trim();
+  const restore = (source: string) => ["backup", "restore", source, "--data", join(root, "drill")];
+
+  for (const [source, says] of [
+    [backups, /is encrypted; give its passphrase with --backup-passphrase-file/],
+    [join(backups, "backups", id), /select this backup with --backup/],
+    [join(backups, "sampan-backup.json"), /part of the path is a file/],
+  ] as const) {
+    const refused = await run(restore(source), {});
+    assert.equal(refused.code, 1);
+    assert.match(refused.err, says);
+  }
+  const restored = await run(restore(backups), { environment });
+  assert.match(restored.out, / up --data .*other ports.* login URL.* store check/s);
+});
+
+test("the registry's exported storage variables do not apply to backups", async (context) => {
+  const environment = { SAMPAN_S3_ENDPOINT: "http://127.0.0.1:1", SAMPAN_STORE_PASSWORD: "secret" };
+  const listed = await run(["backup", "list", await createDirectory(context)], { environment });
+  assert.equal(listed.code, 0, listed.err);
+  // The missing file stops the command before any request, should the refusal be absent.
+  const absent = ["--backup-passphrase-file", join(await createDirectory(context), "absent")];
+  const refused = await run(["backup", "verify", "s3://backups", ...absent], { environment });
+  assert.equal(refused.code, 2);
+  assert.match(refused.err, /SAMPAN_S3_ENDPOINT applies to .* set SAMPAN_BACKUP_S3_ENDPOINT/);
+});
+
 test("a registry validates its schedule and makes the first backup at once", async (context) => {
   const root = await createDirectory(context);
   const settings = { ...withoutLogin, SAMPAN_BACKUP_TO: join(root, "backups") };

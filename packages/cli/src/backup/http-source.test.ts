@@ -81,6 +81,13 @@ test("a blob read gives up if the registry stays away", async (context) => {
   assert.equal(warnings.length, 1);
 });
 
+test("a user without permission is told who can make a backup", async (context) => {
+  await assert.rejects(open(context, { POST: [status(403, "no permission")] }), {
+    code: "refused",
+    message: /no permission; only a system administrator/,
+  });
+});
+
 test("a lost blob is reported without a retry", async (context) => {
   const { read, seen } = await open(context, { blob: [status(404, "the blob is lost")] });
   await assert.rejects(read(), { code: "not-found" });

@@ -48,6 +48,10 @@ async function openSession(deps: HttpSourceDeps, signal: AbortSignal): Promise<B
   if (created.status === 404) {
     throw new IoError("refused", `${server.url} cannot make backups; it needs a newer Sampan`);
   }
+  if (created.status === 403) {
+    const { message } = server.refused(created);
+    throw new IoError("refused", `${message}; only a system administrator can make a backup`);
+  }
   if (created.status !== 201) throw failureOf(server, created);
   const hold = created.body as ApiBackupHold;
   const path = `${backupsPath}/${encodeURIComponent(hold.id)}`;

@@ -28,14 +28,17 @@ export function restoreReport(
   if (restored.needsMigration) {
     lines.push("The backup is from an older release; the first start migrates its records.");
   }
+  if (!restored.isReadOnly) lines.push("The registry is not read-only, so it will accept pushes.");
   const flags = startFlags(restored.dataDirectory, config).map(shellWord);
   const steps = [
     "",
     "Start the registry, adding the original's other settings:",
     `  sampan up ${flags.join(" ")}`,
-    ...(restored.isReadOnly
-      ? leaveReadOnly
-      : ["It is not in read-only mode, so it accepts pushes."]),
+    "If the original runs on this machine, also choose other ports with --listen,",
+    "--admin-listen and --supernode-listen.",
+    "Log in to the restored registry, or the next commands go to your last login:",
+    "  sampan login URL",
+    ...(restored.isReadOnly ? leaveReadOnly : []),
     "Then check it:",
     "  sampan audit verify",
     "  sampan store check",

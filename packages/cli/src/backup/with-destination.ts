@@ -40,8 +40,42 @@ export async function readTarget(
     const flags = backupS3SettingNames.map((name) => [flagOf(name), options[name]]);
     rejectUnused(Object.fromEntries(flags), "for a directory; a bucket is written s3://BUCKET");
   }
-  const { config } = await resolveSettings(terminal, options);
+  const environment = withoutStorageVariables(terminal.environment, location, options);
+  const { config } = await resolveSettings({ ...terminal, environment }, options);
   return { config, location, access: await readAccess(config, location) };
+}
+
+/**
+ * A shell may export the registry's S3 keys or database password and pass `--blobs` and `--store`
+ * as flags. These commands have no such flags, so the variables alone would be refused.
+ */
+function withoutStorageVariables(
+  environment: Terminal["environment"],
+  location: BackupLocation,
+  options: StoredOptions,
+): Terminal["environment"] {
+  // The file and the variables may complete each other.
+  if (options.config !== undefined || environment["SAMPAN_CONFIG"]) return environment;
+  const unused = Object.keys(environment).filter(
+    (name) =>
+      name.startsWith("SAMPAN_STORE") ||
+      (name.startsWith("SAMPAN_S3_") && !environment["SAMPAN_BLOBS"]),
+  );
+  const forBlobs = unused.find((name) => name.startsWith("SAMPAN_S3_") && environment[name]);
+  const hasOwnSettings =
+    backupS3SettingNames.some((name) => options[name] !== undefined) ||
+    Object.keys(environment).some(
+      (name) => name.startsWith("SAMPAN_BACKUP_S3_") && environment[name],
+    );
+  // Ignoring the variable here could send the backup to AWS instead of the intended service.
+  if (forBlobs !== undefined && !("directory" in location) && !hasOwnSettings) {
+    throw new CommandFailure(
+      `${forBlobs} applies to the registry's blobs, not to backups; set ` +
+        "SAMPAN_BACKUP_S3_ENDPOINT, or SAMPAN_BACKUP_S3_REGION for AWS, and the backups' keys",
+      2,
+    );
+  }
+  return Object.fromEntries(Object.entries(environment).filter(([name]) => !unused.includes(name)));
 }
 
 export interface Work {
