@@ -177,7 +177,7 @@ export const areas: readonly Area[] = [
     why: "the transport does not interpret calls",
   },
   {
-    path: "packages/kv/src/replication",
+    path: "packages/kv/src/multiraft",
     values: [
       "packages/kv/src/engine",
       "packages/kv/src/proto",
@@ -194,7 +194,7 @@ export const areas: readonly Area[] = [
       "packages/kv/src/timestamps",
       "packages/kv/src/engine",
       "packages/kv/src/proto",
-      "packages/kv/src/replication",
+      "packages/kv/src/multiraft",
       "packages/kv/src/rpc",
       "packages/raft",
       "packages/env",
@@ -207,7 +207,7 @@ export const areas: readonly Area[] = [
       "packages/kv/src/core",
       "packages/kv/src/engine",
       "packages/kv/src/proto",
-      "packages/kv/src/replication",
+      "packages/kv/src/multiraft",
       "packages/kv/src/rpc",
       "packages/raft",
       "packages/env",

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type KvClient, openClient } from "./client.ts";
 import { type SimulatedCluster, withSimulatedCluster } from "./testing/simulated-cluster.ts";
-import { TransactionError, type TransactionErrorCode } from "./transaction-error.ts";
+import { TransactionError, type TransactionErrorCode } from "./txn/transaction-error.ts";
 
 const hasCode = (code: TransactionErrorCode) => (error: unknown) => {
   assert.ok(error instanceof TransactionError, String(error));

@@ -9,27 +9,27 @@
 import { type Env, IoError } from "@sampan/env";
 import type { KeyMode, Timestamp } from "../core/index.ts";
 import { KeyspaceState } from "../proto/keyspacepb.ts";
-import { BackgroundTasks } from "./background-tasks.ts";
-import { Backoffer } from "./backoffer.ts";
-import type { KeyScope } from "./by-region.ts";
-import { Cluster } from "./cluster.ts";
 import { type ClusterHealth, readClusterHealth } from "./cluster-health.ts";
 import { type ClusterStatus, readClusterStatus } from "./cluster-status.ts";
-import { ClusterStore } from "./contract/cluster-store.ts";
-import { readSafePoint } from "./contract/safe-point.ts";
-import { KeyCommands } from "./key-commands.ts";
-import { type KeyHistory, readKeyHistory } from "./key-history.ts";
 import { KeySpace, type KeyspaceId } from "./key-space.ts";
 import { type Bytes, bytesOf } from "./keys.ts";
-import { LockResolver } from "./lock-resolver.ts";
-import { Placement } from "./placement.ts";
-import { RawClient } from "./raw-client.ts";
-import { RawRequests } from "./raw-requests.ts";
+import { RawClient } from "./raw/raw-client.ts";
+import { RawRequests } from "./raw/raw-requests.ts";
 import { RegionClient } from "./region-client.ts";
-import type { ReplicaRead } from "./replica-selector.ts";
-import { Timestamps } from "./timestamps.ts";
-import { KvTransaction, type TransactionDeps, type TransactionOptions } from "./transaction.ts";
+import { Backoffer } from "./routing/backoffer.ts";
+import type { KeyScope } from "./routing/by-region.ts";
+import { Cluster } from "./routing/cluster.ts";
+import { KeyCommands } from "./routing/key-commands.ts";
+import { Placement } from "./routing/placement.ts";
+import type { ReplicaRead } from "./routing/replica-selector.ts";
 import type { Transport } from "./transport.ts";
+import { BackgroundTasks } from "./txn/background-tasks.ts";
+import { type KeyHistory, readKeyHistory } from "./txn/key-history.ts";
+import { LockResolver } from "./txn/lock-resolver.ts";
+import { Timestamps } from "./txn/timestamps.ts";
+import { KvTransaction, type TransactionDeps, type TransactionOptions } from "./txn/transaction.ts";
+import { ClusterStore } from "./txn-store/cluster-store.ts";
+import { readSafePoint } from "./txn-store/safe-point.ts";
 
 export interface ClientOptions {
   /** PD members as `host:port`. One reachable member is enough. */

@@ -4,9 +4,9 @@ import type { Env } from "@sampan/env";
 import { PeerRole, StoreState } from "../proto/metapb.ts";
 import { PD } from "../proto/pdpb.ts";
 import { withTimeLimit } from "../rpc/time-limit.ts";
-import { Backoffer } from "./backoffer.ts";
 import { type ClusterStatus, nsPerMs, scanRegions, stateOf } from "./cluster-status.ts";
-import { addressOf, type Placement } from "./placement.ts";
+import { Backoffer } from "./routing/backoffer.ts";
+import { addressOf, type Placement } from "./routing/placement.ts";
 import type { Transport } from "./transport.ts";
 
 export interface ClusterHealth {

@@ -3,11 +3,11 @@
 import { type Env, errorCode } from "@sampan/env";
 import { type Store, StoreState } from "../proto/metapb.ts";
 import type { Region } from "../proto/pdpb.ts";
-import { Backoffer } from "./backoffer.ts";
-import type { Cluster } from "./cluster.ts";
-import { KeyCommands } from "./key-commands.ts";
 import { KeySpace } from "./key-space.ts";
-import type { Placement } from "./placement.ts";
+import { Backoffer } from "./routing/backoffer.ts";
+import type { Cluster } from "./routing/cluster.ts";
+import { KeyCommands } from "./routing/key-commands.ts";
+import type { Placement } from "./routing/placement.ts";
 
 export interface ClusterStatus {
   readonly clusterId: bigint;

@@ -12,9 +12,7 @@ export {
 export { type ClientOptions, KvClient, openClient } from "./client.ts";
 export type { ClusterHealth, StoreHealth } from "./cluster-health.ts";
 export type { ClusterStatus } from "./cluster-status.ts";
-export type { ClusterStore } from "./contract/cluster-store.ts";
 export { createGrpcTransport, type TlsIdentity } from "./grpc-transport.ts";
-export type { KeyChange, KeyHistory, KeyLock, KeyVersion } from "./key-history.ts";
 export type { Bytes, KeyRange } from "./keys.ts";
 export type {
   /** @deprecated Use `PdClient`. */
@@ -35,10 +33,12 @@ export type {
   Swap,
   SwapOutcome,
   WriteOptions,
-} from "./raw-client.ts";
-export type { CallerOptions } from "./raw-requests.ts";
+} from "./raw/raw-client.ts";
+export type { CallerOptions } from "./raw/raw-requests.ts";
 export type { RegionClient, RegionInfo } from "./region-client.ts";
-export type { ReplicaRead } from "./replica-selector.ts";
-export type { KvTransaction, ScanOptions, TransactionOptions } from "./transaction.ts";
-export { TransactionError, type TransactionErrorCode } from "./transaction-error.ts";
+export type { ReplicaRead } from "./routing/replica-selector.ts";
 export type { CallOptions, Client, RpcConnection, Transport } from "./transport.ts";
+export type { KeyChange, KeyHistory, KeyLock, KeyVersion } from "./txn/key-history.ts";
+export type { KvTransaction, ScanOptions, TransactionOptions } from "./txn/transaction.ts";
+export { TransactionError, type TransactionErrorCode } from "./txn/transaction-error.ts";
+export type { ClusterStore } from "./txn-store/cluster-store.ts";

@@ -1,8 +1,8 @@
 // A PD client for cluster components such as stores. It follows the current PD leader.
 
 import { type Env, IoError } from "@sampan/env";
-import { Backoffer } from "./backoffer.ts";
-import { type Leader, Placement } from "./placement.ts";
+import { Backoffer } from "./routing/backoffer.ts";
+import { type Leader, Placement } from "./routing/placement.ts";
 import type { Transport } from "./transport.ts";
 
 export interface PdClient {

@@ -2,9 +2,9 @@
 
 import type { Env } from "@sampan/env";
 import type { KeyMode } from "../core/index.ts";
-import { Backoffer } from "./backoffer.ts";
-import { forBatches, type KeyScope, walkRegions } from "./by-region.ts";
 import { type Bytes, bytesOf, type KeyRange, rangeOf } from "./keys.ts";
+import { Backoffer } from "./routing/backoffer.ts";
+import { forBatches, type KeyScope, walkRegions } from "./routing/by-region.ts";
 
 export interface RegionInfo {
   readonly id: bigint;

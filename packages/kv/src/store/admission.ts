@@ -10,8 +10,8 @@ import type { RegionError } from "../proto/errorpb.ts";
 import { APIVersion, type Context } from "../proto/kvrpcpb.ts";
 import type { Draft } from "../proto/message.ts";
 import { Latches } from "./latches.ts";
-import type { RegionChanges } from "./region-changes.ts";
-import type { KeyMode } from "./region-guard.ts";
+import type { RegionChanges } from "./regions/region-changes.ts";
+import type { KeyMode } from "./regions/region-guard.ts";
 import { putStoreRecord, type StoreRecord } from "./store-records.ts";
 import type { StoreRegions } from "./store-regions.ts";
 

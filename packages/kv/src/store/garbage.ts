@@ -8,7 +8,7 @@ import { type ApiVersion, dataRange, type Timestamp } from "../core/index.ts";
 import type { PlacementDriver } from "./placement.ts";
 import { removeExpired } from "./raw/expired-rows.ts";
 import type { RawRows } from "./raw/raw-rows.ts";
-import type { KeyMode } from "./region-guard.ts";
+import type { KeyMode } from "./regions/region-guard.ts";
 import { collectVersions, type LocalRows } from "./transactional/collect-versions.ts";
 
 /** How often the store polls PD for the safe point. */

@@ -4,7 +4,7 @@
 import type { RegionError } from "../proto/errorpb.ts";
 import type { Context } from "../proto/kvrpcpb.ts";
 import type { Draft } from "../proto/message.ts";
-import type { RegionGuard } from "./region-guard.ts";
+import type { RegionGuard } from "./regions/region-guard.ts";
 
 /** Awaits `ready`. Returns null if the store led the region throughout, or else a region error. */
 export async function checkLeaderAfter(

@@ -13,8 +13,8 @@ import type { Draft } from "../proto/message.ts";
 import type { Tikv } from "../proto/tikvpb.ts";
 import type { Handlers } from "../rpc/handlers.ts";
 import type { Admission } from "./admission.ts";
-import type { RegionChanges } from "./region-changes.ts";
-import { regionToWire } from "./region-message.ts";
+import type { RegionChanges } from "./regions/region-changes.ts";
+import { regionToWire } from "./regions/region-message.ts";
 import type { StoreRegions } from "./store-regions.ts";
 
 export interface RangeCallDeps {

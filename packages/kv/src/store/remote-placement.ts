@@ -26,7 +26,7 @@ import {
 import type { Client } from "../rpc/client.ts";
 import { News } from "./news.ts";
 import type { ClusterPlacement } from "./placement.ts";
-import { regionFromWire, regionToWire } from "./region-message.ts";
+import { regionFromWire, regionToWire } from "./regions/region-message.ts";
 
 export interface StoreRegistration {
   readonly id: number;

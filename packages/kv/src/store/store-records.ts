@@ -25,8 +25,8 @@ import { createWriteBatch } from "../engine/write-batch.ts";
 import { string, uint64, type Values } from "../proto/field.ts";
 import { type Message, message } from "../proto/message.ts";
 import * as metapb from "../proto/metapb.ts";
-import type { KeyMode } from "./region-guard.ts";
-import { regionFromWire, regionToWire } from "./region-message.ts";
+import type { KeyMode } from "./regions/region-guard.ts";
+import { regionFromWire, regionToWire } from "./regions/region-message.ts";
 
 export interface StoreRecord {
   readonly id: StoreId;

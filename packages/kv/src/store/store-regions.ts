@@ -20,9 +20,9 @@ import {
 import type * as errorpb from "../proto/errorpb.ts";
 import type { Context } from "../proto/kvrpcpb.ts";
 import type { Draft } from "../proto/message.ts";
-import { RegionGrowth } from "./region-growth.ts";
-import type { KeyMode, KeyRange, RegionGuard } from "./region-guard.ts";
-import { regionErrorToWire, regionRequest } from "./region-message.ts";
+import { RegionGrowth } from "./regions/region-growth.ts";
+import type { KeyMode, KeyRange, RegionGuard } from "./regions/region-guard.ts";
+import { regionErrorToWire, regionRequest } from "./regions/region-message.ts";
 import { checkWriteLimits, type Growth, type WriteLimits } from "./write-limits.ts";
 
 export interface StoreRegionsOptions extends WriteLimits {

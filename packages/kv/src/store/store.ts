@@ -14,9 +14,9 @@ import type {
   Wait,
 } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
+import type { Envelope } from "../multiraft/message-form.ts";
 import { type Health, ServingStatus } from "../proto/health.ts";
 import type { Tikv } from "../proto/tikvpb.ts";
-import type { Envelope } from "../replication/message-form.ts";
 import type { Handlers } from "../rpc/handlers.ts";
 import { Admission } from "./admission.ts";
 import { createBatchCommands } from "./batch-commands.ts";
@@ -35,9 +35,9 @@ import {
   openStandaloneBackend,
   type RegionBackend,
   type ReplicatedDeps,
-} from "./region-backend.ts";
-import { RegionChanges } from "./region-changes.ts";
-import { splitRegions } from "./region-splitter.ts";
+} from "./regions/region-backend.ts";
+import { RegionChanges } from "./regions/region-changes.ts";
+import { splitRegions } from "./regions/region-splitter.ts";
 import type { WaitRequest } from "./replicas/cluster-waits.ts";
 import { claimCluster, firstBatch, readStoreRecord, type StoreRecord } from "./store-records.ts";
 import { StoreRegions } from "./store-regions.ts";
@@ -50,11 +50,11 @@ import { unaryCalls } from "./unary-calls.ts";
 import { writeBytesMaxDefault } from "./write-limits.ts";
 
 export type { ApiVersion, SplitLimits } from "../core/index.ts";
-export type { LogLimits } from "../replication/long-logs.ts";
-export type { Envelope } from "../replication/message-form.ts";
-export { replicationHandlers, StoreLinks } from "../replication/store-links.ts";
+export type { LogLimits } from "../multiraft/long-logs.ts";
+export type { Envelope } from "../multiraft/message-form.ts";
+export { replicationHandlers, StoreLinks } from "../multiraft/store-links.ts";
 export type { ClusterPlacement, PlacementDriver } from "./placement.ts";
-export { initReplicatedStore } from "./region-backend.ts";
+export { initReplicatedStore } from "./regions/region-backend.ts";
 export { connectPlacement, type RemotePlacement } from "./remote-placement.ts";
 export type { WaitRequest } from "./replicas/cluster-waits.ts";
 export { readClusterOfStore, readRegions } from "./store-records.ts";
@@ -263,7 +263,7 @@ async function beginStore(
 export {
   /** @deprecated Use `initReplicatedStore`. */
   initReplicatedStore as beginTogether,
-} from "./region-backend.ts";
+} from "./regions/region-backend.ts";
 export type {
   /** @deprecated Use `WaitRequest`. */
   WaitRequest as WaitQuestion,

@@ -4,7 +4,7 @@ import type { Clock, Env, Random } from "@sampan/env";
 import type { Faults } from "./faults.ts";
 
 /**
- * The drift that leases must tolerate (kv/replication/groups.ts), about 1,000 times a real clock's.
+ * The drift that leases must tolerate (kv/multiraft/groups.ts), about 1,000 times a real clock's.
  */
 const driftMax = 0.05;
 const machinesPerDrift = 3;

@@ -61,7 +61,7 @@ export function envWithout(without: Check | null, env: Env): Env {
   return { ...env, clock: { ...clock, monotonic } };
 }
 
-/** Matches the key of a peer's term and vote (kv/replication/group-records.ts). */
+/** Matches the key of a peer's term and vote (kv/multiraft/group-records.ts). */
 function isHardState(key: Uint8Array): boolean {
   return key.length === 11 && key[0] === 0x01 && key[1] === 0x02 && key[10] === 0x02;
 }

@@ -2,8 +2,8 @@
 
 import { errorMessage } from "@sampan/env";
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
+import { FailingNode } from "../../multiraft/testing/failing-node.ts";
 import { hasMemberIdentity, memberRoutes, PdMember } from "../../pd/members/index.ts";
-import { FailingNode } from "../../replication/testing/failing-node.ts";
 import type { Route } from "../../rpc/routes.ts";
 import type { Transport } from "../transport.ts";
 import { createHandlerTransport } from "./handler-transport.ts";

@@ -4,13 +4,13 @@
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
 import type { Region, StoreId } from "../../core/index.ts";
 import { createMemoryEngine } from "../../engine/memory.ts";
+import type { Envelope } from "../../multiraft/message-form.ts";
+import { FailingNetwork, FailingNode } from "../../multiraft/testing/failing-node.ts";
 import { createPlacementDriver, type LocalPlacementDriver } from "../../pd/pd.ts";
 import { Health } from "../../proto/health.ts";
 import { Keyspace } from "../../proto/keyspacepb.ts";
 import { PD } from "../../proto/pdpb.ts";
 import { Tikv } from "../../proto/tikvpb.ts";
-import type { Envelope } from "../../replication/message-form.ts";
-import { FailingNetwork, FailingNode } from "../../replication/testing/failing-node.ts";
 import { type Route, routes } from "../../rpc/routes.ts";
 import {
   createStore,

@@ -1,5 +1,6 @@
 // The gRPC routes of a PD member, leader or not.
 
+import { replicationHandlers } from "../../multiraft/store-links.ts";
 import { Driver } from "../../proto/driverpb.ts";
 import { Cluster, KV } from "../../proto/etcdserverpb.ts";
 import { Health, ServingStatus } from "../../proto/health.ts";
@@ -7,7 +8,6 @@ import { Keyspace } from "../../proto/keyspacepb.ts";
 import { PD } from "../../proto/pdpb.ts";
 import { Replication } from "../../proto/replicationpb.ts";
 import type { Service } from "../../proto/service.ts";
-import { replicationHandlers } from "../../replication/store-links.ts";
 import type { Handlers } from "../../rpc/handlers.ts";
 import { type Route, routes } from "../../rpc/routes.ts";
 import { memberHandlers as etcdMemberHandlers } from "../etcd-handlers.ts";

@@ -7,8 +7,8 @@ import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { Term } from "@sampan/raft";
 import type { Engine } from "../../engine/engine.ts";
 import { withWrites } from "../../engine/with-writes.ts";
-import type { Group } from "../../replication/group.ts";
-import type { Groups } from "../../replication/groups.ts";
+import type { Group } from "../../multiraft/group.ts";
+import type { Groups } from "../../multiraft/groups.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
 import {
   createPlacementDriver,

@@ -3,7 +3,7 @@
 import type { IoError } from "@sampan/env";
 import type { Engine, EngineSnapshot, WriteBatch } from "../../engine/engine.ts";
 import { decodeWriteBatch } from "../../engine/write-batch.ts";
-import type { GroupRange, StateMachine } from "../../replication/state-machine.ts";
+import type { GroupRange, StateMachine } from "../../multiraft/state-machine.ts";
 import { recordBounds } from "../records.ts";
 import { decodeMember, type MemberRecord, memberIdOf, readMembers } from "./member-records.ts";
 

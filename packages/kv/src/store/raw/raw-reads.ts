@@ -9,7 +9,7 @@ import type {
 } from "../../proto/kvrpcpb.ts";
 import type { Draft } from "../../proto/message.ts";
 import type { Commands } from "../commands.ts";
-import type { KeyRange } from "../region-guard.ts";
+import type { KeyRange } from "../regions/region-guard.ts";
 import type { RawRequests } from "./raw-requests.ts";
 import type { RawRows } from "./raw-rows.ts";
 import type { RawValue } from "./raw-value.ts";

@@ -5,7 +5,7 @@ import type { ApiVersion } from "../../core/index.ts";
 import type { Family, Maybe, WriteBatch } from "../../engine/engine.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Admission, Rejected } from "../admission.ts";
-import type { KeyRange, RegionGuard } from "../region-guard.ts";
+import type { KeyRange, RegionGuard } from "../regions/region-guard.ts";
 
 /** In API V2, clients prefix every raw key with `r`, which separates it from transactional keys. */
 const rawSpace: KeyRange = { start: Buffer.from("r"), end: Buffer.from("s") };

@@ -9,7 +9,7 @@ import {
   keyCoding,
 } from "../../core/index.ts";
 import type { Engine, Family, Maybe, WriteBatch } from "../../engine/engine.ts";
-import type { KeyRange } from "../region-guard.ts";
+import type { KeyRange } from "../regions/region-guard.ts";
 import { decodeRawValue, encodeRawValue, expiryMax, type RawValue } from "./raw-value.ts";
 
 const prefix = 0x7a;

@@ -4,7 +4,7 @@
 import { peerOnStore, type Region, type StoreId } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
-import { appliedKey, putNewGroup } from "../../replication/group-records.ts";
+import { appliedKey, putNewGroup } from "../../multiraft/group-records.ts";
 import type { ClusterPlacement } from "../placement.ts";
 import { deleteRegion, readRegions } from "../store-records.ts";
 import { membersOf } from "./raft-members.ts";

@@ -11,7 +11,7 @@ import type { StoreId } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { withWrites } from "../../engine/with-writes.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
-import { isMarkedStale } from "../../replication/stale-log.ts";
+import { isMarkedStale } from "../../multiraft/stale-log.ts";
 import type { ClusterPlacement } from "../placement.ts";
 import type { Replicas } from "./replicas.ts";
 

@@ -13,7 +13,7 @@ import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Draft } from "../../proto/message.ts";
 import type { Call } from "../../rpc/handlers.ts";
-import { regionErrorToWire } from "../region-message.ts";
+import { regionErrorToWire } from "../regions/region-message.ts";
 import type { FollowerRead } from "./follower-reads.ts";
 import type { Replicas } from "./replicas.ts";
 

@@ -6,9 +6,9 @@
 import { type Env, IoError } from "@sampan/env";
 import { type Index, type Message, newMessage } from "@sampan/raft";
 import { checkKey, encodeRegionKey, type Key, type Region } from "../../core/index.ts";
+import type { Group } from "../../multiraft/group.ts";
+import type { Envelope } from "../../multiraft/message-form.ts";
 import type { ReadScope } from "../../proto/replicationpb.ts";
-import type { Group } from "../../replication/group.ts";
-import type { Envelope } from "../../replication/message-form.ts";
 import type { ReadTimes } from "../transactional/read-times.ts";
 import type { Leadership } from "./leadership.ts";
 import type { Replicas, ReplicasDeps } from "./replicas.ts";

@@ -4,7 +4,7 @@ import { IoError } from "@sampan/env";
 import type { Region } from "../../core/index.ts";
 import type { WriteBatch } from "../../engine/engine.ts";
 import { RegionEntry } from "../../proto/replicationpb.ts";
-import { regionToWire } from "../region-message.ts";
+import { regionToWire } from "../regions/region-message.ts";
 
 /**
  * Encodes a write. `region` is the version of the region that the proposer checked its keys

@@ -21,11 +21,11 @@ import {
   type StoreId,
 } from "../../core/index.ts";
 import type { Engine, WriteBatch } from "../../engine/engine.ts";
-import type { Group } from "../../replication/group.ts";
-import { putNewGroup } from "../../replication/group-records.ts";
-import { Groups, type ReplicationOptions } from "../../replication/groups.ts";
-import type { Envelope } from "../../replication/message-form.ts";
-import { deleteRows } from "../../replication/state-machine.ts";
+import type { Group } from "../../multiraft/group.ts";
+import { putNewGroup } from "../../multiraft/group-records.ts";
+import { Groups, type ReplicationOptions } from "../../multiraft/groups.ts";
+import type { Envelope } from "../../multiraft/message-form.ts";
+import { deleteRows } from "../../multiraft/state-machine.ts";
 import {
   decodeRegion,
   deleteRegion,

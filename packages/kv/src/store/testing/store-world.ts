@@ -9,7 +9,7 @@ import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Draft, Message } from "../../proto/message.ts";
 import { Tikv } from "../../proto/tikvpb.ts";
 import type { Call } from "../../rpc/handlers.ts";
-import { regionToWire } from "../region-message.ts";
+import { regionToWire } from "../regions/region-message.ts";
 import { type ApiVersion, createStore, type SplitLimits, type Store } from "../store.ts";
 
 type Methods = (typeof Tikv)["methods"];

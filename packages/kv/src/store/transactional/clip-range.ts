@@ -1,7 +1,7 @@
 // Clips a client's key range to a region.
 
 import type { Key } from "../../core/index.ts";
-import type { KeyRange } from "../region-guard.ts";
+import type { KeyRange } from "../regions/region-guard.ts";
 
 /** An empty bound is unbounded. Returns null if the range and the region do not overlap. */
 export function clipRange(region: KeyRange, [from, to]: readonly [Key, Key]): KeyRange | null {

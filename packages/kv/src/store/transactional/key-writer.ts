@@ -17,7 +17,7 @@ import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Draft } from "../../proto/message.ts";
 import { Latches } from "../latches.ts";
 import type { PlacementDriver } from "../placement.ts";
-import type { RegionGuard } from "../region-guard.ts";
+import type { RegionGuard } from "../regions/region-guard.ts";
 import type { LocalRows } from "./collect-versions.ts";
 import type { HeldLocks } from "./held-locks.ts";
 import type { KnownRecords } from "./known-records.ts";

@@ -23,7 +23,7 @@ import {
 } from "../../proto/kvrpcpb.ts";
 import type { Draft } from "../../proto/message.ts";
 import type { Admission } from "../admission.ts";
-import type { RegionGuard } from "../region-guard.ts";
+import type { RegionGuard } from "../regions/region-guard.ts";
 import { lockTypes } from "./key-errors.ts";
 import { malformed } from "./read-view.ts";
 import { readLock } from "./record-reader.ts";

@@ -15,13 +15,13 @@ import {
   splitRegion,
 } from "../../../core/index.ts";
 import { createWriteBatch } from "../../../engine/write-batch.ts";
-import type { Envelope } from "../../../replication/message-form.ts";
+import type { Envelope } from "../../../multiraft/message-form.ts";
 import {
   FailingNetwork,
   FailingNode,
   isDone,
   keysOf,
-} from "../../../replication/testing/failing-node.ts";
+} from "../../../multiraft/testing/failing-node.ts";
 import { leaveRemoved } from "../leave-removed.ts";
 import { putFirstRegion, Replicas } from "../replicas.ts";
 

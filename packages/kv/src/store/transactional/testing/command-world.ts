@@ -19,7 +19,7 @@ import { Assertion, Op } from "../../../proto/kvrpcpb.ts";
 import { CommandRequest } from "../../../proto/tikvpb.ts";
 import type { CommandName } from "../../commands.ts";
 import type { PlacementDriver } from "../../placement.ts";
-import type { RegionGuard } from "../../region-guard.ts";
+import type { RegionGuard } from "../../regions/region-guard.ts";
 import { putCommitBound } from "../../store-records.ts";
 import { KeyWriter, type TransactionalDeps } from "../key-writer.ts";
 import { KnownRecords } from "../known-records.ts";

@@ -1,0 +1,35 @@
+// A connection cache with one connection per address.
+
+import type { RpcConnection, Transport } from "../transport.ts";
+
+export class Connections {
+  readonly #transport: Transport;
+  readonly #open = new Map<string, RpcConnection>();
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+  }
+
+  to(address: string): RpcConnection {
+    const known = this.#open.get(address);
+    if (known !== undefined) return known;
+    const connection = this.#transport.connect(address);
+    this.#open.set(address, connection);
+    return connection;
+  }
+
+  /** Closes a connection, so that the next call reconnects without waiting for its backoff. */
+  drop(address: string): void {
+    this.#open.get(address)?.close();
+    this.#open.delete(address);
+  }
+
+  /** Returns true if a connection to the address is being attempted. */
+  isConnecting(address: string): boolean {
+    return this.#open.get(address)?.isConnecting?.() === true;
+  }
+
+  close(): void {
+    for (const address of this.#open.keys()) this.drop(address);
+  }
+}

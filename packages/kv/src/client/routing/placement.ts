@@ -1,0 +1,194 @@
+// Finds the PD leader through any member, and finds it again whenever it is lost.
+
+import { setMaxListeners } from "node:events";
+import { type Env, errorMessage, IoError } from "@sampan/env";
+import { Keyspace } from "../../proto/keyspacepb.ts";
+import type { HeaderError } from "../../proto/pdpb/header.ts";
+import { ErrorType } from "../../proto/pdpb/header.ts";
+import { PD } from "../../proto/pdpb.ts";
+import { withTimeLimit } from "../../rpc/time-limit.ts";
+import { type Client, statusOf, type Transport, unimplemented } from "../transport.ts";
+import type { Backoffer } from "./backoffer.ts";
+import { Connections } from "./connections.ts";
+
+export interface Leader {
+  readonly address: string;
+  readonly pd: Client<typeof PD.methods>;
+  readonly keyspaces: Client<typeof Keyspace.methods>;
+  /** The header to send with every request. */
+  readonly header: { readonly clusterId: bigint };
+  /** Aborted when a call to this leader fails. Its streams may then hang and should be closed. */
+  readonly lost: AbortSignal;
+}
+
+interface Reply {
+  readonly header: { readonly error: HeaderError | null } | null;
+}
+
+/** The call timeout, longer than any response of a healthy PD takes. */
+const callMsMax = 3_000;
+const membersMsMax = 60_000;
+/** gRPC's FAILED_PRECONDITION: the request was meant for another cluster. */
+const failedPrecondition = 9;
+
+export class Placement {
+  readonly #env: Env;
+  readonly #connections: Connections;
+  readonly #endpoints: readonly string[];
+  /** The member addresses from the last GetMembers response. */
+  #members: readonly string[] = [];
+  /** The monotonic time of the last GetMembers call. */
+  #askedMs = 0;
+  #clusterId: bigint | null = null;
+  #leader: Promise<Leader> | null = null;
+  readonly #enders = new WeakMap<Leader, AbortController>();
+
+  constructor(env: Env, transport: Transport, endpoints: readonly string[]) {
+    this.#env = env;
+    this.#connections = new Connections(transport);
+    this.#endpoints = endpoints.map(addressOf);
+  }
+
+  /**
+   * Calls the leader, retrying until the deadline. An error in the response header becomes the
+   * `IoError` `refused`. An unimplemented method fails with the transport's error.
+   */
+  async ask<Response extends Reply>(
+    backoffer: Backoffer,
+    call: (leader: Leader, signal: AbortSignal) => Promise<Response>,
+  ): Promise<Response> {
+    for (;;) {
+      const answer = await this.reach(backoffer, call);
+      const error = answer.header?.error ?? null;
+      if (error === null || error.type === ErrorType.ok) return answer;
+      if (error.type !== ErrorType.notBootstrapped) throw new IoError("refused", error.message);
+      await backoffer.backoff("the cluster has no store yet");
+    }
+  }
+
+  /** Like `ask`, but does not check the response header. */
+  async reach<Response>(
+    backoffer: Backoffer,
+    call: (leader: Leader, signal: AbortSignal) => Promise<Response>,
+  ): Promise<Response> {
+    for (;;) {
+      const leader = await this.leader(backoffer);
+      try {
+        const limit = { ms: callMsMax, outer: backoffer.signal };
+        return await withTimeLimit(this.#env.clock, limit, (signal) => call(leader, signal));
+      } catch (error) {
+        if (error instanceof IoError || statusOf(error) === unimplemented) throw error;
+        if (statusOf(error) === failedPrecondition) throw otherCluster(errorMessage(error));
+        this.lose(leader);
+        await backoffer.backoff("the placement driver cannot be reached", { cause: error });
+      }
+    }
+  }
+
+  async leader(backoffer: Backoffer): Promise<Leader> {
+    for (;;) {
+      const finding = this.#leader ?? this.#find();
+      this.#leader = finding;
+      try {
+        const leader = await finding;
+        this.#refresh(leader);
+        return leader;
+      } catch (error) {
+        if (this.#leader === finding) this.#leader = null;
+        if (error instanceof IoError) throw error;
+        await backoffer.backoff("the placement driver cannot be reached", { cause: error });
+      }
+    }
+  }
+
+  /**
+   * Refreshes the member list periodically, because all known members may be replaced over time.
+   */
+  #refresh({ address }: Leader): void {
+    const now = this.#env.clock.monotonic();
+    if (now - this.#askedMs < membersMsMax) return;
+    this.#askedMs = now;
+    this.#askMember(address).catch(() => undefined);
+  }
+
+  /** Reports that the leader did not respond, so that the next call looks it up again. */
+  lose(leader: Leader): void {
+    const ender = this.#enders.get(leader);
+    if (ender === undefined || ender.signal.aborted) return;
+    ender.abort();
+    this.#connections.drop(leader.address);
+    this.#leader = null;
+  }
+
+  close(): void {
+    this.#connections.close();
+  }
+
+  async #find(): Promise<Leader> {
+    const failures: unknown[] = [];
+    for (const address of new Set([...this.#members, ...this.#endpoints])) {
+      try {
+        const leader = await this.#askMember(address);
+        if (leader !== null) return leader;
+      } catch (error) {
+        if (error instanceof IoError) throw error;
+        this.#connections.drop(address);
+        failures.push(`${address}: ${describeFailure(error)}`);
+      }
+    }
+    throw new Error(
+      failures.length === 0 ? "the placement driver has no leader" : failures.join("; "),
+    );
+  }
+
+  /** Returns null if the member reports no leader. */
+  async #askMember(address: string): Promise<Leader | null> {
+    const { pd } = this.#clientsOf(address);
+    const limit = { ms: callMsMax, outer: undefined };
+    const answer = await withTimeLimit(this.#env.clock, limit, (signal) =>
+      pd.GetMembers({}, { signal }),
+    );
+    const clusterId = answer.header?.clusterId ?? 0n;
+    const url = answer.leader?.clientUrls[0];
+    if (url === undefined || clusterId === 0n) return null;
+    this.#clusterId ??= clusterId;
+    if (this.#clusterId !== clusterId) {
+      throw otherCluster(`${address} belongs to cluster ${clusterId}, not ${this.#clusterId}`);
+    }
+    this.#askedMs = this.#env.clock.monotonic();
+    this.#members = answer.members.flatMap(({ clientUrls }) => clientUrls.map(addressOf));
+    const ender = new AbortController();
+    // Every call in flight listens to this signal.
+    setMaxListeners(0, ender.signal);
+    const scope = { address: addressOf(url), header: { clusterId }, lost: ender.signal };
+    const leader = { ...scope, ...this.#clientsOf(scope.address) };
+    this.#enders.set(leader, ender);
+    return leader;
+  }
+
+  #clientsOf(address: string): Pick<Leader, "pd" | "keyspaces"> {
+    const connection = this.#connections.to(address);
+    return { pd: connection.client(PD), keyspaces: connection.client(Keyspace) };
+  }
+}
+
+/** Explains a failure. The most common mistake is the wrong port on the right host. */
+function describeFailure(error: unknown): string {
+  const message = errorMessage(error);
+  if (statusOf(error) === unimplemented) return "this is not a placement driver; it may be a store";
+  // The HTTP/2 client's error for an HTTP/1 response.
+  if (message.startsWith("Protocol error")) return "the server at this address does not speak gRPC";
+  return message;
+}
+
+/** Strips the scheme from a member's URL. The transport decides whether to use TLS. */
+export function addressOf(url: string): string {
+  return url.replace(/^https?:\/\//, "").replace(/\/$/, "");
+}
+
+function otherCluster(message: string): IoError {
+  return new IoError(
+    "cluster-mismatch",
+    `cluster ID mismatch: the cluster was recreated, or this is a different cluster: ${message}`,
+  );
+}

@@ -1,0 +1,245 @@
+// A transaction's pessimistic locks, taken before its writes are known. Other transactions queue
+// for the keys. Heartbeats extend the TTL of the primary lock.
+
+import type { Env, Timer } from "@sampan/env";
+import type { Timestamp } from "../../core/index.ts";
+import { type KeyError, Op, PessimisticLockWakeUpMode as WakeUpMode } from "../../proto/kvrpcpb.ts";
+import { nameOf } from "../keys.ts";
+import { Backoffer } from "../routing/backoffer.ts";
+import { forBatches, type RegionBatch } from "../routing/by-region.ts";
+import type { ResponseOf } from "../routing/commands.ts";
+import type { CommitDeps } from "./commit-plan.ts";
+import { failureOf, locksOf } from "./key-errors.ts";
+
+/** Without a heartbeat for this long, the locks expire. */
+const ttlMs = 6_000;
+const heartbeatMs = 2_000;
+/** How long the store waits for a lock. After that the client checks the holder and retries. */
+const waitMs = 1_000;
+const releaseMsMax = 2_000;
+const limits = {
+  countMax: 256,
+  bytesMax: 128 * 1024,
+  keyOf: (key: Uint8Array) => key,
+  bytesOf: ({ length }: Uint8Array) => length,
+};
+
+export interface LockOptions {
+  /**
+   * A commit after this timestamp is a conflict. If null, locks the latest version without
+   * conflict.
+   */
+  readonly readTs: Timestamp | null;
+  /**
+   * How long to wait for other transactions' locks. The default is until the backoffer's deadline.
+   */
+  readonly waitMsMax?: number;
+}
+
+export class PessimisticLocks {
+  readonly #env: Env;
+  readonly #deps: CommitDeps;
+  readonly #startTs: Timestamp;
+  readonly #startedMs: number;
+  readonly #livesMs: number;
+  /** Keys for which a lock was requested, and which may therefore be locked. */
+  readonly #asked = new Map<string, Uint8Array>();
+  readonly #held = new Set<string>();
+  /** The key that records the transaction's status, or null if no lock is held. */
+  #primary: Uint8Array | null = null;
+  #forUpdateTs: Timestamp;
+  #heartbeat: Timer | null = null;
+
+  /**
+   * After `livesMs` the heartbeats stop and the locks expire, even if the transaction is running.
+   */
+  constructor(
+    env: Env,
+    deps: CommitDeps,
+    { startTs, livesMs }: { readonly startTs: Timestamp; readonly livesMs: number },
+  ) {
+    this.#env = env;
+    this.#deps = deps;
+    this.#startTs = startTs;
+    this.#forUpdateTs = startTs;
+    this.#livesMs = livesMs;
+    this.#startedMs = env.clock.monotonic();
+  }
+
+  get primary(): Uint8Array | null {
+    return this.#primary;
+  }
+
+  /** The highest for_update_ts of the locks. */
+  get forUpdateTs(): Timestamp {
+    return this.#forUpdateTs;
+  }
+
+  has(key: Uint8Array): boolean {
+    return this.#held.has(nameOf(key));
+  }
+
+  /**
+   * Locks the keys and returns their latest values by `nameOf(key)`, omitting missing ones. Fails
+   * with a `TransactionError`: `deadlock`; `locked` if others hold the keys for too long;
+   * `conflict` if a key was written after `readTs`.
+   */
+  async take(
+    keys: readonly Uint8Array[],
+    options: LockOptions,
+    backoffer: Backoffer,
+  ): Promise<Map<string, Buffer>> {
+    const values = new Map<string, Buffer>();
+    if (options.readTs === null) this.#raise(await this.#deps.timestamps.next());
+    else this.#raise(options.readTs);
+    for (const key of keys) this.#asked.set(nameOf(key), key);
+    const takeAll = async (items: readonly Uint8Array[]) => {
+      const wanted = { ...limits, items };
+      await forBatches(this.#deps.commands.scope, wanted, backoffer, async (batch) => {
+        const answer = await this.#takeBatch(batch, options, backoffer);
+        if (answer === null) return null;
+        this.#heartbeat ??= this.#scheduleHeartbeat();
+        for (const key of batch.items) this.#held.add(nameOf(key));
+        for (const { lockedWithConflictTs } of answer.results) this.#raise(lockedWithConflictTs);
+        for (const [name, value] of valuesOf(batch.items, answer)) values.set(name, value);
+        return true;
+      });
+    };
+    await takeAll(await this.#lockPrimaryFirst(keys, takeAll));
+    return values;
+  }
+
+  /** Releases the locks. Never fails: if the stores are unreachable, the locks expire. */
+  async release(): Promise<void> {
+    this.stop();
+    if (this.#asked.size === 0) return;
+    const value = { startVersion: this.#startTs, forUpdateTs: this.#forUpdateTs };
+    const command = {
+      items: [...this.#asked.values()],
+      requestOf: (keys: readonly Uint8Array[]) => ({ ...value, keys }),
+    };
+    const backoffer = new Backoffer(this.#env, { forMs: releaseMsMax });
+    await this.#deps.commands
+      .sendAll("pessimisticRollback", command, backoffer)
+      .catch(() => undefined);
+  }
+
+  /** Stops the heartbeats after a commit or rollback. */
+  stop(): void {
+    this.#heartbeat?.cancel();
+  }
+
+  /**
+   * Locks the primary before the keys that refer to it. Returns the keys that remain to be locked.
+   */
+  async #lockPrimaryFirst(
+    keys: readonly Uint8Array[],
+    take: (keys: readonly Uint8Array[]) => Promise<void>,
+  ): Promise<readonly Uint8Array[]> {
+    const [first, ...others] = keys;
+    if (this.#primary !== null || first === undefined) return keys;
+    this.#primary = first;
+    try {
+      await take([first]);
+    } catch (error) {
+      // The transaction may continue without this key, with another primary.
+      this.#primary = null;
+      throw error;
+    }
+    return others;
+  }
+
+  async #takeBatch(
+    { region, items }: RegionBatch<Uint8Array>,
+    { readTs, waitMsMax }: LockOptions,
+    backoffer: Backoffer,
+  ): Promise<ResponseOf<"pessimisticLock"> | null> {
+    const { cluster, space } = this.#deps.commands.scope;
+    const waitsUntilMs = this.#env.clock.monotonic() + (waitMsMax ?? Number.POSITIVE_INFINITY);
+    for (;;) {
+      const command = { type: "pessimisticLock", value: this.#request(items, readTs) } as const;
+      const askedMs = this.#env.clock.monotonic();
+      const answer = await cluster.command(space, region, command, backoffer);
+      if (answer === null) return null;
+      if (answer.errors.length === 0) return answer;
+      const locks = locksOf(answer.errors);
+      const nowMs = this.#env.clock.monotonic();
+      if (locks !== null) {
+        if (nowMs > waitsUntilMs) throw failureOf(answer.errors);
+        if (nowMs - askedMs < waitMs / 2) await this.#deps.locks.resolveForWrite(locks, backoffer);
+        else {
+          // The store already waited in its lock queue, so retry without a backoff.
+          await this.#deps.locks.clearDead(locks, backoffer);
+          await backoffer.backoff("the key is locked", { forMs: 0 });
+        }
+      } else if (readTs === null && answer.errors.every(isOvertaken)) {
+        this.#raise(await this.#deps.timestamps.next());
+      } else throw failureOf(answer.errors);
+    }
+  }
+
+  #request(keys: readonly Uint8Array[], readTs: Timestamp | null) {
+    // For a single key, force-lock mode grants the lock in queue order, even after a newer commit.
+    const isInLine = keys.length === 1 && readTs === null;
+    return {
+      mutations: keys.map((key) => ({ op: Op.pessimisticLock, key })),
+      primaryLock: this.#primary ?? undefined,
+      startVersion: this.#startTs,
+      forUpdateTs: readTs ?? this.#forUpdateTs,
+      lockTtl: this.#ttl(),
+      // A negative timeout means no waiting.
+      waitTimeout: readTs === null ? BigInt(waitMs) : -1n,
+      returnValues: readTs === null,
+      wakeUpMode: isInLine ? WakeUpMode.wakeUpModeForceLock : WakeUpMode.wakeUpModeNormal,
+    };
+  }
+
+  /** The TTL is measured from the transaction's start. */
+  #ttl(): bigint {
+    return BigInt(Math.ceil(this.#ageMs()) + ttlMs + waitMs);
+  }
+
+  #ageMs(): number {
+    return this.#env.clock.monotonic() - this.#startedMs;
+  }
+
+  #raise(forUpdateTs: Timestamp): void {
+    if (forUpdateTs > this.#forUpdateTs) this.#forUpdateTs = forUpdateTs;
+  }
+
+  #scheduleHeartbeat(): Timer {
+    return this.#env.clock.timer(heartbeatMs, () => {
+      if (this.#ageMs() > this.#livesMs) return;
+      this.#heartbeat = this.#scheduleHeartbeat();
+      void this.#sendHeartbeat().catch(() => undefined);
+    });
+  }
+
+  async #sendHeartbeat(): Promise<void> {
+    if (this.#primary === null) return;
+    const value = {
+      primaryLock: this.#primary,
+      startVersion: this.#startTs,
+      adviseLockTtl: this.#ttl(),
+    };
+    const backoffer = new Backoffer(this.#env, { forMs: heartbeatMs });
+    await this.#deps.commands.send(this.#primary, { type: "txnHeartBeat", value }, backoffer);
+  }
+}
+
+/** True if the key was written after for_update_ts. The lock can be retried with a newer one. */
+function isOvertaken({ conflict }: KeyError): boolean {
+  return conflict !== null;
+}
+
+function valuesOf(
+  keys: readonly Uint8Array[],
+  { values, notFounds, results }: ResponseOf<"pessimisticLock">,
+): [string, Buffer][] {
+  return keys.flatMap((key, index) => {
+    const result = results[index];
+    const value = result === undefined ? values[index] : result.value;
+    const isThere = result === undefined ? notFounds[index] === false : result.existence;
+    return isThere && value !== undefined ? [[nameOf(key), Buffer.from(value)]] : [];
+  });
+}

@@ -1,0 +1,211 @@
+// The two ways in which a store holds its regions: standalone, or replicated with Raft. The rest of
+// the store is the same for both.
+
+import { type Env, IoError } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
+import {
+  HeldRegions,
+  type Operator,
+  type Region,
+  type RegionId,
+  type StoreId,
+} from "../../core/index.ts";
+import type { Engine } from "../../engine/engine.ts";
+import { createWriteBatch } from "../../engine/write-batch.ts";
+import { type LogLimits, logLimitsDefault } from "../../multiraft/long-logs.ts";
+import type { Envelope } from "../../multiraft/message-form.ts";
+import type { RegionError } from "../../proto/errorpb.ts";
+import type { Draft } from "../../proto/message.ts";
+import type { ClusterPlacement, PlacementDriver } from "../placement.ts";
+import { beginCluster, beginGroups, hasGroups } from "../replicas/beginning.ts";
+import { untilCaughtUp } from "../replicas/catch-up.ts";
+import { ClusterWaits, type SendWaitRequest } from "../replicas/cluster-waits.ts";
+import { openGeneration } from "../replicas/disk-generation.ts";
+import { type FollowerRead, readAsFollower } from "../replicas/follower-reads.ts";
+import { Leadership, leadFirst } from "../replicas/leadership.ts";
+import { leaveRemoved } from "../replicas/leave-removed.ts";
+import { type LeaderTimes, ReadIndex } from "../replicas/read-index.ts";
+import { putFirstRegion, Replicas } from "../replicas/replicas.ts";
+import { createReplicatedEngine } from "../replicas/replicated-engine.ts";
+import { reportLeaders } from "../replicas/report-leaders.ts";
+import { StrandedRequests } from "../replicas/stranded-requests.ts";
+import {
+  putCommitBound,
+  putStoreRecord,
+  readRegions,
+  readStoreRecord,
+  regionsBatch,
+  type StoreRecord,
+} from "../store-records.ts";
+import type { LocalRows } from "../transactional/collect-versions.ts";
+
+export interface RegionBackend extends Pick<LocalRows, "ingested"> {
+  /** Cluster-wide deadlock detection. It is null in a standalone store, which has all the locks. */
+  readonly waits: ClusterWaits | null;
+  readonly isReplicated: boolean;
+  readonly held: HeldRegions;
+  /** Like `RegionGuard.watch`, by region ID. */
+  watch(id: RegionId): () => Draft<RegionError> | null;
+  /** The engine for commands. In a replicated store, its writes go through Raft. */
+  readonly engine: Engine;
+  /** Splits a region into `parts`, from core's `splitRegion`. Resolves once requests use them. */
+  divide(region: Region, parts: readonly Region[]): Promise<void>;
+  /** Applies a PD operator to a region that the store leads. It is null in a standalone store. */
+  readonly place: ((region: Region, operator: Operator) => Promise<void>) | null;
+  /**
+   * Returns a wrapper that lets handlers run only on the region's leader, or as follower reads.
+   * Must be called only once.
+   */
+  lead(times: LeaderTimes): <Handlers extends object>(handlers: Handlers) => Handlers;
+  hasFailed(): boolean;
+  /** See `Store.untilCaughtUp`. */
+  untilCaughtUp(signal: AbortSignal): Promise<void>;
+  /** Runs the background work until the signal is aborted. */
+  run(signal: AbortSignal): Promise<void>;
+  /** Handles a message from another store. */
+  receive(envelope: Envelope): void;
+  /** Reports that a message could not be sent. */
+  lost(envelope: Envelope): void;
+}
+
+const neverInterrupted = () => null;
+
+/** Loads the regions, which must cover the whole key space, and reports them to PD. */
+export async function openStandaloneBackend(
+  engine: Engine,
+  { placement, storeId }: { readonly placement: PlacementDriver; readonly storeId: StoreId },
+): Promise<RegionBackend> {
+  const regions = await readRegions(engine);
+  if (regions.length === 0) throw new IoError("corrupt", "the store has lost its regions");
+  const held = new HeldRegions();
+  held.put(regions);
+  if (await hasGroups(engine, held.all)) {
+    const way = "start it with --replicas or --pd, as before";
+    throw new IoError(
+      "replicated",
+      `cannot start standalone: the store has replicated regions; ${way}`,
+    );
+  }
+  if (!held.isWhole) throw new IoError("corrupt", "the store's regions do not cover all keys");
+  await placement.report(held.all, storeId);
+  return {
+    isReplicated: false,
+    held,
+    engine,
+    divide: async (_, parts) => {
+      await engine.write(regionsBatch(parts), { sync: true });
+      held.put(parts);
+    },
+    place: null,
+    waits: null,
+    watch: () => neverInterrupted,
+    lead: () => (handlers) => handlers,
+    hasFailed: () => false,
+    untilCaughtUp: async () => undefined,
+    run: async () => undefined,
+    receive: () => undefined,
+    lost: () => undefined,
+  };
+}
+
+/**
+ * Initializes a store with its ID. Each of the cluster's initial stores also gets the first region,
+ * of which it has a peer. Does nothing if the store is already initialized.
+ */
+export async function initReplicatedStore(
+  engine: Engine,
+  record: Pick<StoreRecord, "apiVersion" | "id">,
+  region: Region | null,
+): Promise<void> {
+  if ((await readStoreRecord(engine)) !== null) return;
+  const batch = createWriteBatch();
+  putStoreRecord(batch, { ...record, mode: null });
+  putCommitBound(batch, 0n);
+  if (region !== null) putFirstRegion(batch, region);
+  await engine.write(batch, { sync: true });
+}
+
+export interface ReplicatedDeps {
+  readonly engine: Engine;
+  /** A separate engine for the Raft logs. */
+  readonly logs: Engine;
+  /** The thresholds for compacting a region's Raft log. The default is 8 MiB. */
+  readonly logLimits?: LogLimits;
+  /** Sends a message, which may be delayed or lost. Must not throw. */
+  readonly send: (store: StoreId, envelope: Envelope) => void;
+  readonly ask: SendWaitRequest;
+  readonly placement: ClusterPlacement;
+}
+
+const beatMs = 2_000;
+const settings = { tickMs: 100, hibernateAfterMs: 3_000 };
+
+export async function openReplicatedBackend(
+  env: Env,
+  { ask, engine, logLimits = logLimitsDefault, logs, placement, send }: ReplicatedDeps,
+  storeId: StoreId,
+): Promise<RegionBackend> {
+  const generation = await openGeneration(env, { logs, placement, storeId });
+  await beginCluster(engine, placement, storeId);
+  await beginGroups(engine);
+  const parts = { data: engine, logs: generation.logs, send };
+  const replicas = await Replicas.open(env, parts, { ...settings, ...logLimits, storeId });
+  const leadership = new Leadership(replicas);
+  let reads: ReadIndex | null = null;
+  const detector = (): Promise<StoreId | null> => {
+    const region = replicas.held.byKey(Buffer.alloc(0));
+    const leader = region === null ? 0 : (replicas.group(region.id)?.node.status.leader ?? 0);
+    const peer = region?.peers.find(({ id }) => id === leader);
+    return peer === undefined ? placement.firstLeader() : Promise.resolve(peer.storeId);
+  };
+  const stranded = new StrandedRequests(replicas);
+  return {
+    waits: new ClusterWaits({ clock: env.clock, storeId, detector, ask }),
+    isReplicated: true,
+    ingested: () => replicas.ingested,
+    held: replicas.held,
+    engine: createReplicatedEngine(engine, replicas),
+    divide: (region, divided) => replicas.split(region, divided),
+    place: async (region, operator) => {
+      if (operator.type === "hand-over") replicas.handOver(region.id, operator.peer);
+      else await replicas.changePeers(region, operator);
+    },
+    watch: (id) => leadership.watch(id),
+    lead: ({ syncMaxTs, times }) => {
+      const readIndex = new ReadIndex(env, { leadership, syncMaxTs, replicas, send, times });
+      reads = readIndex;
+      const follow = (read: FollowerRead) => readAsFollower({ readIndex, replicas }, read);
+      return (handlers) => leadFirst(stranded.watch(handlers), { follow, leadership, syncMaxTs });
+    },
+    hasFailed: () => replicas.hasFailed,
+    untilCaughtUp: (signal) => untilCaughtUp(env, replicas, signal),
+    run: async (signal) => {
+      await Promise.all([
+        replicas.run(signal),
+        generation.run(replicas, signal),
+        stranded.run(env.clock, signal),
+        reportLeaders(env, { replicas, placement }, signal),
+        leaveRemoved(env, { replicas, placement }, signal),
+        beat(env, { placement, replicas }, signal),
+      ]);
+    },
+    receive: (envelope) => {
+      if (envelope.read === undefined) replicas.receive(envelope);
+      else reads?.receive(envelope, envelope.read);
+    },
+    lost: (envelope) => replicas.lost(envelope),
+  };
+}
+
+/** Sends store heartbeats to PD until the signal is aborted or the store's disk fails. */
+async function beat(
+  env: Env,
+  { placement, replicas }: { readonly placement: ClusterPlacement; readonly replicas: Replicas },
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted && !replicas.hasFailed) {
+    // The next heartbeat makes up for a lost one.
+    await placement.beat(replicas.storeId).catch(() => undefined);
+    await sleepUnlessAborted(env.clock, beatMs, signal);
+  }
+}

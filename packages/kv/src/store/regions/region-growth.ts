@@ -1,0 +1,69 @@
+// Approximate region sizes: the size at the last scan plus the writes since. Overwrites count
+// twice, so while the store is running an estimate is never too small.
+
+import type { RegionId } from "../../core/index.ts";
+
+export interface RegionSize {
+  readonly bytes: number;
+  readonly rows: number;
+}
+
+interface Growth {
+  /** The size at the last scan, or null if there has been none since the store started. */
+  counted: RegionSize | null;
+  bytes: number;
+  rows: number;
+}
+
+/**
+ * A region is rescanned only after writes of this fraction of a limit. Otherwise overwrites in a
+ * region just below the limit would trigger constant scans.
+ */
+const worthCounting = 1 / 8;
+
+export class RegionGrowth {
+  readonly #byId = new Map<RegionId, Growth>();
+
+  // hot path
+  add(id: RegionId, rows: number, bytes: number): void {
+    const growth = this.#byId.get(id);
+    if (growth === undefined) this.#byId.set(id, { counted: null, rows, bytes });
+    else {
+      growth.rows += rows;
+      growth.bytes += bytes;
+    }
+  }
+
+  /** Resets the growth. Writes during the scan may be counted twice. */
+  beginCount(id: RegionId): void {
+    this.#byId.set(id, { counted: null, rows: 0, bytes: 0 });
+  }
+
+  /** Records the scan's result. Null means that the scan failed, and the region stays due. */
+  endCount(id: RegionId, counted: RegionSize | null): void {
+    const growth = this.#byId.get(id);
+    if (growth === undefined) return;
+    if (counted === null) growth.rows = Number.POSITIVE_INFINITY;
+    else growth.counted = counted;
+  }
+
+  /** Returns the regions that may have reached a limit. */
+  due(limits: RegionSize): readonly RegionId[] {
+    return [...this.#byId].filter(([, growth]) => isDue(growth, limits)).map(([id]) => id);
+  }
+
+  forget(id: RegionId): void {
+    this.#byId.delete(id);
+  }
+}
+
+function isDue({ counted, bytes, rows }: Growth, limits: RegionSize): boolean {
+  const isFull = (limit: number, before: number | null, since: number): boolean => {
+    if (since < Math.max(1, Math.floor(limit * worthCounting))) return false;
+    return before === null || before + since >= limit;
+  };
+  return (
+    isFull(limits.rows, counted?.rows ?? null, rows) ||
+    isFull(limits.bytes, counted?.bytes ?? null, bytes)
+  );
+}

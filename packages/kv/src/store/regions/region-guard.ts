@@ -1,0 +1,44 @@
+// Checks that a request matches its region and that the region contains its keys. Every command
+// checks before it reads and again before it writes, because the region may have split in between.
+
+import type { RegionError } from "../../proto/errorpb.ts";
+import type { Context } from "../../proto/kvrpcpb.ts";
+import type { Draft } from "../../proto/message.ts";
+import type { Growth } from "../write-limits.ts";
+
+/** The kind of key, which decides how region boundaries are encoded (core/region/region-key.ts). */
+export type KeyMode = "raw" | "transactional";
+
+export interface RegionGuard {
+  /**
+   * Returns null if the request may proceed. Otherwise it returns the response's `regionError`, and
+   * the command must do nothing. `keys` are user keys, as the client sent them.
+   */
+  check(
+    context: Context | null,
+    mode: KeyMode,
+    keys: Iterable<Uint8Array>,
+  ): Draft<RegionError> | null;
+  /**
+   * Returns the region's key range, to which a scan clips its own. `from` is where the scan starts,
+   * in either direction. It must be inside the region, equal to its end key, or empty for its edge.
+   */
+  range(context: Context | null, mode: KeyMode, from: Uint8Array): Draft<RegionError> | KeyRange;
+  /**
+   * Must be called before a command reads the data that it decides on. The command calls the
+   * returned function after every wait and before it writes. That returns an error if another store
+   * may have written to the region meanwhile, and null otherwise.
+   */
+  watch(context: Context | null): () => Draft<RegionError> | null;
+  /**
+   * Must be called before a request writes, to track the region's size for the split check. If it
+   * returns an error, the write exceeds a limit or the disk is full, and nothing may be written.
+   */
+  grow(context: Context | null, growth: Growth): Draft<RegionError> | null;
+}
+
+/** A range of user keys. A null `end` is unbounded. */
+export interface KeyRange {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array | null;
+}
