@@ -14,10 +14,10 @@ const secretNouns = {
   storePassword: "database password",
   s3AccessKey: "S3 access key",
   s3SecretKey: "S3 secret key",
-  preheatToken: "preheat token",
   backupPassphrase: "backup passphrase",
   backupS3AccessKey: "S3 access key for backups",
   backupS3SecretKey: "S3 secret key for backups",
+  preheatToken: "preheat token",
 } as const;
 
 export type SecretName = keyof typeof secretNouns;
