@@ -46,7 +46,7 @@ test("a registry waits for its database, outlasts a crash of it, and never shows
 
   // The command finds the database in the directory, and takes the password from the environment.
   const reset = ["user", "reset-password", "admin", "--data", data];
-  match((await sampan(reset, {})).stderr, /requires a password/);
+  match((await sampan(reset, {})).stderr, /requires a password.*SAMPAN_STORE_PASSWORD/);
   match((await sampan(reset, { PGPASSWORD: password })).stdout, /admin has a new password/);
 });
 

@@ -19,8 +19,8 @@ export async function readPassword(settings: ConnectionSettings): Promise<string
   }
   throw new IoError(
     "denied",
-    `cannot connect to ${address}: the server requires a password for "${user}"; put it in the ` +
-      "URL, in PGPASSWORD or in the file that PGPASSFILE names",
+    `cannot connect to ${address}: the server requires a password for "${user}"; put it in ` +
+      "PGPASSWORD, in the file that PGPASSFILE names or, with --store, in SAMPAN_STORE_PASSWORD",
   );
 }
 
