@@ -61,6 +61,10 @@ export class Machine<Own extends Disk<Own>> {
     this.#engine.setDelay(delayMsMax);
   }
 
+  get name(): string {
+    return this.#parts.name ?? "machine";
+  }
+
   get lives(): number {
     return this.#lives;
   }
@@ -205,7 +209,7 @@ export class Machine<Own extends Disk<Own>> {
   #nextLife(): void {
     this.#isDiskBroken = false;
     this.#lives += 1;
-    this.#process = this.#world.process(`${this.#parts.name ?? "machine"}-${this.#lives}`);
+    this.#process = this.#world.process(`${this.name}-${this.#lives}`);
     this.#process.jumpWallClock(this.#wallOffsetMs);
   }
 

@@ -91,7 +91,7 @@ function oneWay(senders: readonly Host[], receivers: readonly Host[]): readonly 
   return senders.flatMap((from) => receivers.map((to): Direction => [from, to]));
 }
 
-function between(some: readonly Host[], others: readonly Host[]): readonly Direction[] {
+export function between(some: readonly Host[], others: readonly Host[]): readonly Direction[] {
   return [...oneWay(some, others), ...oneWay(others, some)];
 }
 

@@ -47,8 +47,8 @@ export class ClusterWire {
       const there = this.#network.link(host, other);
       const back = this.#network.link(other, host);
       return this.to(address).connect(env, {
-        thereMs: () => there.heldMs,
-        backMs: () => back.heldMs,
+        thereMs: () => there.delayMs,
+        backMs: () => back.delayMs,
       });
     };
     return { connect };

@@ -3,15 +3,23 @@
 import type { Clock, Env } from "@sampan/env";
 import type { Faults } from "../faults/faults.ts";
 import type { Block, Host, Outage } from "../faults/outages.ts";
+import { delayMsBetween, type Sites } from "./sites.ts";
 
 /** One direction between two hosts. */
 export class Link {
   readonly #clock: Clock;
+  readonly #distanceMs: number;
   #blockedUntilMs = 0;
   #dropsUntilMs = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, distanceMs: number) {
     this.#clock = clock;
+    this.#distanceMs = distanceMs;
+  }
+
+  /** The least time that a message takes if it is sent now and not lost. */
+  get delayMs(): number {
+    return this.heldMs + this.#distanceMs;
   }
 
   /** The time until the link passes traffic again. */
@@ -33,17 +41,20 @@ export class Link {
 export class Network {
   readonly #env: Env;
   readonly #faults: Faults;
+  readonly #sites: Sites | null;
   readonly #links = new Map<Host, Map<Host, Link>>();
 
-  constructor(env: Env, faults: Faults) {
+  constructor(env: Env, faults: Faults, sites: Sites | null = null) {
     this.#env = env;
     this.#faults = faults;
+    this.#sites = sites;
   }
 
   link(from: Host, to: Host): Link {
     const known = this.#links.get(from)?.get(to);
     if (known !== undefined) return known;
-    const link = new Link(this.#env.clock);
+    const distanceMs = this.#sites === null ? 0 : delayMsBetween(this.#sites, from, to);
+    const link = new Link(this.#env.clock, distanceMs);
     this.#links.set(from, new Map(this.#links.get(from)).set(to, link));
     return link;
   }

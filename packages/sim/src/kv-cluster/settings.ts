@@ -5,11 +5,14 @@ import type { LogLimits } from "@sampan/kv/store";
 import { drawNodeSettings, type NodeSettings } from "../kv-node/settings.ts";
 import { prefixOf } from "../kv-node/target.ts";
 import { drawLives } from "../lives.ts";
+import { drawSites, type Sites } from "./sites.ts";
 import type { LinkConditions } from "./store-links.ts";
 
 export interface ClusterSettings extends NodeSettings {
   readonly stores: number;
   readonly pdMembers: number;
+  /** Null if all machines are at one site and have no labels. */
+  readonly sites: Sites | null;
   readonly storeDownMs: number;
   readonly logLimits: LogLimits;
   readonly linkConditions: LinkConditions;
@@ -33,7 +36,8 @@ const churnKeys = {
 /** With these splits a push commits blob records, links and events in different regions. */
 const registryKeys = ["Sl", "So"];
 
-export function drawClusterSettings(env: Env): ClusterSettings {
+/** `layout` is a separate random stream for the sites. */
+export function drawClusterSettings(env: Env, layout: Random): ClusterSettings {
   const { random } = env;
   const lives = drawLives(env, random.int(seedsPerBusy) === 0 ? busyLives : usualLives);
   const node = drawNodeSettings(env, null, lives);
@@ -54,6 +58,7 @@ export function drawClusterSettings(env: Env): ClusterSettings {
       messagesPerEcho: sometimes(5, 100),
       snapshotsPerAbort: sometimes(2, 4),
     },
+    sites: layout.int(2) === 0 ? drawSites(layout) : null,
   };
 }
 

@@ -95,8 +95,8 @@ export class StoreLinks {
     const link = this.#parts.network.link(sender.host, receiver.host);
     if (link.drops || this.#isOneIn(messagesPerLoss)) return;
     const arrive = () => receiver.store.receive(envelope);
-    this.#later(receiver, link.heldMs, arrive);
-    if (this.#isOneIn(messagesPerEcho)) this.#later(receiver, link.heldMs, arrive);
+    this.#later(receiver, link.delayMs, arrive);
+    if (this.#isOneIn(messagesPerEcho)) this.#later(receiver, link.delayMs, arrive);
   }
 
   /**

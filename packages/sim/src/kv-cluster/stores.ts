@@ -25,6 +25,7 @@ import type { ClusterWire } from "./cluster-wire.ts";
 import { DualEngineDisk } from "./dual-engine-disk.ts";
 import type { PdMembers } from "./pd-members.ts";
 import { type ClusterSettings, replicas } from "./settings.ts";
+import { siteOf } from "./sites.ts";
 import type { StoreLinks } from "./store-links.ts";
 import { type Check, envWithout, partsWithout } from "./without.ts";
 
@@ -227,7 +228,9 @@ export class Stores {
       { engine: parts.data, placement, replication },
       splitLimits === null ? { apiVersion } : { apiVersion, splitLimits },
     );
-    await placement.register({ id, address: storeAddress(id), statusAddress: "", labels: [] });
+    const site = this.#settings.sites === null ? null : siteOf(hostOf(id));
+    const labels = site === null ? [] : [{ key: "zone", value: site }];
+    await placement.register({ id, address: storeAddress(id), statusAddress: "", labels });
     return { placement, store };
   }
 

@@ -12,6 +12,8 @@ import { planOutages } from "../faults/outages.ts";
 import { ClusterRegistry, readInstalled } from "../kv-cluster/cluster-registry.ts";
 import { ClusterWire } from "../kv-cluster/cluster-wire.ts";
 import { findDivergence } from "../kv-cluster/convergence.ts";
+import type { ClusterFeature } from "../kv-cluster/feature.ts";
+import { features } from "../kv-cluster/features.ts";
 import { Network } from "../kv-cluster/network.ts";
 import { PdMembers } from "../kv-cluster/pd-members.ts";
 import {
@@ -59,16 +61,19 @@ class ClusterRun {
   readonly #links: StoreLinks;
   readonly #pd: PdMembers;
   readonly #stores: Stores;
+  readonly #without: Check | null;
+  #features: readonly ClusterFeature[] = [];
   readonly #operations = new Count();
   readonly #problems: string[] = [];
 
   constructor(world: SimulatedWorld, faults: Faults, without: Check | null) {
-    const settings = drawClusterSettings(world.env);
+    const settings = drawClusterSettings(world.env, world.process("sites").env.random);
     const { pdMembers: count, lives, logLimits, storeDownMs } = settings;
     this.#world = world;
     this.#faults = faults;
     this.#settings = settings;
-    this.#network = new Network(world.env, faults);
+    this.#without = without;
+    this.#network = new Network(world.env, faults, settings.sites);
     this.#wire = new ClusterWire(world, this.#network, calm);
     const parts = { faults, network: this.#network, wire: this.#wire, problem: this.#problem };
     this.#links = new StoreLinks(world.env, parts);
@@ -92,7 +97,11 @@ class ClusterRun {
     const { lives, clientLifeMsMax: lifeMsMax, hasRegistry } = this.#settings;
     await this.#pd.start();
     await this.#stores.start();
-    const workloads = this.#createWorkloads();
+    this.#features = this.#createFeatures();
+    const workloads = [
+      ...this.#createWorkloads(),
+      ...this.#features.flatMap((feature) => feature.workloads ?? []),
+    ];
     const open = (env: Env) => this.#openAny(env);
     const parts = { world, workloads, operations: this.#operations, problem: this.#problem, open };
     const startMs = clock.monotonic();
@@ -110,18 +119,41 @@ class ClusterRun {
     this.#inject(lives.durationMs);
     registry?.injectFaults(lives.durationMs);
     const maintenance = this.#startMaintenance(client.target);
+    for (const feature of this.#features) feature.start?.(client, lives.durationMs);
     population.start();
     await clock.sleep(lives.durationMs);
 
     const stopped = Promise.all([maintenance.stop(), registry?.stopClients()]);
     await this.#calm();
+    await Promise.all(this.#features.map((feature) => feature.stop?.()));
     // Faults may have blocked the clients, so wait for a minimum number of operations.
     while (this.#operations.total < operationsMin) await clock.sleep(pollMs);
     await Promise.all([population.stop(), stopped]);
     const wrong: string[] = [];
     for (const workload of workloads) wrong.push(...(await workload.check(client)));
     wrong.push(...((await registry?.check()) ?? []));
-    return [...wrong, ...(await this.#converge(client.target))];
+    wrong.push(...(await this.#converge(client.target)));
+    if (wrong.length > 0) return wrong;
+    for (const feature of this.#features) wrong.push(...((await feature.check?.(client)) ?? []));
+    return wrong;
+  }
+
+  #createFeatures(): readonly ClusterFeature[] {
+    const cluster = {
+      world: this.#world,
+      settings: this.#settings,
+      network: this.#network,
+      wire: this.#wire,
+      pd: this.#pd,
+      stores: this.#stores,
+      faults: this.#faults,
+      operations: this.#operations,
+      without: this.#without,
+      problem: this.#problem,
+    };
+    return Object.entries(features).flatMap(([name, create]) => {
+      return create({ ...cluster, random: this.#world.process(name).env.random }) ?? [];
+    });
   }
 
   readonly #problem = (text: string): void => {
@@ -167,9 +199,13 @@ class ClusterRun {
     const endMs = clock.monotonic() + convergenceMsMax;
     const safePoint = await cluster.safePoint();
     for (;;) {
-      const evicted = await this.#stores.findEvictedLeaders();
-      const engines = await this.#stores.copyData();
-      const wrong = evicted ?? (await findDivergence({ engines, replicas, safePoint }));
+      let wrong = await this.#stores.findEvictedLeaders();
+      for (const feature of this.#features) wrong ??= (await feature.findDivergence?.()) ?? null;
+      wrong ??= await findDivergence({
+        engines: await this.#stores.copyData(),
+        replicas,
+        safePoint,
+      });
       if (wrong === null) return [];
       if (clock.monotonic() > endMs) return [`no convergence: ${wrong}`];
       await clock.sleep(pollMs);
