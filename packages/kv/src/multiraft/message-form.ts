@@ -25,6 +25,7 @@ const types: readonly MessageType[] = [
 ];
 const changeTypes = ["add-voter", "add-learner", "remove", "update"] as const;
 const transitions = ["auto", "implicit", "explicit"] as const;
+const noFeatures: readonly string[] = [];
 
 /** A Raft message addressed to another store. */
 export interface Envelope {
@@ -36,10 +37,13 @@ export interface Envelope {
   readonly rests?: boolean;
   /** Marks the request and response of a follower read, which the store handles instead of Raft. */
   readonly read?: wire.ReadScope;
+  /** The features that the sender supports. Only PD members send them. */
+  readonly features?: readonly string[];
 }
 
 export function messageToWire({
   about,
+  features = noFeatures,
   group,
   message,
   read,
@@ -60,6 +64,7 @@ export function messageToWire({
     rejectHint: BigInt(message.rejectHint),
     context: BigInt(message.context),
     about,
+    features,
     rests,
     read: read ?? null,
     entries: entries.map(entryToWire),
@@ -93,6 +98,7 @@ export function messageFromWire(message: wire.GroupMessage): Envelope | null {
       snapshot: snapshot === null ? null : snapshotFromWire(snapshot),
     },
   };
+  if (message.features.length > 0) return { ...envelope, features: message.features };
   return message.read === null ? envelope : { ...envelope, read: message.read };
 }
 

@@ -11,6 +11,8 @@ export interface PdMembers {
   readonly leader: MemberMessage | null;
   /** The names of members that have sent nothing recently. Accurate only at the leader. */
   readonly absent: ReadonlySet<string>;
+  /** The features that a member has advertised recently. Absent if PD is standalone. */
+  readonly featuresOf?: (memberId: bigint) => readonly string[];
 }
 
 /** The single member of a standalone PD. `clientUrls` may be filled in later. */

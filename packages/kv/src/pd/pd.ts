@@ -3,7 +3,15 @@
 // own engine. In a replicated PD (see members/), the leader runs it.
 
 import type { Env } from "@sampan/env";
-import type { Leading, Region, RegionId, StoreId, Timestamp } from "../core/index.ts";
+import {
+  type Feature,
+  type Leading,
+  type Region,
+  type RegionId,
+  type StoreId,
+  supportedFeatures,
+  type Timestamp,
+} from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Cluster, KV } from "../proto/etcdserverpb.ts";
 import { type Health, ServingStatus } from "../proto/health.ts";
@@ -14,6 +22,7 @@ import { openTimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import { clusterHandlers } from "./cluster-handlers.ts";
 import { openClusterId } from "./cluster-id.ts";
 import { keyValueHandlers, memberHandlers } from "./etcd-handlers.ts";
+import { Features, readEnabledFeatures } from "./features.ts";
 import { gcHandlers } from "./gc-handlers.ts";
 import { Headers } from "./header.ts";
 import { type HttpApiRequest, type HttpApiResponse, handleHttpApi } from "./http-api.ts";
@@ -60,6 +69,7 @@ export interface LocalPlacementDriver {
   addressOf(storeId: StoreId): Promise<string | null>;
   beat(storeId: StoreId, disk?: DiskUsage): Promise<void>;
   raiseGeneration(storeId: StoreId, generation: bigint): Promise<bigint>;
+  isEnabled(feature: Feature): boolean;
   /** Registers a store, so that clients can find it. */
   register(store: StoreAddress): Promise<void>;
   /** Connects a store, so that PD can send it operators and splits. */
@@ -97,6 +107,11 @@ export async function createPlacementDriver(
   const ids = await openIds(engine);
   const regions = await openRegions(engine);
   const stores = await openStores(engine);
+  const features = new Features(
+    env,
+    { engine, stores, members },
+    await readEnabledFeatures(engine),
+  );
   const safePoints = await openSafePoints(engine);
   const oracle = await openTimestampOracle(
     env,
@@ -143,17 +158,30 @@ export async function createPlacementDriver(
     beat: async (storeId, disk) => {
       scheduler.heard(storeId);
       if (disk !== undefined) stores.reportDisk(BigInt(storeId), disk);
+      await features.admit(BigInt(storeId), supportedFeatures);
     },
+    isEnabled: (feature) => features.isEnabled(feature),
     raiseGeneration: (storeId, generation) => stores.raiseGeneration(BigInt(storeId), generation),
     run: (signal) => scheduler.run(signal),
-    register: (store) => stores.register(store),
+    register: async (store) => {
+      await features.admit(BigInt(store.id), supportedFeatures, () => stores.register(store));
+    },
     attach,
     handlers: {
       PD: {
         ...clusterHandlers({ headers, stores, oracle, members, heardAtMs }),
         ...regionHandlers({ headers, regions, split }),
         ...gcHandlers({ headers, safePoints, nowMs }),
-        ...storeHandlers(env, { headers, ids, regions, stores, scheduler, attach, isStandalone }),
+        ...storeHandlers(env, {
+          headers,
+          ids,
+          regions,
+          stores,
+          scheduler,
+          features,
+          attach,
+          isStandalone,
+        }),
       },
       Keyspace: keyspaceHandlers(headers),
       Cluster: memberHandlers(etcd),

@@ -13,6 +13,7 @@ import {
   type RegionHeartbeatResponse,
 } from "../proto/pdpb.ts";
 import { type Call, CallRefused, type Handlers } from "../rpc/handlers.ts";
+import type { Features } from "./features.ts";
 import type { Headers } from "./header.ts";
 import type { Ids } from "./ids.ts";
 import { fromRegionMessage, toPeerMessage, toRegionMessage } from "./region-message.ts";
@@ -26,6 +27,7 @@ export interface StoreCallDeps {
   readonly regions: Regions;
   readonly stores: Stores;
   readonly scheduler: Pick<Scheduler, "heard" | "silenceMs">;
+  readonly features: Features;
   readonly attach: (storeId: StoreId, commands: StoreCommands) => void;
   /** Returns true if a standalone store in this process owns all regions. */
   readonly isStandalone: () => boolean;
@@ -40,7 +42,12 @@ const splitMsMax = 5_000;
 const splitPollMs = 20;
 
 export function storeHandlers(env: Env, deps: StoreCallDeps) {
-  const { headers, ids, regions, scheduler, stores } = deps;
+  const { features, headers, ids, regions, scheduler, stores } = deps;
+  const admit = async (storeId: bigint, supported: readonly string[]): Promise<void> => {
+    const refusal = await features.admit(storeId, supported);
+    // Older stores ignore the header of these responses. This status they report without retrying.
+    if (refusal !== null) throw new CallRefused("unimplemented", refusal);
+  };
   return {
     AllocID: headers.checked(async ({ count }) => {
       if (count > idsMax) {
@@ -63,17 +70,22 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
       if (first !== null && (await regions.begin(first, Number(store?.id ?? 0)))) return {};
       return headers.refused(ErrorType.alreadyBootstrapped, "cluster is already bootstrapped");
     }),
-    StoreHeartbeat: headers.checked(({ stats }) => {
+    StoreHeartbeat: headers.checked(async ({ stats, supportedFeatures }) => {
+      if (stats !== null) await admit(stats.storeId, supportedFeatures);
       scheduler.heard(Number(stats?.storeId ?? 0));
       if (stats !== null) stores.reportDisk(stats.storeId, stats);
-      return {};
+      return { enabledFeatures: features.enabled };
     }),
     // Not counted as a heartbeat: the regions of a store that fails every start must move
     // elsewhere.
-    RaiseGeneration: headers.checked(async ({ generation, storeId }) => {
-      return { generation: await stores.raiseGeneration(storeId, generation) };
+    RaiseGeneration: headers.checked(async ({ generation, storeId, supportedFeatures }) => {
+      // This is a store's first call, before it reads its Raft logs.
+      await admit(storeId, supportedFeatures);
+      const highest = await stores.raiseGeneration(storeId, generation);
+      return { generation: highest, enabledFeatures: features.enabled };
     }),
-    PutStore: headers.checked(async ({ store }) => {
+    GetFeatures: headers.checked(() => ({ features: features.status() })),
+    PutStore: headers.checked(async ({ store, supportedFeatures }) => {
       if (store !== null && stores.hasLeft(store.id)) {
         const why = `store ${store.id} has left the cluster: give it an empty directory to rejoin`;
         return headers.refused(ErrorType.storeTombstone, why);
@@ -85,8 +97,10 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
         const why = `store ${other.id} is already registered at ${other.address}: ${way}`;
         return headers.refused(ErrorType.unknown, why);
       }
-      if (store !== null) await stores.put(store);
-      return {};
+      if (store === null) return {};
+      const refusal = await features.admit(store.id, supportedFeatures, () => stores.put(store));
+      if (refusal !== null) return headers.refused(ErrorType.incompatibleVersion, refusal);
+      return { enabledFeatures: features.enabled };
     }),
     RegionHeartbeat: (requests, call) => heartbeats(env, deps, { requests, call }),
   } satisfies Handlers<typeof PD.methods>;

@@ -1,6 +1,6 @@
 // Sampan's own calls between PD members, apart from their Raft messages.
 
-import { bool, bytes, int32, string, uint64, type Values } from "./field.ts";
+import { bool, bytes, int32, repeated, string, uint64, type Values } from "./field.ts";
 import { message } from "./message.ts";
 import { service, unary } from "./service.ts";
 
@@ -8,6 +8,7 @@ const joinRequest = {
   name: string(1),
   /** The new member's `http://host:port`, for clients and other members. */
   url: string(2),
+  supportedFeatures: repeated(string(3)),
 };
 export interface JoinRequest extends Values<typeof joinRequest> {}
 export const JoinRequest = message<JoinRequest>("sampan.JoinRequest", joinRequest);

@@ -1,6 +1,16 @@
 // The Raft protocol between Sampan's stores. It is internal and not compatible with TiKV's.
 
-import { bool, bytes, enumeration, many, one, repeated, uint64, type Values } from "./field.ts";
+import {
+  bool,
+  bytes,
+  enumeration,
+  many,
+  one,
+  repeated,
+  string,
+  uint64,
+  type Values,
+} from "./field.ts";
 import { message } from "./message.ts";
 import { Region } from "./metapb.ts";
 import { service, stream, unary } from "./service.ts";
@@ -67,6 +77,8 @@ const groupMessage = {
   /** Marks a leader's last heartbeat before hibernation. Silence after it is not a failure. */
   rests: bool(15),
   read: one(20, ReadScope),
+  /** The features that a PD member supports. They are sent along with `about`. */
+  features: repeated(string(30)),
 };
 export interface GroupMessage extends Values<typeof groupMessage> {}
 export const GroupMessage = message<GroupMessage>("sampan.GroupMessage", groupMessage);

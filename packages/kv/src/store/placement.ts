@@ -1,7 +1,7 @@
 // The store's interface to the placement driver (PD), which is either in the same process or
 // remote.
 
-import type { Leading, Region, RegionId, StoreId, Timestamp } from "../core/index.ts";
+import type { Feature, Leading, Region, RegionId, StoreId, Timestamp } from "../core/index.ts";
 
 export interface PlacementDriver {
   readonly clusterId: bigint;
@@ -35,4 +35,9 @@ export interface ClusterPlacement extends PlacementDriver {
   ): Promise<void>;
   /** Durably records the store's disk generation, and returns the highest ever reported. */
   raiseGeneration(storeId: StoreId, generation: bigint): Promise<bigint>;
+  /**
+   * Returns true once PD has reported that every node supports the feature. It never turns false
+   * again. Other stores may learn it one heartbeat later, so use it only to decide what to send.
+   */
+  isEnabled(feature: Feature): boolean;
 }

@@ -11,6 +11,7 @@ import {
   type RegionId,
   type StoreId,
   standaloneLeading,
+  supportedFeatures,
   type Timestamp,
 } from "../core/index.ts";
 import type { Draft } from "../proto/message.ts";
@@ -188,7 +189,17 @@ function pdCalls<Leader extends PdLeaderConnection>(
   calls: PdCalls<Leader>,
 ): Omit<RemotePlacement, "clusterId" | "report" | "run"> {
   const reach: PdCalls<Leader>["reach"] = (call) => calls.reach(call).catch(unreachable);
+  const enabled = new Set<string>();
+  /** Like `reach`, for the calls whose responses list the enabled features. */
+  const exchange = async <Reply extends { readonly enabledFeatures: readonly string[] }>(
+    call: (leader: Leader, signal: AbortSignal) => Promise<Reply>,
+  ): Promise<Reply> => {
+    const answer = await reach(call);
+    for (const name of answer.enabledFeatures) enabled.add(name);
+    return answer;
+  };
   return {
+    isEnabled: (feature) => enabled.has(feature),
     async timestamp() {
       const { timestamp } = await reach(({ header, pd }, signal) =>
         pd.GetMinTS({ header }, { signal }),
@@ -235,11 +246,14 @@ function pdCalls<Leader extends PdLeaderConnection>(
     },
     async beat(storeId, disk) {
       const stats = { storeId: BigInt(storeId), ...disk };
-      await reach(({ header, pd }, signal) => pd.StoreHeartbeat({ header, stats }, { signal }));
+      await exchange(({ header, pd }, signal) =>
+        pd.StoreHeartbeat({ header, stats, supportedFeatures }, { signal }),
+      );
     },
     async raiseGeneration(id, generation) {
-      const answer = await reach(({ header, pd }, signal) => {
-        return pd.RaiseGeneration({ header, storeId: BigInt(id), generation }, { signal });
+      const answer = await exchange(({ header, pd }, signal) => {
+        const request = { header, storeId: BigInt(id), generation, supportedFeatures };
+        return pd.RaiseGeneration(request, { signal });
       });
       return answer.generation;
     },
@@ -251,8 +265,8 @@ function pdCalls<Leader extends PdLeaderConnection>(
     },
     async register({ id, address, labels, statusAddress }) {
       const store = { id: BigInt(id), address, peerAddress: address, statusAddress, labels };
-      const answer = await reach(({ header, pd }, signal) =>
-        pd.PutStore({ header, store }, { signal }),
+      const answer = await exchange(({ header, pd }, signal) =>
+        pd.PutStore({ header, store, supportedFeatures }, { signal }),
       );
       const refusal = answer.header?.error ?? null;
       if (refusal !== null && refusal.type !== ErrorType.ok) {

@@ -4,6 +4,7 @@
 import { createHash } from "node:crypto";
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import type { PeerId } from "@sampan/raft";
+import { supportedFeatures } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { type GroupId, putNewGroup } from "../../multiraft/group-records.ts";
@@ -182,7 +183,8 @@ async function join(
       const { group, peer, refusal } = await withTimeLimit(
         env.clock,
         { ms: joinMsMax, outer: signal },
-        (limit) => connection.client(Driver).Join({ name, url }, { signal: limit }),
+        (limit) =>
+          connection.client(Driver).Join({ name, url, supportedFeatures }, { signal: limit }),
       );
       if (refusal !== "") throw new IoError("refused", refusal);
       return { group: Number(group), peer: Number(peer) };

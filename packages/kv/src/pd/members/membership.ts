@@ -3,6 +3,7 @@
 
 import { type Env, IoError } from "@sampan/env";
 import type { PeerId } from "@sampan/raft";
+import { missingFeatures, supportedFeatures, tooOldMessage } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { Group } from "../../multiraft/group.ts";
@@ -29,6 +30,7 @@ interface LastSeen {
    * The URL that the member last sent, which may be newer than its record; null if it sent none.
    */
   readonly url: string | null;
+  readonly features: readonly string[];
   /** Monotonic. */
   readonly atMs: number;
 }
@@ -43,6 +45,8 @@ export class Membership {
   readonly #deps: MembershipDeps;
   readonly #lastSeen = new Map<PeerId, LastSeen>();
   readonly #tries = new Map<PeerId, number>();
+  /** The members that were logged as too old. */
+  readonly #tooOld = new Set<PeerId>();
 
   constructor(env: Env, deps: MembershipDeps) {
     this.#env = env;
@@ -53,10 +57,35 @@ export class Membership {
     return this.#deps.machine.members;
   }
 
-  heard({ about, message: { from } }: Envelope): void {
-    const known = this.#lastSeen.get(from)?.url ?? null;
-    const url = about.length > 0 ? Buffer.from(about).toString() : known;
-    this.#lastSeen.set(from, { url, atMs: this.#env.clock.monotonic() });
+  /**
+   * Records a message's sender. Returns false if the message must be dropped, because a member that
+   * lacks an enabled feature must not be elected.
+   */
+  heard({ about, features = [], message: { from } }: Envelope): boolean {
+    const atMs = this.#env.clock.monotonic();
+    if (about.length === 0) {
+      this.#lastSeen.set(from, { url: null, features, ...this.#lastSeen.get(from), atMs });
+      return true;
+    }
+    const missing = missingFeatures(this.#deps.machine.enabledFeatures, features);
+    if (missing.length === 0) {
+      this.#tooOld.delete(from);
+      this.#lastSeen.set(from, { url: Buffer.from(about).toString(), features, atMs });
+      return true;
+    }
+    const name = this.all.find(({ id }) => id === from)?.name;
+    if (name !== undefined && !this.#tooOld.has(from)) {
+      this.#tooOld.add(from);
+      const reason = tooOldMessage(`PD member ${name}`, missing);
+      this.#env.log.error("ignoring a member of the placement driver", { reason });
+    }
+    return false;
+  }
+
+  /** Returns what the peer supports. A silent one has nothing, since it may be rolled back. */
+  featuresOf(peer: PeerId): readonly string[] {
+    if (peer === this.#deps.group.node.status.id) return supportedFeatures;
+    return this.isPresent(peer) ? (this.#lastSeen.get(peer)?.features ?? []) : [];
   }
 
   /** Returns true if the peer sent a message recently. Only the leader gets messages from all. */
@@ -82,8 +111,10 @@ export class Membership {
   }
 
   /** Adds a learner. A `refusal` in the response is a message for the operator. */
-  async join({ name, url }: JoinRequest): Promise<Draft<JoinAnswer>> {
-    const { group } = this.#deps;
+  async join({ name, supportedFeatures: supported, url }: JoinRequest): Promise<Draft<JoinAnswer>> {
+    const { group, machine } = this.#deps;
+    const missing = missingFeatures(machine.enabledFeatures, supported);
+    if (missing.length > 0) return { refusal: tooOldMessage(`PD member ${name}`, missing) };
     const known = this.all.find((memberRecord) => memberRecord.name === name);
     if (known !== undefined) {
       // A retry after a lost response succeeds. A member that has had data may have voted, so it

@@ -4,6 +4,7 @@
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically, sleepUnlessAborted } from "@sampan/env/async";
 import { isVoter, type Message } from "@sampan/raft";
+import { supportedFeatures } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Group } from "../../multiraft/group.ts";
 import { Groups } from "../../multiraft/groups.ts";
@@ -135,6 +136,7 @@ export class PdMember {
       all: this.members.map(memberMessage),
       leader: leader === null ? null : memberMessage(leader),
       absent: new Set(absent.map(({ name }) => name)),
+      featuresOf: (memberId) => membership.featuresOf(Number(memberId)),
     };
   }
 
@@ -201,8 +203,7 @@ export class PdMember {
     const { group: id, message } = envelope;
     const { group, membership } = this.#opened;
     if (id !== group.id || message.to !== group.node.status.id) return;
-    membership.heard(envelope);
-    this.#groups.receive(id, message);
+    if (membership.heard(envelope)) this.#groups.receive(id, message);
   }
 
   /** See `Membership.join`. Only the leader accepts this. */
@@ -301,9 +302,12 @@ export class PdMember {
   }
 
   #send(group: number, message: Message): void {
-    // Attach this member's URL to every message except appends, which carry most of the traffic.
-    const about = message.type === "append" ? Buffer.alloc(0) : Buffer.from(this.#options.url);
-    this.#links.send(message.to, { group, message, about });
+    // Every message describes this member, except appends, which carry most of the traffic.
+    const sender =
+      message.type === "append"
+        ? { about: Buffer.alloc(0) }
+        : { about: Buffer.from(this.#options.url), features: supportedFeatures };
+    this.#links.send(message.to, { group, message, ...sender });
   }
 }
 

@@ -4,6 +4,7 @@ import type { IoError } from "@sampan/env";
 import type { Engine, EngineSnapshot, WriteBatch } from "../../engine/engine.ts";
 import { decodeWriteBatch } from "../../engine/write-batch.ts";
 import type { GroupRange, StateMachine } from "../../multiraft/state-machine.ts";
+import { featureOfKey, readEnabledFeatures } from "../features.ts";
 import { recordBounds } from "../records.ts";
 import { decodeMember, type MemberRecord, memberIdOf, readMembers } from "./member-records.ts";
 
@@ -13,24 +14,33 @@ const noRows: GroupRange = { lower: Buffer.alloc(0), upper: Buffer.alloc(0) };
 export class PdStateMachine implements StateMachine {
   readonly #data: Engine;
   readonly #members: Map<number, MemberRecord>;
+  readonly #features: Set<string>;
 
-  private constructor(data: Engine, members: readonly MemberRecord[]) {
+  private constructor(data: Engine, members: readonly MemberRecord[], features: readonly string[]) {
+    this.#features = new Set(features);
     this.#data = data;
     this.#members = new Map(members.map((memberRecord) => [memberRecord.id, memberRecord]));
   }
 
   static async open(data: Engine): Promise<PdStateMachine> {
-    return new PdStateMachine(data, await readMembers(data));
+    return new PdStateMachine(data, await readMembers(data), await readEnabledFeatures(data));
   }
 
   get members(): readonly MemberRecord[] {
     return [...this.#members.values()];
   }
 
+  get enabledFeatures(): ReadonlySet<string> {
+    return this.#features;
+  }
+
   apply(batch: WriteBatch, changes: Uint8Array): IoError | null {
     batch.append(changes);
     for (const change of decodeWriteBatch(changes)) {
-      const id = change.type === "delete-range" ? null : memberIdOf(change.key);
+      if (change.type === "delete-range") continue;
+      const feature = featureOfKey(change.key);
+      if (feature !== null) this.#features.add(feature);
+      const id = memberIdOf(change.key);
       if (id === null) continue;
       if (change.type === "put") this.#members.set(id, decodeMember(change.key, change.value));
       else this.#members.delete(id);

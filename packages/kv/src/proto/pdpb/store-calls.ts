@@ -7,6 +7,7 @@ import {
   many,
   one,
   repeated,
+  string,
   uint32,
   uint64,
   type Values,
@@ -16,6 +17,10 @@ import * as metapb from "../metapb.ts";
 import { RequestHeader, ResponseHeader } from "./header.ts";
 
 export const CheckPolicy = { scan: 0, approximate: 1, usekey: 2 } as const;
+
+// Sampan's extensions (see core/features.ts), numbered far above PD's own fields.
+const supportedFeatures = repeated(string(1000));
+const enabledFeatures = repeated(string(1000));
 
 const allocIDRequest = { header: one(1, RequestHeader), count: uint32(2) };
 export interface AllocIDRequest extends Values<typeof allocIDRequest> {}
@@ -61,14 +66,18 @@ const storeStats = { storeId: uint64(1), capacity: uint64(2), available: uint64(
 export interface StoreStats extends Values<typeof storeStats> {}
 export const StoreStats = message<StoreStats>("pdpb.StoreStats", storeStats);
 
-const storeHeartbeatRequest = { header: one(1, RequestHeader), stats: one(2, StoreStats) };
+const storeHeartbeatRequest = {
+  header: one(1, RequestHeader),
+  stats: one(2, StoreStats),
+  supportedFeatures,
+};
 export interface StoreHeartbeatRequest extends Values<typeof storeHeartbeatRequest> {}
 export const StoreHeartbeatRequest = message<StoreHeartbeatRequest>(
   "pdpb.StoreHeartbeatRequest",
   storeHeartbeatRequest,
 );
 
-const storeHeartbeatResponse = { header: one(1, ResponseHeader) };
+const storeHeartbeatResponse = { header: one(1, ResponseHeader), enabledFeatures };
 export interface StoreHeartbeatResponse extends Values<typeof storeHeartbeatResponse> {}
 export const StoreHeartbeatResponse = message<StoreHeartbeatResponse>(
   "pdpb.StoreHeartbeatResponse",
@@ -79,6 +88,7 @@ const generationRequest = {
   header: one(1, RequestHeader),
   storeId: uint64(2),
   generation: uint64(3),
+  supportedFeatures,
 };
 export interface GenerationRequest extends Values<typeof generationRequest> {}
 export const GenerationRequest = message<GenerationRequest>(
@@ -86,18 +96,41 @@ export const GenerationRequest = message<GenerationRequest>(
   generationRequest,
 );
 
-const generationResponse = { header: one(1, ResponseHeader), generation: uint64(2) };
+const generationResponse = {
+  header: one(1, ResponseHeader),
+  generation: uint64(2),
+  enabledFeatures,
+};
 export interface GenerationResponse extends Values<typeof generationResponse> {}
 export const GenerationResponse = message<GenerationResponse>(
   "sampan.GenerationResponse",
   generationResponse,
 );
 
-const putStoreRequest = { header: one(1, RequestHeader), store: one(2, metapb.Store) };
+const featuresRequest = { header: one(1, RequestHeader) };
+export interface FeaturesRequest extends Values<typeof featuresRequest> {}
+export const FeaturesRequest = message<FeaturesRequest>("sampan.FeaturesRequest", featuresRequest);
+
+const featureState = { name: string(1), isEnabled: bool(2), waitingFor: repeated(string(3)) };
+export interface FeatureState extends Values<typeof featureState> {}
+export const FeatureState = message<FeatureState>("sampan.FeatureState", featureState);
+
+const featuresResponse = { header: one(1, ResponseHeader), features: many(2, FeatureState) };
+export interface FeaturesResponse extends Values<typeof featuresResponse> {}
+export const FeaturesResponse = message<FeaturesResponse>(
+  "sampan.FeaturesResponse",
+  featuresResponse,
+);
+
+const putStoreRequest = {
+  header: one(1, RequestHeader),
+  store: one(2, metapb.Store),
+  supportedFeatures,
+};
 export interface PutStoreRequest extends Values<typeof putStoreRequest> {}
 export const PutStoreRequest = message<PutStoreRequest>("pdpb.PutStoreRequest", putStoreRequest);
 
-const putStoreResponse = { header: one(1, ResponseHeader) };
+const putStoreResponse = { header: one(1, ResponseHeader), enabledFeatures };
 export interface PutStoreResponse extends Values<typeof putStoreResponse> {}
 export const PutStoreResponse = message<PutStoreResponse>(
   "pdpb.PutStoreResponse",

@@ -4,6 +4,7 @@
 import { type Env, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import {
+  type Feature,
   HeldRegions,
   type Operator,
   type Region,
@@ -57,6 +58,8 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
    * Must be called only once.
    */
   lead(times: LeaderTimes): <Handlers extends object>(handlers: Handlers) => Handlers;
+  /** See `ClusterPlacement.isEnabled`. A standalone store has every feature. */
+  isEnabled(feature: Feature): boolean;
   hasFailed(): boolean;
   /** See `Store.untilCaughtUp`. */
   untilCaughtUp(signal: AbortSignal): Promise<void>;
@@ -100,6 +103,7 @@ export async function openStandaloneBackend(
     waits: null,
     watch: () => neverInterrupted,
     lead: () => (handlers) => handlers,
+    isEnabled: () => true,
     hasFailed: () => false,
     untilCaughtUp: async () => undefined,
     run: async () => undefined,
@@ -177,6 +181,7 @@ export async function openReplicatedBackend(
       const follow = (read: FollowerRead) => readAsFollower({ readIndex, replicas }, read);
       return (handlers) => leadFirst(stranded.watch(handlers), { follow, leadership, syncMaxTs });
     },
+    isEnabled: (feature) => placement.isEnabled(feature),
     hasFailed: () => replicas.hasFailed,
     untilCaughtUp: (signal) => untilCaughtUp(env, replicas, signal),
     run: async (signal) => {
