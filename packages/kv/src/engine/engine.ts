@@ -72,6 +72,9 @@ export interface Engine {
   close(): Promise<void>;
 }
 
+/** The read-only part of an engine. */
+export type EngineReader = Pick<Engine, "first" | "get" | "getMany" | "iterate" | "snapshot">;
+
 /** The keys [lower, upper), in byte order. */
 export interface EngineBounds {
   readonly lower: Uint8Array;

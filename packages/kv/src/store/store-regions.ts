@@ -20,6 +20,7 @@ import {
 import type * as errorpb from "../proto/errorpb.ts";
 import type { Context } from "../proto/kvrpcpb.ts";
 import type { Draft } from "../proto/message.ts";
+import { regionIdOf } from "./regions/propose.ts";
 import { RegionGrowth } from "./regions/region-growth.ts";
 import type { KeyMode, KeyRange, RegionGuard } from "./regions/region-guard.ts";
 import { regionErrorToWire, regionRequest } from "./regions/region-message.ts";
@@ -89,7 +90,7 @@ export class StoreRegions implements RegionGuard {
   }
 
   watch(context: Context | null): () => Draft<errorpb.RegionError> | null {
-    return this.#watch(Number(context?.regionId ?? 0n));
+    return this.#watch(regionIdOf(context));
   }
 
   grow(context: Context | null, growth: Growth): Draft<errorpb.RegionError> | null {

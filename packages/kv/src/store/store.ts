@@ -1,7 +1,7 @@
 // A TiKV-compatible store: the `tikvpb.Tikv` and gRPC health services over one engine.
 //
 //   unary or batched request → admission.ts → raw/ or transactional/ → region guard
-//   → synced engine write → response
+//   → `backend.propose` → response
 
 import { type Env, IoError } from "@sampan/env";
 import type {
@@ -145,8 +145,8 @@ export async function createStore(
   const kind = () => ({ apiVersion, mode: admission.mode });
   const rows = new RawRows(env.clock, engine, apiVersion);
   const requests = new RawRequests({ admission, regions }, apiVersion);
-  const raw = { engine: backend.engine, rows, requests, latches: new Latches() };
-  const writer = new KeyWriter(env, { ...backend, known, placement, regions });
+  const raw = { propose: backend.propose, rows, requests, latches: new Latches() };
+  const writer = new KeyWriter(env, { ...backend, engine, known, placement, regions });
   const leaderOnly = backend.lead({ syncMaxTs: () => writer.resyncMaxTs(), times: writer.times });
   const counted = countCommands(
     env,

@@ -14,6 +14,7 @@ import type { Draft } from "../../proto/message.ts";
 import type { Tikv } from "../../proto/tikvpb.ts";
 import type { Handlers } from "../../rpc/handlers.ts";
 import type { Rejected } from "../admission.ts";
+import { regionIdOf } from "../regions/propose.ts";
 import { crc64 } from "./crc64.ts";
 import type { RawValue } from "./raw-value.ts";
 import { type RawWriteDeps, ttlError } from "./raw-writes.ts";
@@ -21,7 +22,7 @@ import { type RawWriteDeps, ttlError } from "./raw-writes.ts";
 const refuse = (error: string): { readonly error: string } => ({ error });
 
 export function createRawCalls(deps: RawWriteDeps, version: ApiVersion) {
-  const { engine, rows, requests, latches } = deps;
+  const { propose, rows, requests, latches } = deps;
 
   /** Holds the key's latch from the read to the write, so `forCas` writers of the key wait. */
   async function compareAndSwap(request: RawCASRequest): Promise<Draft<RawCASResponse>> {
@@ -42,7 +43,7 @@ export function createRawCalls(deps: RawWriteDeps, version: ApiVersion) {
           else rows.put(batch, family, { key, value, ttlSeconds: ttl });
           const full = request.delete ? null : requests.grow(request, batch);
           if (full !== null) return full;
-          await engine.write(batch, { sync: true });
+          await propose(regionIdOf(request.context), batch);
         }
         return found === null
           ? { succeed, previousNotExist: true }

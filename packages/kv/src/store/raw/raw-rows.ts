@@ -8,7 +8,7 @@ import {
   type KeyCoding,
   keyCoding,
 } from "../../core/index.ts";
-import type { Engine, Family, Maybe, WriteBatch } from "../../engine/engine.ts";
+import type { EngineReader, Family, Maybe, WriteBatch } from "../../engine/engine.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import { decodeRawValue, encodeRawValue, expiryMax, type RawValue } from "./raw-value.ts";
 
@@ -24,12 +24,12 @@ export interface RawScan {
 
 export class RawRows {
   readonly #clock: Clock;
-  readonly #engine: Engine;
+  readonly #engine: EngineReader;
   readonly #version: ApiVersion;
   readonly #coding: KeyCoding;
   #putKeys: Set<string> | null = null;
 
-  constructor(clock: Clock, engine: Engine, version: ApiVersion) {
+  constructor(clock: Clock, engine: EngineReader, version: ApiVersion) {
     this.#clock = clock;
     this.#engine = engine;
     this.#version = version;

@@ -1,16 +1,17 @@
 // The raw put and delete commands, which write without reading. Each is synced before its response.
 
 import type { ApiVersion } from "../../core/index.ts";
-import type { Engine, Family, Maybe, WriteBatch } from "../../engine/engine.ts";
+import type { Family, Maybe, WriteBatch } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { RawBatchPutRequest } from "../../proto/kvrpcpb.ts";
 import type { Commands } from "../commands.ts";
 import type { Latches } from "../latches.ts";
+import { type Propose, regionIdOf } from "../regions/propose.ts";
 import type { RawRequest, RawRequests } from "./raw-requests.ts";
 import type { RawRows } from "./raw-rows.ts";
 
 export interface RawWriteDeps {
-  readonly engine: Engine;
+  readonly propose: Propose;
   readonly rows: RawRows;
   readonly requests: RawRequests;
   /** Serializes a `forCas` write with any compare-and-swap of the same key. */
@@ -33,7 +34,7 @@ interface RawPair {
 const refuse = (error: string): { readonly error: string } => ({ error });
 
 export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
-  const { engine, rows, requests, latches } = deps;
+  const { propose, rows, requests, latches } = deps;
 
   function put(
     request: RawWriteRequest,
@@ -69,7 +70,7 @@ export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
         fill(batch, family);
         const full = isPut ? requests.grow(request, batch) : null;
         if (full !== null) return full;
-        await engine.write(batch, { sync: true });
+        await propose(regionIdOf(request.context), batch);
         return {};
       };
       if (!request.forCas) return writeNow();
@@ -91,7 +92,7 @@ export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
       return requests.onRange<object>(request, asked, refuse, async (family, range) => {
         const batch = createWriteBatch();
         rows.deleteRange(batch, family, range);
-        await engine.write(batch, { sync: true });
+        await propose(regionIdOf(request.context), batch);
         return {};
       });
     },

@@ -27,7 +27,6 @@ import { Leadership, leadFirst } from "../replicas/leadership.ts";
 import { leaveRemoved } from "../replicas/leave-removed.ts";
 import { type LeaderTimes, ReadIndex } from "../replicas/read-index.ts";
 import { putFirstRegion, Replicas } from "../replicas/replicas.ts";
-import { createReplicatedEngine } from "../replicas/replicated-engine.ts";
 import { reportLeaders } from "../replicas/report-leaders.ts";
 import { StrandedRequests } from "../replicas/stranded-requests.ts";
 import {
@@ -39,6 +38,7 @@ import {
   type StoreRecord,
 } from "../store-records.ts";
 import type { LocalRows } from "../transactional/collect-versions.ts";
+import type { Propose } from "./propose.ts";
 
 export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   /** Cluster-wide deadlock detection. It is null in a standalone store, which has all the locks. */
@@ -47,8 +47,7 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   readonly held: HeldRegions;
   /** Like `RegionGuard.watch`, by region ID. */
   watch(id: RegionId): () => Draft<RegionError> | null;
-  /** The engine for commands. In a replicated store, its writes go through Raft. */
-  readonly engine: Engine;
+  readonly propose: Propose;
   /** Splits a region into `parts`, from core's `splitRegion`. Resolves once requests use them. */
   divide(region: Region, parts: readonly Region[]): Promise<void>;
   /** Applies a PD operator to a region that the store leads. It is null in a standalone store. */
@@ -94,7 +93,7 @@ export async function openStandaloneBackend(
   return {
     isReplicated: false,
     held,
-    engine,
+    propose: (_, batch) => engine.write(batch, { sync: true }),
     divide: async (_, parts) => {
       await engine.write(regionsBatch(parts), { sync: true });
       held.put(parts);
@@ -168,7 +167,11 @@ export async function openReplicatedBackend(
     isReplicated: true,
     ingested: () => replicas.ingested,
     held: replicas.held,
-    engine: createReplicatedEngine(engine, replicas),
+    propose: (id, batch) => {
+      const region = replicas.held.byId(id);
+      if (region !== null) return replicas.write(region, batch);
+      return Promise.reject(new IoError("not-leader", "the region is no longer on this store"));
+    },
     divide: (region, divided) => replicas.split(region, divided),
     place: async (region, operator) => {
       if (operator.type === "hand-over") replicas.handOver(region.id, operator.peer);

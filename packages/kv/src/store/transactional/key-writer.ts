@@ -1,5 +1,5 @@
 // The path of every transactional write command, like TiKV's scheduler: take the latches, read,
-// decide, and write one synced batch.
+// decide, and propose one batch.
 
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import {
@@ -7,16 +7,18 @@ import {
   type Key,
   latest,
   type Modify,
+  type RegionId,
   type Timestamp,
   timestampMax,
 } from "../../core/index.ts";
-import type { Engine, WriteBatch } from "../../engine/engine.ts";
+import type { EngineReader, WriteBatch } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Draft } from "../../proto/message.ts";
 import { Latches } from "../latches.ts";
 import type { PlacementDriver } from "../placement.ts";
+import { type Propose, regionIdOf } from "../regions/propose.ts";
 import type { RegionGuard } from "../regions/region-guard.ts";
 import type { LocalRows } from "./collect-versions.ts";
 import type { HeldLocks } from "./held-locks.ts";
@@ -38,8 +40,9 @@ const batchBytesRetained = 64 * 1024;
 const aheadMax = composeTimestamp(60_000, 0);
 
 export interface TransactionalDeps extends Pick<LocalRows, "ingested"> {
-  /** Every write to this engine, direct or through Raft, must end up passing through `known`. */
-  readonly engine: Engine;
+  readonly engine: EngineReader;
+  /** Every write, direct or through Raft, must end up passing through `known`. */
+  readonly propose: Propose;
   readonly known: KnownRecords;
   readonly placement: PlacementDriver;
   readonly regions: RegionGuard;
@@ -64,7 +67,8 @@ export interface KeysToWrite {
 
 export class KeyWriter {
   readonly env: Env;
-  readonly engine: Engine;
+  readonly engine: EngineReader;
+  readonly propose: Propose;
   readonly regions: RegionGuard;
   readonly local: LocalRows;
   readonly times = new ReadTimes();
@@ -85,6 +89,7 @@ export class KeyWriter {
   constructor(env: Env, deps: TransactionalDeps) {
     this.env = env;
     this.engine = deps.engine;
+    this.propose = deps.propose;
     this.local = { engine: deps.known.engine, ingested: deps.ingested };
     this.regions = deps.regions;
     this.#placement = deps.placement;
@@ -168,7 +173,7 @@ export class KeyWriter {
           const full = this.#grow(context, decided.modifies, hasValues);
           if (full !== null) return err(full);
           onDecided(decided);
-          await this.apply(decided.modifies, decided.computed);
+          await this.#apply(regionIdOf(context), decided);
           return ok(decided);
         }
         await fetches;
@@ -201,7 +206,7 @@ export class KeyWriter {
   /**
    * Submits the write in the caller's tick. Afterwards it wakes the waiters of the deleted locks.
    */
-  async apply(modifies: readonly Modify[], computed: readonly KeyLock[] = []): Promise<void> {
+  async #apply(region: RegionId, { modifies, computed = [] }: Decision): Promise<void> {
     if (modifies.length === 0) return;
     if (this.#refusal !== null) throw this.#refusal;
     const batch = this.#emptyBatch();
@@ -209,7 +214,7 @@ export class KeyWriter {
       if (modify.type === "put") batch.put(modify.family, modify.key, modify.value);
       else batch.delete(modify.family, modify.key);
     }
-    const written = this.engine.write(batch, { sync: true });
+    const written = this.propose(region, batch);
     this.times.announce(computed, written);
     try {
       await written;
@@ -220,7 +225,7 @@ export class KeyWriter {
     this.waits.wake(modifies);
   }
 
-  /** One batch serves all writes, because the engine copies its bytes during the call. */
+  /** One batch serves all writes, because `propose` copies its bytes during the call. */
   #emptyBatch(): WriteBatch {
     if (this.#batch.bytes > batchBytesRetained) this.#batch = createWriteBatch();
     else this.#batch.clear();

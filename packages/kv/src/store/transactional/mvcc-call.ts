@@ -12,7 +12,7 @@ import {
   versionRange,
   type Write,
 } from "../../core/index.ts";
-import type { Engine, EngineIterator, Family } from "../../engine/engine.ts";
+import type { EngineIterator, EngineReader, Family } from "../../engine/engine.ts";
 import {
   type MvccGetByKeyRequest,
   type MvccGetByKeyResponse,
@@ -33,7 +33,7 @@ import { walkRows } from "./row-walk.ts";
 const versionsMax = 10_000;
 
 export interface MvccCallDeps {
-  readonly engine: Engine;
+  readonly engine: EngineReader;
   readonly clock: Clock;
   readonly regions: RegionGuard;
   readonly admission: Admission;

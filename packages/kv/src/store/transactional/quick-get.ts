@@ -11,7 +11,7 @@
 // hot path
 
 import { dataKey, PointGet } from "../../core/index.ts";
-import type { Engine, EngineRow, Maybe } from "../../engine/engine.ts";
+import type { EngineReader, EngineRow, Maybe } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/message.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
 import type { HeldLocks } from "./held-locks.ts";
@@ -23,7 +23,7 @@ type Found = Draft<ResponseOf<"get">> | null;
  * mean that the lock had to be loaded from disk into memory, so the caller should retry.
  */
 export function quickGet(
-  { engine, locks }: { readonly engine: Engine; readonly locks: HeldLocks },
+  { engine, locks }: { readonly engine: EngineReader; readonly locks: HeldLocks },
   request: RequestOf<"get">,
 ): Maybe<Found> {
   const { key, needCommitTs, version } = request;
@@ -37,7 +37,7 @@ export function quickGet(
   return answerOf(engine, search, newest);
 }
 
-function answerOf(engine: Engine, search: PointGet, newest: EngineRow | null): Maybe<Found> {
+function answerOf(engine: EngineReader, search: PointGet, newest: EngineRow | null): Maybe<Found> {
   if (newest === null || search.step(newest.value) === "none") return { notFound: true };
   const { row } = search;
   if (row === null) return null;

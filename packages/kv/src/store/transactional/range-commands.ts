@@ -4,6 +4,7 @@ import { dataRange } from "../../core/index.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { Draft } from "../../proto/message.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
+import { regionIdOf } from "../regions/propose.ts";
 import { clipRange } from "./clip-range.ts";
 import { collectVersions } from "./collect-versions.ts";
 import type { KeyWriter } from "./key-writer.ts";
@@ -11,7 +12,7 @@ import type { KeyWriter } from "./key-writer.ts";
 const noKey = Buffer.alloc(0);
 
 export function createRangeCommands(store: KeyWriter) {
-  const { engine, env, regions } = store;
+  const { env, propose, regions } = store;
 
   /** The client guarantees that no read and no lock is older than the safe point. */
   async function gc(request: RequestOf<"gc">): Promise<Draft<ResponseOf<"gc">>> {
@@ -36,7 +37,7 @@ export function createRangeCommands(store: KeyWriter) {
     for (const family of ["lock", "write", "default"] as const) {
       batch.deleteRange(family, lower, upper);
     }
-    await engine.write(batch, { sync: true });
+    await propose(regionIdOf(context), batch);
     return {};
   }
 

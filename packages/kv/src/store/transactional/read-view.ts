@@ -16,7 +16,7 @@ import {
   type VisibleRow,
   versionKey,
 } from "../../core/index.ts";
-import type { Engine, EngineSnapshot } from "../../engine/engine.ts";
+import type { EngineReader, EngineSnapshot } from "../../engine/engine.ts";
 import { type Context, IsolationLevel } from "../../proto/kvrpcpb.ts";
 import type { HeldLocks } from "./held-locks.ts";
 import type { KeyLock } from "./read-times.ts";
@@ -36,7 +36,7 @@ export interface ViewScan extends DataRange {
 }
 
 export class ReadView {
-  readonly #parts: { readonly engine: Engine; readonly clock: Clock };
+  readonly #parts: { readonly engine: EngineReader; readonly clock: Clock };
   readonly #snapshot: EngineSnapshot;
   /** False if the snapshot contains no locks. */
   readonly #hasLocks: boolean;
@@ -44,7 +44,7 @@ export class ReadView {
   readonly #context: Context | null;
 
   constructor(
-    parts: { readonly engine: Engine; readonly clock: Clock; readonly locks: HeldLocks },
+    parts: { readonly engine: EngineReader; readonly clock: Clock; readonly locks: HeldLocks },
     read: { readonly readTs: Timestamp; readonly context: Context | null },
   ) {
     this.#parts = parts;
@@ -171,7 +171,7 @@ export class ReadView {
 
 /** Returns the row's value. A long value is read from the default CF. */
 export async function rowValue(
-  engine: Engine,
+  engine: EngineReader,
   { value, valueKey }: VisibleRow,
   snapshot: EngineSnapshot | null,
 ): Promise<Buffer> {
@@ -186,7 +186,7 @@ function missing(valueKey: Buffer): IoError {
 }
 
 export function walkLocks(
-  parts: { readonly engine: Engine; readonly clock: Clock },
+  parts: { readonly engine: EngineReader; readonly clock: Clock },
   range: DataRange & { readonly reverse: boolean; readonly snapshot: EngineSnapshot | null },
   visit: (found: KeyLock) => boolean,
 ): Promise<void> {

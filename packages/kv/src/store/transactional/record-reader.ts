@@ -16,14 +16,14 @@ import {
   type Timestamp,
   versionRange,
 } from "../../core/index.ts";
-import type { Engine, EngineRow } from "../../engine/engine.ts";
+import type { EngineReader, EngineRow } from "../../engine/engine.ts";
 import type { HeldLocks } from "./held-locks.ts";
 
 /** The largest read-ahead. */
 const runRowsMax = 1024;
 
 export class RecordReader implements MvccReader {
-  readonly #engine: Engine;
+  readonly #engine: EngineReader;
   readonly #held: HeldLocks;
   /** Caches only records from disk. Rereading the engine's memory costs no more than caching it. */
   readonly #locks = new Map<string, Lock | null>();
@@ -32,7 +32,7 @@ export class RecordReader implements MvccReader {
   /** The number of records that the next `#fetchRun` reads. */
   #runRows = 1;
 
-  constructor(engine: Engine, held: HeldLocks) {
+  constructor(engine: EngineReader, held: HeldLocks) {
     this.#engine = engine;
     this.#held = held;
   }

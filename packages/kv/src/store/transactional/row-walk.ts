@@ -1,14 +1,14 @@
 // Iterates over engine rows, and yields to the event loop periodically.
 
 import type { Clock } from "@sampan/env";
-import type { Engine, EngineIterator, Family, IterateOptions } from "../../engine/engine.ts";
+import type { EngineIterator, EngineReader, Family, IterateOptions } from "../../engine/engine.ts";
 
 /** About 3 ms of work. */
 const rowsPerTick = 1000;
 
 /** Calls `visit` for each row, until it returns false. */
 export async function walkRows(
-  { engine, clock }: { readonly engine: Engine; readonly clock: Clock },
+  { engine, clock }: { readonly engine: EngineReader; readonly clock: Clock },
   rows: IterateOptions & { readonly family: Family },
   visit: (iterator: EngineIterator) => boolean,
 ): Promise<void> {

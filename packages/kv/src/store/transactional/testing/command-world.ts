@@ -42,9 +42,17 @@ export async function beginCommits(engine: Engine): Promise<void> {
 }
 
 /** The writer must be the only one that writes to the engine. */
-export function createWriter(env: Env, parts: Omit<TransactionalDeps, "known">): KeyWriter {
+export function createWriter(
+  env: Env,
+  parts: Omit<TransactionalDeps, "known" | "propose"> & { readonly engine: Engine },
+): KeyWriter {
   const known = new KnownRecords(parts.engine);
-  return new KeyWriter(env, { ...parts, known, engine: known.engine });
+  return new KeyWriter(env, {
+    ...parts,
+    known,
+    engine: known.engine,
+    propose: (_, batch) => known.engine.write(batch, { sync: true }),
+  });
 }
 
 /** A stand-in for PD that issues consecutive timestamps after `last`. */
