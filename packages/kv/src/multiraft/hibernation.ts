@@ -1,0 +1,64 @@
+// Decides when an idle Raft group stops ticking. The leader announces it in a last heartbeat.
+
+import type { Clock } from "@sampan/env";
+import { type Message, noPeer, type RaftNode } from "@sampan/raft";
+
+/** The fixed fields of the heartbeat that starts hibernation. */
+const hibernateHeartbeat: Omit<Message, "commit" | "from" | "term" | "to"> = {
+  type: "heartbeat",
+  index: 0,
+  logTerm: 0,
+  vote: noPeer,
+  entries: [],
+  snapshot: null,
+  reject: false,
+  rejectHint: 0,
+  context: 0,
+  responses: [],
+};
+
+export class Hibernation {
+  readonly #clock: Clock;
+  readonly #node: RaftNode;
+  /** True while the group hibernates: all peers have the same log and the group is not ticked. */
+  isHibernating = false;
+  /** The monotonic time of the last request or message that woke the group. */
+  #lastActiveMs: number;
+
+  constructor(clock: Clock, node: RaftNode) {
+    this.#clock = clock;
+    this.#node = node;
+    this.#lastActiveMs = clock.monotonic();
+  }
+
+  /** Records activity and ends hibernation. */
+  wake(): void {
+    this.isHibernating = false;
+    this.#lastActiveMs = this.#clock.monotonic();
+  }
+
+  /**
+   * Hibernates a leader that has been idle for `quietMs` if all peers have the same log. Returns
+   * the final heartbeats to send to the followers, or an empty list if the group stays awake.
+   */
+  hibernateIfIdle(quietMs: number): readonly Message[] {
+    if (this.#clock.monotonic() - this.#lastActiveMs < quietMs) return [];
+    const { applied, commit, id, lastIndex, progress, role, term, transferee } = this.#node.status;
+    if (role !== "leader" || transferee !== noPeer) return [];
+    if (commit !== lastIndex || applied !== lastIndex) return [];
+    const peers = [...progress];
+    if (!peers.every(([, { match, state }]) => match === lastIndex && state === "replicate"))
+      return [];
+    this.isHibernating = true;
+    return peers
+      .filter(([peer]) => peer !== id)
+      .map(([to]) => ({ ...hibernateHeartbeat, from: id, to, term, commit }));
+  }
+
+  /** Hibernates a follower along with its leader, if it has applied all of the leader's entries. */
+  hibernateWith({ commit, from, term }: Message): void {
+    const { applied, commit: own, lastIndex, leader, term: now } = this.#node.status;
+    const hasAll = own === commit && lastIndex === commit && applied === commit;
+    if (leader === from && now === term && hasAll) this.isHibernating = true;
+  }
+}

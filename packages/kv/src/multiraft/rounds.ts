@@ -1,0 +1,115 @@
+// Handles Raft's Ready for all groups. Each round batches the work of the groups that have some:
+//
+//   round ─► messages ─────────────────────────► transport
+//         ├─► appends ─► one synced write (log) ──► responses ─► groups, transport
+//         └─► committed entries ─► one write (data) ─► waiting callers
+//
+// While a write is in flight the next batch accumulates. Messages do not wait for it.
+
+import type { Clock } from "@sampan/env";
+import type { Message } from "@sampan/raft";
+import type { Group } from "./group.ts";
+import type { GroupEngines } from "./group-engines.ts";
+import type { GroupId } from "./group-records.ts";
+import type { SnapshotBudget } from "./snapshot-budget.ts";
+import { StorageWork } from "./storage-work.ts";
+
+export interface RoundsDeps {
+  readonly clock: Clock;
+  readonly engines: GroupEngines;
+  /** The open groups. */
+  readonly groups: ReadonlyMap<GroupId, Group>;
+  readonly snapshotBudget: SnapshotBudget;
+  readonly send: (group: GroupId, message: Message) => void;
+}
+
+/** After this long, plus the time to send all pending snapshots, the leader probes the receiver. */
+const snapshotMsMin = 3_000;
+const snapshotBytesPerMs = 2_000;
+
+export class Rounds {
+  readonly storage: StorageWork;
+  readonly #deps: RoundsDeps;
+  #due = new Set<Group>();
+
+  constructor(deps: RoundsDeps) {
+    this.#deps = deps;
+    this.storage = new StorageWork(deps.engines, (group, message) => this.#answer(group, message));
+  }
+
+  /** Adds the group to the next round, unless it is closed. */
+  schedule(group: Group): void {
+    if (this.#deps.groups.get(group.id) !== group) return;
+    this.#due.add(group);
+    if (this.#due.size > 1) return;
+    // Run in a microtask, so that the requests of all current callers are batched.
+    void Promise.resolve().then(() => this.run());
+  }
+
+  cancel(group: Group): void {
+    this.#due.delete(group);
+  }
+
+  /** Runs a round now. */
+  run(): void {
+    const due = this.#due;
+    this.#due = new Set();
+    if (this.#deps.engines.failure !== null) return;
+    for (const group of due) {
+      group.proposals.flush(group.appends > 0);
+      while (group.node.hasReady) {
+        const { messages, readStates } = group.node.ready();
+        group.reads.confirm(readStates);
+        for (const message of messages) this.#dispatch(group, message);
+        if (group.answered.size > 0) group.answered.clear();
+      }
+      group.reads.answer(group.shown);
+    }
+  }
+
+  #dispatch(group: Group, message: Message): void {
+    const { snapshot, to, type } = message;
+    if (type === "storage-append") this.storage.append(group, message);
+    else if (type === "storage-apply") this.storage.apply(group, message);
+    else if (!carriesOnlyCommit(group, message)) {
+      this.#deps.send(group.id, message);
+      if (snapshot !== null) this.#askAfterSnapshot(group, to);
+    }
+  }
+
+  #askAfterSnapshot(group: Group, peer: number): void {
+    const { clock, snapshotBudget } = this.#deps;
+    // Snapshots are sent one at a time, so allow for those ahead of this one.
+    clock.timer(snapshotMsMin + snapshotBudget.bytes / snapshotBytesPerMs, () => {
+      group.node.reportSnapshot(peer, true);
+      this.schedule(group);
+    });
+  }
+
+  /** Delivers the responses of a storage operation, locally and to other peers. */
+  #answer(group: Group, message: Message): void {
+    for (const answer of message.responses) {
+      if (answer.to === group.node.status.id) group.node.step(answer);
+      else this.#deps.send(group.id, answer);
+    }
+    this.schedule(group);
+  }
+}
+
+/**
+ * Returns true for an empty append that only carries the commit index to a follower that was sent
+ * all entries. It can be dropped, which also saves the response: the next append or heartbeat
+ * carries the index too. There are two exceptions. After a heartbeat response, the append is what
+ * detects lost entries. And if it commits a membership change, a removed peer gets no later
+ * message.
+ */
+function carriesOnlyCommit(
+  { answered, applied, node, storage }: Group,
+  { commit, entries, to, type }: Message,
+): boolean {
+  if (type !== "append" || entries.length > 0 || answered.has(to)) return false;
+  if (storage.mayChangeMembers(applied.index + 1, commit)) return false;
+  const { lastIndex, progress } = node.status;
+  const follower = progress.get(to);
+  return follower?.state === "replicate" && follower.next > lastIndex;
+}

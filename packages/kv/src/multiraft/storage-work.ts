@@ -1,0 +1,187 @@
+// Performs Raft's storage operations for all groups, in batches: log appends, snapshots and the
+// application of committed entries.
+//
+// Crash safety: votes and acknowledgements are sent only after a synced log write. Data is written
+// without fsync, in the same batch as the applied index, so a crash rolls both back together and
+// the log replays the rest.
+
+import type { Message, Snapshot } from "@sampan/raft";
+import type { WriteBatch } from "../engine/engine.ts";
+import { createWriteBatch } from "../engine/write-batch.ts";
+import type { Group } from "./group.ts";
+import type { GroupEngines } from "./group-engines.ts";
+import { appliedKey, encodeApplied } from "./group-records.ts";
+import { splitProposals } from "./joined-proposals.ts";
+import type { Applied } from "./proposals.ts";
+
+interface Work {
+  readonly group: Group;
+  readonly message: Message;
+  /** The write of the snapshot's data, or null if the message has no snapshot. */
+  readonly restored: Promise<void> | null;
+}
+
+export class StorageWork {
+  readonly #engines: GroupEngines;
+  readonly #onDone: (group: Group, message: Message) => void;
+  readonly #appends: Queue;
+  readonly #applies: Queue;
+  readonly #ingests = { begun: 0, ended: 0 };
+
+  /** `onDone` must deliver the responses that the completed operation's message carries. */
+  constructor(engines: GroupEngines, onDone: (group: Group, message: Message) => void) {
+    this.#engines = engines;
+    this.#onDone = onDone;
+    this.#appends = new Queue((works) => engines.guard(() => this.#append(works)));
+    this.#applies = new Queue((works) => engines.guard(() => this.#apply(works)));
+  }
+
+  /** The number of snapshots applied to the data, or null while one is being applied. */
+  get ingested(): number | null {
+    const { begun, ended } = this.#ingests;
+    return begun === ended ? ended : null;
+  }
+
+  /** Queues a `storage-append` message. */
+  append(group: Group, message: Message): void {
+    const { snapshot } = message;
+    const restored = snapshot === null ? null : this.#restore(group, snapshot);
+    // `#append` awaits this promise and handles its failure.
+    restored?.catch(() => undefined);
+    group.works += 1;
+    group.appends += 1;
+    this.#appends.add({ group, message, restored });
+  }
+
+  /** Queues a `storage-apply` message. */
+  apply(group: Group, message: Message): void {
+    group.works += 1;
+    this.#applies.add({ group, message, restored: null });
+  }
+
+  #complete({ group, message }: Work): void {
+    group.done();
+    this.#onDone(group, message);
+  }
+
+  async #append(works: readonly Work[]): Promise<void> {
+    for (const { group, message, restored } of works) {
+      await restored;
+      if (message.snapshot !== null) await this.#begin(group, message.snapshot);
+    }
+    const batch = createWriteBatch();
+    const begunAt = new Map<Group, number>();
+    for (const [at, { group, message }] of works.entries()) {
+      if (message.snapshot !== null) begunAt.set(group, at);
+    }
+    // Skip appends that precede a snapshot: it covers them, and the log already starts after it.
+    const entriesOf = ({ group, message }: Work, at: number) => {
+      return at < (begunAt.get(group) ?? 0) ? [] : message.entries;
+    };
+    for (const [at, work] of works.entries()) {
+      work.group.storage.put(batch, entriesOf(work, at), hardStateOf(work.message));
+    }
+    if (batch.count > 0) await this.#engines.writeLog(batch, true);
+    for (const [at, work] of works.entries()) {
+      const { group, message } = work;
+      group.storage.written(entriesOf(work, at), hardStateOf(message));
+      group.appends -= 1;
+      this.#complete(work);
+    }
+  }
+
+  /**
+   * Writes a snapshot's data before the log is reset; after a crash in between, opening the log
+   * resets it. The write is queued when this returns, so entries applied later are written after
+   * it.
+   */
+  #restore(group: Group, { data, index, members, term }: Snapshot): Promise<void> {
+    const state = { index, members, term };
+    const batch = createWriteBatch();
+    group.isRestoring = true;
+    group.machine.restore(batch, data);
+    batch.put("raft", appliedKey(group.id), encodeApplied(state));
+    group.restore(state);
+    this.#ingests.begun += 1;
+    return this.#engines.replaceData(batch).finally(() => {
+      this.#ingests.ended += 1;
+    });
+  }
+
+  /** Resets the log to start after a snapshot whose data has been written. */
+  async #begin(group: Group, { index, term }: Snapshot): Promise<void> {
+    const start = { index, term };
+    const batch = createWriteBatch();
+    group.storage.putStart(batch, start);
+    await this.#engines.writeLog(batch, true);
+    group.storage.startWritten(start);
+    group.isRestoring = false;
+    group.shown = Math.max(group.shown, index);
+    group.machine.applied();
+    group.proposals.restored(start);
+  }
+
+  async #apply(works: readonly Work[]): Promise<void> {
+    const batch = createWriteBatch();
+    const applied = works.map((work) => this.#put(batch, work));
+    const sync = works.some(({ group }) => group.machine.beginsGroups === true);
+    if (batch.count > 0) await this.#engines.writeData(batch, sync);
+    for (const [at, work] of works.entries()) {
+      const done = applied[at] ?? [];
+      work.group.shown = Math.max(work.group.shown, done.at(-1)?.entry.index ?? 0);
+      work.group.machine.applied();
+      work.group.show(done);
+      this.#complete(work);
+    }
+  }
+
+  /** Applies entries to the batch, skipping those that a snapshot already covers. */
+  #put(batch: WriteBatch, { group, message }: Work): readonly Applied[] {
+    const entries = message.entries.filter(({ index }) => index > group.applied.index);
+    const applied = entries.map((entry): Applied => {
+      const { change, data } = entry;
+      if (change === null) {
+        const refusals = splitProposals(data).map((each) => group.machine.apply(batch, each));
+        group.take(entry, null);
+        return { entry, refusals };
+      }
+      // Raft's automatic exit from a joint configuration has no context for the state machine.
+      const isAutoLeave = change.changes.length === 0 && change.context.length === 0;
+      const refusal = isAutoLeave ? null : group.machine.applyChange(batch, change.context);
+      group.take(entry, refusal === null ? group.node.applyChange(change) : null);
+      return { entry, refusals: [refusal] };
+    });
+    if (entries.length > 0) {
+      batch.put("raft", appliedKey(group.id), encodeApplied(group.applied));
+    }
+    return applied;
+  }
+}
+
+/** A batching queue: work that arrives while a batch runs forms the next batch. */
+class Queue {
+  readonly #work: (works: readonly Work[]) => Promise<void>;
+  #waiting: Work[] = [];
+  #isBusy = false;
+
+  constructor(work: (works: readonly Work[]) => Promise<void>) {
+    this.#work = work;
+  }
+
+  add(work: Work): void {
+    this.#waiting.push(work);
+    if (!this.#isBusy) void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    this.#isBusy = true;
+    // Let the other work of this round join the batch.
+    await Promise.resolve();
+    while (this.#waiting.length > 0) await this.#work(this.#waiting.splice(0));
+    this.#isBusy = false;
+  }
+}
+
+function hardStateOf({ commit, term, vote }: Message) {
+  return term === 0 ? null : { commit, term, vote };
+}
