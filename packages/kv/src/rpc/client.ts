@@ -14,7 +14,7 @@ import type { Method, Service } from "../proto/service.ts";
 import { drained } from "./drained.ts";
 import { plainError } from "./lost-connection.ts";
 import { methodsOf } from "./routes.ts";
-import { messageBytesMax, type RpcAddress } from "./server.ts";
+import type { RpcAddress } from "./server.ts";
 
 export interface CallOptions {
   /** Cancels the call when aborted. The server may or may not have executed it. */
@@ -54,13 +54,16 @@ export interface TlsIdentity {
   readonly own?: { readonly certificate: Uint8Array; readonly key: Uint8Array };
 }
 
+/** TiKV does not limit its responses, and a message over this limit would break a shared stream. */
+const responseBytesMax = 2 ** 30;
+
 /** Connects on the first call, and reconnects whenever the connection is lost. */
 export function connectRpc(
   { host, port }: RpcAddress,
   options: ConnectOptions = {},
 ): RpcConnection {
   const connection = new Connection(`${host}:${port}`, credentialsOf(options.tls), {
-    "grpc.max_receive_message_length": messageBytesMax,
+    "grpc.max_receive_message_length": responseBytesMax,
     "grpc.enable_channelz": 0,
     ...reconnects,
     ...(options.gzip ? { "grpc.default_compression_algorithm": 2 } : {}),

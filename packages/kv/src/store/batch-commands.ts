@@ -24,6 +24,8 @@ const answerBytesMax = 32 * 1024 * 1024;
  * waits for all that are runnable.
  */
 const largeOpenMax = 16;
+/** A frame ends with the response that reaches this size, because clients limit a message's size. */
+const frameBytesMax = 2 * 1024 * 1024;
 
 export function createBatchCommands(commands: Commands) {
   return (
@@ -74,10 +76,10 @@ class BatchStream {
     for (;;) {
       if (this.#failure !== null) throw this.#failure.cause;
       if (this.#responses.length > 0) {
-        const bytes = this.#answerBytes;
+        const { count, bytes } = this.#nextFrame();
         // The consumer resumes the generator only once the frame is sent and the client can take
         // more.
-        yield this.#take();
+        yield this.#take(count);
         this.#answerBytes -= bytes;
         this.#tellChange();
       } else if (this.#isReading || this.#open > 0) await this.#changed();
@@ -137,10 +139,22 @@ class BatchStream {
     this.#tellChange();
   }
 
-  #take(): Draft<BatchCommandsResponse> {
+  #nextFrame(): { readonly count: number; readonly bytes: number } {
+    if (this.#answerBytes <= frameBytesMax) {
+      return { count: this.#responses.length, bytes: this.#answerBytes };
+    }
+    let count = 0;
+    let bytes = 0;
+    for (; count < this.#responses.length && bytes < frameBytesMax; count++) {
+      bytes += responseBytes((this.#responses[count]?.value ?? {}) as object);
+    }
+    return { count, bytes };
+  }
+
+  #take(count: number): Draft<BatchCommandsResponse> {
     const frame = { responses: this.#responses, requestIds: this.#requestIds };
-    this.#responses = [];
-    this.#requestIds = [];
+    this.#responses = frame.responses.splice(count);
+    this.#requestIds = frame.requestIds.splice(count);
     this.#tellChange();
     return frame;
   }

@@ -1,8 +1,11 @@
 // The RawKV API: independent requests without transactions. Any number of clients may write; only
 // `compareAndSwap` checks the value that it replaces.
 
+import type { KvPair } from "../../proto/kvrpcpb.ts";
+import type { WireRange } from "../key-space.ts";
 import { type Bytes, bytesOf, type KeyRange, keyAfter, nameOf, rangeOf } from "../keys.ts";
 import { type CallerOptions, checkedPairs, type RawRequests, refuse } from "./raw-requests.ts";
+import { scanRawRegion } from "./raw-scan.ts";
 
 export interface Entry {
   readonly key: Buffer;
@@ -23,7 +26,7 @@ export interface RawScanOptions extends CallerOptions {
   readonly reverse?: boolean;
   /** Returns empty values. */
   readonly keysOnly?: boolean;
-  /** Entries per page, from 1 to 10,240. The default is 256. */
+  /** Entries per page, from 1 to 10,240. The default is 256. Pages of large values are shorter. */
   readonly pageEntries?: number;
 }
 
@@ -143,16 +146,16 @@ export class RawClient {
    * be included.
    */
   async *scan(range: KeyRange, options: RawScanOptions = {}): AsyncGenerator<Entry, void, void> {
-    const { reverse = false, pageEntries = 256 } = options;
+    const { reverse = false } = options;
     const { space } = this.#requests.scope;
     let rest = space.rangeToWire(rangeOf(range));
     for (;;) {
-      const page = await this.#page(rest, options);
+      const { page, isLast } = await this.#page(rest, options);
       for (const { key, value } of page) {
         yield { key: space.fromWire(key), value: Buffer.from(value) };
       }
       const last = page.at(-1)?.key;
-      if (last === undefined || page.length < pageEntries) return;
+      if (last === undefined || isLast) return;
       rest = reverse ? { ...rest, end: last } : { ...rest, start: keyAfter(last) };
     }
   }
@@ -216,27 +219,22 @@ export class RawClient {
     return { crc64Xor, entries, bytes };
   }
 
-  async #page(range: { start: Uint8Array; end: Uint8Array | null }, options: RawScanOptions) {
+  async #page(range: WireRange, options: RawScanOptions) {
     const { reverse = false, keysOnly: keyOnly = false, pageEntries = 256 } = options;
-    const { cluster, space } = this.#requests.scope;
-    const page: { key: Uint8Array; value: Uint8Array }[] = [];
+    const { scope } = this.#requests;
+    const page: KvPair[] = [];
+    let isLast = true;
     await this.#requests.walk({ range, reverse }, options, async (slice, backoffer) => {
-      const [startKey, endKey] = reverse ? [slice.end, slice.start] : [slice.start, slice.end];
-      const limit = pageEntries - page.length;
-      const value = {
-        startKey: startKey ?? noBytes,
-        endKey: endKey ?? noBytes,
-        limit,
-        reverse,
-        keyOnly,
-      };
-      const command = { type: "rawScan", value } as const;
-      const answer = await cluster.command(space, slice.region, command, backoffer);
-      if (answer === null) return "again";
-      page.push(...checkedPairs(answer.kvs));
-      return page.length < pageEntries ? "next-region" : "stop";
+      const wanted = scope.cluster.scans.limit(pageEntries, keyOnly) - page.length;
+      isLast = wanted > 0;
+      if (!isLast) return "stop";
+      const found = await scanRawRegion(scope, { slice, wanted, reverse, keyOnly }, backoffer);
+      if (found === null) return "again";
+      for (const pair of found.pairs) page.push(pair);
+      isLast = found.isComplete;
+      return isLast ? "next-region" : "stop";
     });
-    return page;
+    return { page, isLast };
   }
 
   #key(key: Bytes): Uint8Array {

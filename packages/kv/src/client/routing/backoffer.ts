@@ -42,11 +42,18 @@ export class Backoffer {
   readonly signal: AbortSignal | undefined;
   /** True if a write was sent without a response. It may have been applied, or may be later. */
   outcomeUnknown = false;
+  /** The number of requests that have timed out. */
+  timeouts = 0;
 
   constructor(env: Env, { forMs, signal }: BackofferOptions) {
     this.#env = env;
     this.#untilMs = env.clock.monotonic() + forMs;
     this.signal = signal;
+  }
+
+  /** The time until the deadline. It is negative afterwards. */
+  get remainingMs(): number {
+    return this.#untilMs - this.#env.clock.monotonic();
   }
 
   /** Waits for a shared request to settle, ignoring its result. Fails at the deadline. */

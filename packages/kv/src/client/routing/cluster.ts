@@ -18,6 +18,8 @@ import { type KnownRegion, RegionCache } from "./region-cache.ts";
 import { type Remedy, remedyOf } from "./region-errors.ts";
 import { Regions } from "./regions.ts";
 import { type ReplicaRead, ReplicaSelector } from "./replica-selector.ts";
+import { RequestTimeout, requestTimeoutMs } from "./request-timeout.ts";
+import { ScanSizer } from "./scan-requests.ts";
 import { Stores } from "./stores.ts";
 
 /** Fields of the request context in addition to the region. */
@@ -44,6 +46,7 @@ const followerMsMax = 1_000;
 
 export class Cluster {
   readonly regions: Regions;
+  readonly scans = new ScanSizer();
   readonly #stores: Stores;
   readonly #env: Env;
   readonly #selector: ReplicaSelector;
@@ -87,7 +90,11 @@ export class Cluster {
       const request = { type: command.type, value } as unknown as Draft<CommandRequest>;
       const stream = await this.#stores.stream(peer.storeId, backoffer);
       if (replicaRead) signal?.throwIfAborted();
-      const response = await stream.send(request, signal);
+      const response = await stream.send(
+        request,
+        signal,
+        requestTimeoutMs(command.type, backoffer),
+      );
       if (response !== null) return response.value as ResponseOf<Name> & Answered;
       throw new IoError("unsupported", `the store does not support the command ${command.type}`);
     };
@@ -113,8 +120,12 @@ export class Cluster {
     const send = async (leader: metapb.Peer) => {
       const context = contextOf(space, region, { peer: leader, backoffer });
       const connection = await this.#stores.connection(leader.storeId, backoffer);
-      const { signal } = backoffer;
-      return call(connection.client(Tikv), context, signal === undefined ? {} : { signal });
+      const limit = { ms: requestTimeoutMs(null, backoffer), outer: backoffer.signal };
+      return withTimeLimit(this.#env.clock, limit, (signal) =>
+        call(connection.client(Tikv), context, { signal }).catch((error: unknown) => {
+          throw signal.aborted ? new RequestTimeout() : error;
+        }),
+      );
     };
     return this.#untilAnswered(region, send, backoffer);
   }
@@ -165,6 +176,7 @@ export class Cluster {
         // The store may have applied the command. The store and the region may also have moved.
         backoffer.outcomeUnknown ||= !isUnsent;
         backoffer.signal?.throwIfAborted();
+        if (cause instanceof RequestTimeout) backoffer.timeouts += 1;
         this.#stores.lose(leader.storeId);
         this.regions.drop(region);
         await backoffer.backoff("the store cannot be reached", { cause });

@@ -13,7 +13,7 @@ test("a request on a stream that has just ended fails at once and counts as unse
   const stream = new CommandStream(clock, createHandlerTransport(() => null).connect("gone"));
   stream.end("the store went away");
   const request = { type: "rawGet", value: { key: Buffer.from("k") } } as const;
-  await rejects(async () => stream.send(request, undefined), { code: "store-gone" });
+  await rejects(async () => stream.send(request, undefined, 120_000), { code: "store-gone" });
 });
 
 test("the client waits for a slow store, but not for one that hangs", async () => {
@@ -37,8 +37,11 @@ test("the client waits for a slow store, but not for one that hangs", async () =
   await world.drive(
     (async () => {
       const busy = open(false);
-      const waiting = Promise.race([busy.send(request, undefined), clock.sleep(60_000)]);
-      await rejects(open(true).send(request, undefined), /connection to the store was lost/);
+      const waiting = Promise.race([busy.send(request, undefined, 120_000), clock.sleep(60_000)]);
+      await rejects(
+        open(true).send(request, undefined, 120_000),
+        /connection to the store was lost/,
+      );
       ok(clock.monotonic() < 10_000, "a store that hangs is noticed soon");
       await waiting;
       ok(!busy.hasEnded, "a busy store was given up");

@@ -10,15 +10,23 @@ import {
   Tikv,
 } from "../../proto/tikvpb.ts";
 import type { RpcConnection } from "../transport.ts";
+import { requestBytes } from "./request-size.ts";
+import { RequestTimeout } from "./request-timeout.ts";
 
 /** The same limit as in TiKV's official clients. */
 const frameRequestsMax = 128;
+/** A frame ends with the request that reaches this size. */
+const frameBytesMax = 2 * 2 ** 20;
+/** How often one timer checks all requests in flight for their timeouts. */
+const sweepMs = 250;
 /** The limit of requests in flight. More are rejected as `busy`. */
 const openMax = 65_536;
 /** After this long without a response, send a keepalive: requests may just be waiting for locks. */
-const silenceMsMax = 3_000;
+const silenceMsMax = 1_000;
 /** A store that does not respond to the keepalive within this time is considered down. */
-const keepaliveMsMax = 5_000;
+const keepaliveMsMax = 3_000;
+/** The keepalive may be queued behind large requests, which get time to travel at this rate. */
+const slowBytesPerMs = 1_000;
 /**
  * The number of microtasks to wait before sending a frame. Callers that got a response send their
  * next request a few microtasks later, and waiting for them costs far less than another frame.
@@ -28,6 +36,8 @@ const gatherSteps = 12;
 interface Open {
   readonly resolve: (response: CommandResponse | null) => void;
   readonly reject: (error: unknown) => void;
+  /** The time left until the timeout. It runs once the request has left the queue. */
+  leftMs: number;
 }
 
 export class CommandStream {
@@ -40,6 +50,10 @@ export class CommandStream {
   #wake: () => void = () => undefined;
   #hasEnded = false;
   #silence: Timer | null = null;
+  #sweep: Timer | null = null;
+  /** The size of the requests that were sent since the store's last frame. */
+  #unconfirmedBytes = 0;
+  #wasSilent = false;
 
   constructor(clock: Clock, connection: RpcConnection) {
     this.#clock = clock;
@@ -52,13 +66,19 @@ export class CommandStream {
     return this.#hasEnded;
   }
 
+  /** If true, the stream ended because the store did not respond, and its connection may be dead. */
+  get wasSilent(): boolean {
+    return this.#wasSilent;
+  }
+
   /**
-   * Returns null if the store does not support the command. Fails if the stream breaks; the request
-   * may then have been applied, unless the error code is `store-gone`.
+   * Returns null if the store does not support the command. Fails if the stream breaks or after
+   * `timeoutMs`; the request may then have been applied, unless the error code is `store-gone`.
    */
   send(
     request: Draft<CommandRequest>,
     signal: AbortSignal | undefined,
+    timeoutMs: number,
   ): Promise<CommandResponse | null> {
     // The stream may have ended since the caller chose it, and the request would never complete.
     if (this.#hasEnded) throw new IoError("store-gone", "the connection to the store was lost");
@@ -70,9 +90,10 @@ export class CommandStream {
     }
     const id = this.#push(request);
     this.#silence ??= this.#clock.timer(silenceMsMax, () => this.#sendKeepalive());
+    this.#sweep ??= this.#clock.timer(sweepMs, () => this.#expire());
     return new Promise((resolve, reject) => {
       if (signal === undefined) {
-        this.#open.set(id, { resolve, reject });
+        this.#open.set(id, { resolve, reject, leftMs: timeoutMs });
         return;
       }
       const abort = () => {
@@ -89,6 +110,7 @@ export class CommandStream {
           settled();
           reject(error);
         },
+        leftMs: timeoutMs,
       });
       signal.addEventListener("abort", abort);
     });
@@ -102,14 +124,29 @@ export class CommandStream {
     return this.#lastId;
   }
 
+  /** Counts sweeps instead of reading the clock, so a pause of this process times nothing out. */
+  #expire(): void {
+    const firstQueued = this.#requestIds[0];
+    for (const [id, open] of this.#open) {
+      if (firstQueued !== undefined && id >= firstQueued) break;
+      open.leftMs -= sweepMs;
+      if (open.leftMs >= 0) continue;
+      this.#open.delete(id);
+      open.reject(new RequestTimeout());
+    }
+    this.#sweep = this.#open.size === 0 ? null : this.#clock.timer(sweepMs, () => this.#expire());
+  }
+
   /**
    * Sends a keepalive. Any frame from the store cancels the timer, so its response is not tracked.
    */
   #sendKeepalive(): void {
     this.#push({ type: "empty", value: {} });
-    this.#silence = this.#clock.timer(keepaliveMsMax, () =>
-      this.end("the store is not responding"),
-    );
+    const waitMs = keepaliveMsMax + Math.floor(this.#unconfirmedBytes / slowBytesPerMs);
+    this.#silence = this.#clock.timer(waitMs, () => {
+      this.#wasSilent = true;
+      this.end("the store is not responding");
+    });
   }
 
   /** Ends the stream and fails all requests in flight. */
@@ -117,6 +154,7 @@ export class CommandStream {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#silence?.cancel();
+    this.#sweep?.cancel();
     this.#ender.abort(reason);
     this.#wake();
     if (this.#open.size === 0) return;
@@ -134,11 +172,25 @@ export class CommandStream {
       }
       for (let step = 0; step < gatherSteps; step += 1) await null;
       if (this.#requests.length === 0) continue;
+      const count = this.#measureFrame();
       yield {
-        requests: this.#requests.splice(0, frameRequestsMax),
-        requestIds: this.#requestIds.splice(0, frameRequestsMax),
+        requests: this.#requests.splice(0, count),
+        requestIds: this.#requestIds.splice(0, count),
       };
     }
+  }
+
+  /** Returns the number of requests in the next frame. */
+  #measureFrame(): number {
+    let count = 0;
+    let bytes = 0;
+    for (const { value } of this.#requests) {
+      count += 1;
+      bytes += requestBytes(value ?? {});
+      if (count === frameRequestsMax || bytes >= frameBytesMax) break;
+    }
+    this.#unconfirmedBytes += bytes;
+    return count;
   }
 
   async #receive(frames: ReturnType<Calls["BatchCommands"]>): Promise<void> {
@@ -146,6 +198,7 @@ export class CommandStream {
       for await (const { responses, requestIds } of frames) {
         this.#silence?.cancel();
         this.#silence = null;
+        this.#unconfirmedBytes = 0;
         for (const [index, id] of requestIds.entries()) {
           const open = this.#open.get(id);
           this.#open.delete(id);

@@ -16,6 +16,8 @@ export class Stores {
   readonly #placement: Placement;
   readonly #connections: Connections;
   readonly #addresses = new Map<bigint, Promise<string>>();
+  /** Each store's address when it was last looked up. Unlike the cache, `lose` leaves it. */
+  readonly #lastAddresses = new Map<bigint, string>();
   readonly #streams = new Map<string, CommandStream>();
   /** For each address, the monotonic time at which a call first found it still connecting. */
   readonly #connectingSince = new Map<string, number>();
@@ -38,6 +40,7 @@ export class Stores {
     this.#abandonIfStuck(address);
     const known = this.#streams.get(address);
     if (known !== undefined && !known.hasEnded) return known;
+    if (known?.wasSilent === true) this.#connections.drop(address);
     const stream = new CommandStream(this.#env.clock, this.#connections.to(address));
     this.#streams.set(address, stream);
     return stream;
@@ -86,11 +89,27 @@ export class Stores {
       .catch((error: unknown) => {
         // A new cluster's first store reports its region before it registers its address.
         if (!errorMessage(error).includes("invalid store ID")) throw error;
+        // PD responds the same for a store that it has removed.
+        this.#setAddress(storeId, null);
         throw new IoError("store-gone", `store ${storeId} is not registered with PD`, error);
       });
     if (store === null || store.state === StoreState.tombstone || store.address === "") {
+      this.#setAddress(storeId, null);
       throw new IoError("store-gone", `store ${storeId} is no longer in the cluster`);
     }
+    this.#setAddress(storeId, store.address);
     return store.address;
+  }
+
+  /** Closes the connection to the store's previous address, unless another store has it now. */
+  #setAddress(storeId: bigint, address: string | null): void {
+    const previous = this.#lastAddresses.get(storeId);
+    if (address === null) this.#lastAddresses.delete(storeId);
+    else this.#lastAddresses.set(storeId, address);
+    if (previous === undefined || [...this.#lastAddresses.values()].includes(previous)) return;
+    this.#streams.get(previous)?.end("the store has left this address");
+    this.#streams.delete(previous);
+    this.#connectingSince.delete(previous);
+    this.#connections.drop(previous);
   }
 }

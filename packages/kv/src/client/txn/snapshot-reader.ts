@@ -7,6 +7,7 @@ import { type ByteRange, keyAfter, nameOf } from "../keys.ts";
 import { Backoffer, type BackofferOptions } from "../routing/backoffer.ts";
 import { walkRegions } from "../routing/by-region.ts";
 import type { KeyCommands } from "../routing/key-commands.ts";
+import { scanBounds } from "../routing/scan-requests.ts";
 import { failureOf, locksOf } from "./key-errors.ts";
 import type { LockResolver, SeenLocks } from "./lock-resolver.ts";
 
@@ -26,8 +27,6 @@ export interface ReadEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
-
-const noBytes = Buffer.alloc(0);
 
 export class SnapshotReader {
   readonly #env: Env;
@@ -87,11 +86,12 @@ export class SnapshotReader {
     const entries: ReadEntry[] = [];
     const walk = { range, reverse, backoffer: () => new Backoffer(this.#env, options) };
     await walkRegions(scope, walk, async ({ region, start, end }, backoffer) => {
-      const wanted = limit - entries.length;
-      const [startKey, endKey] = reverse ? [end, start] : [start, end];
+      const { scans } = scope.cluster;
+      const wanted = scans.limit(limit - entries.length, keyOnly);
+      const { startKey, endKey } = scanBounds({ start, end }, reverse);
       const value = {
-        startKey: startKey ?? noBytes,
-        endKey: endKey ?? noBytes,
+        startKey,
+        endKey,
         limit: wanted,
         version: this.readTs,
         keyOnly,
@@ -100,17 +100,19 @@ export class SnapshotReader {
       const command = { type: "scan", value, extras: this.#seen } as const;
       const response = await scope.cluster.command(scope.space, region, command, backoffer);
       if (response === null) return "again";
+      // Sampan's stores limit the size of a response.
+      const isTooLarge = response.error?.abort.startsWith("the response is too large") === true;
+      if (isTooLarge && scans.shrink(wanted, keyOnly)) return "again";
       const errors = errorsOf(response);
       const clean = errors.length === 0 ? response.pairs : cleanStart(response.pairs);
       for (const { key, value } of clean) entries.push({ key, value });
-      if (errors.length > 0) {
-        await this.#resolveLocks(errors, backoffer);
-        const last = clean.at(-1);
-        if (last === undefined) return "again";
-        return reverse ? last.key : keyAfter(last.key);
-      }
-      if (entries.length >= limit) return "stop";
-      return "next-region";
+      scans.observe(clean, keyOnly);
+      if (errors.length > 0) await this.#resolveLocks(errors, backoffer);
+      else if (entries.length >= limit) return "stop";
+      else if (clean.length < wanted) return "next-region";
+      const last = clean.at(-1);
+      if (last === undefined) return "again";
+      return reverse ? last.key : keyAfter(last.key);
     });
     return entries;
   }

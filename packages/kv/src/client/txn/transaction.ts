@@ -30,7 +30,7 @@ export interface ScanOptions {
   readonly reverse?: boolean;
   /** Returns empty values. */
   readonly keysOnly?: boolean;
-  /** Entries per page, from 1 to 10,240. The default is 256. */
+  /** Entries per page, from 1 to 10,240. The default is 256. Pages of large values are shorter. */
   readonly pageEntries?: number;
 }
 
@@ -94,10 +94,11 @@ export class KvTransaction {
 
   /** Yields entries in key order. */
   async *scan(range: KeyRange, options: ScanOptions = {}): AsyncGenerator<Entry, void, void> {
-    const { reverse = false, keysOnly = false, pageEntries: limit = 256 } = options;
+    const { reverse = false, keysOnly = false, pageEntries = 256 } = options;
     let rest = rangeOf(range);
     for (;;) {
       this.#check();
+      const limit = this.#parts.commands.scope.cluster.scans.limit(pageEntries, keysOnly);
       const page = await scanOver(this.#view, this.#writes, rest, { limit, reverse, keysOnly });
       for (const { key, value } of page) yield { key: asBuffer(key), value: asBuffer(value) };
       const last = page.at(-1)?.key;
