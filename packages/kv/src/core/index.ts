@@ -99,6 +99,25 @@ export { encodedEnd } from "./memcomparable.ts";
 export type { Modify, MvccFamily } from "./modify.ts";
 export type { Key, Mutation } from "./mutation.ts";
 export type { CommittedWrite, MvccReader } from "./mvcc-reader.ts";
+export { bestLayout, type LabeledStore } from "./placement/layout.ts";
+export {
+  defaultLocationLabels,
+  defaultRule,
+  isVoterRule,
+  matchesLabels,
+  type PlacementRule,
+  peerCount,
+  ruleName,
+  ruleRoles,
+} from "./placement/rule.ts";
+export { parseRule, type RuleJson, ruleToJson } from "./placement/rule-json.ts";
+export {
+  fitRegion,
+  isSatisfied,
+  nextBalanceOperator,
+  nextRuleOperator,
+} from "./placement/rule-operator.ts";
+export { RuleSet, rulesMax } from "./placement/rule-set.ts";
 export { changePeers, isJoint, type PeerChange } from "./region/change-peers.ts";
 export {
   checkEpoch,

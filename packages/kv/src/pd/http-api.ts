@@ -8,15 +8,16 @@ import type { Member } from "../proto/pdpb.ts";
 import { type EvictionRequest, evictLeader, parseEvictionRequest } from "./eviction-request.ts";
 import type { PdMembers } from "./pd-members.ts";
 import type { Regions } from "./regions.ts";
+import { handleRulesApi, type RulesApiDeps } from "./rules/rules-api.ts";
 import { type Scheduler, silentMs } from "./scheduler.ts";
 import { release, type StoreMessage, type Stores } from "./stores.ts";
 
-export interface HttpApiDeps {
+export interface HttpApiDeps extends RulesApiDeps {
   readonly clusterId: bigint;
   readonly members: () => PdMembers;
   readonly stores: Stores;
   readonly regions: Regions;
-  readonly scheduler: Pick<Scheduler, "silenceMs">;
+  readonly scheduler: Pick<Scheduler, "silenceMs" | "survey">;
   readonly replicas: number;
   readonly storeDownMs: number;
 }
@@ -104,6 +105,13 @@ export async function handleHttpApi(
   deps: HttpApiDeps,
   question: HttpApiRequest,
 ): Promise<HttpApiResponse> {
+  const reply = await handleRulesApi(deps, question);
+  if (reply !== null) {
+    const [status, value] = reply;
+    return status === 200
+      ? { status, body: JSON.stringify(value) }
+      : errorResponse(status, `${value}`);
+  }
   if (question.method !== "GET" && question.method !== "HEAD")
     return await handleCommand(deps, question);
   const body = pageAt(deps, question.path);

@@ -32,6 +32,7 @@ import { type PdMembers, standaloneMembers } from "./pd-members.ts";
 import { readNumber, timeBoundKey, writeNumber } from "./records.ts";
 import { regionHandlers } from "./region-handlers.ts";
 import { openRegions } from "./regions.ts";
+import { openRules } from "./rules/rules.ts";
 import { openSafePoints } from "./safe-points.ts";
 import { Scheduler, type SchedulerOptions, type StoreCommands } from "./scheduler.ts";
 import { storeHandlers } from "./store-handlers.ts";
@@ -39,6 +40,7 @@ import { type DiskUsage, openStores, type StoreAddress, type StoreMessage } from
 
 export { readClusterId } from "./cluster-id.ts";
 export type { HttpApiRequest, HttpApiResponse } from "./http-api.ts";
+export type { RuleStatus } from "./rules/rule-status.ts";
 export type { StoreCommands } from "./scheduler.ts";
 export type { StoreAddress } from "./stores.ts";
 
@@ -134,14 +136,15 @@ export async function createPlacementDriver(
   };
   const isStandalone = () => [...commands.values()].some(({ place }) => place === null);
   const options = { ...defaultPlacement, ...placement };
-  const scheduler = new Scheduler(env, { ids, regions, stores, commands }, options);
+  const rules = await openRules(engine, options.replicas);
+  const scheduler = new Scheduler(env, { rules, ids, regions, stores, commands }, options);
   const nowMs = () => oracle.wallMs();
   const heardAtMs = ({ id }: Pick<StoreMessage, "id">) => {
     return options.replicas === 1 ? null : nowMs() - scheduler.silenceMs(Number(id));
   };
   const headers = new Headers(clusterId);
   const etcd = { clusterId, members };
-  const pages = { ...etcd, stores, regions, scheduler, ...options };
+  const pages = { ...etcd, rules, features, isStandalone, stores, regions, scheduler, ...options };
   return {
     clusterId,
     timestamp: async () => {

@@ -1,10 +1,11 @@
 // PD's scheduler. It sends each region's leader one operator at a time, as chosen by
-// `nextOperator`. The next region heartbeat shows the result, and a lost operator is sent again.
+// the `Planner`. The next region heartbeat shows the result, and a lost operator is sent again.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import {
-  nextOperator,
+  defaultLocationLabels,
+  type LabeledStore,
   type Operator,
   type OperatorPlan,
   type PeerId,
@@ -12,11 +13,13 @@ import {
   type RegionId,
   type ReportedRegion,
   type StoreId,
-  type StorePlacement,
 } from "../core/index.ts";
 import type { Ids } from "./ids.ts";
 import type { Regions } from "./regions.ts";
-import type { StoreMessage, Stores } from "./stores.ts";
+import { Planner } from "./rules/planner.ts";
+import type { Survey } from "./rules/rule-status.ts";
+import type { Rules } from "./rules/rules.ts";
+import type { Stores } from "./stores.ts";
 
 /** The commands that PD can send to a store. */
 export interface StoreCommands {
@@ -31,6 +34,14 @@ export interface SchedulerDeps {
   readonly regions: Regions;
   readonly stores: Stores;
   readonly commands: ReadonlyMap<StoreId, StoreCommands>;
+  readonly rules: Rules;
+  /** Returns true for a region that a merge is moving. The scheduler leaves it alone. */
+  readonly isReserved?: (region: RegionId) => boolean;
+}
+
+interface SplitPlan {
+  readonly type: "split";
+  readonly keys: number;
 }
 
 export interface SchedulerOptions {
@@ -60,11 +71,14 @@ export class Scheduler {
   /** The monotonic time of each store's last heartbeat. */
   readonly #heartbeatAt = new Map<StoreId, number>();
   readonly #given = new Map<RegionId, { readonly name: string; readonly at: number }>();
+  readonly #planner: Planner;
+  #lastStores: readonly LabeledStore[] = [];
 
   constructor(env: Env, deps: SchedulerDeps, options: SchedulerOptions) {
     this.#env = env;
     this.#deps = deps;
     this.#options = options;
+    this.#planner = new Planner(deps.rules);
     this.#startedAt = env.clock.monotonic();
   }
 
@@ -87,45 +101,102 @@ export class Scheduler {
     );
   }
 
+  /**
+   * Returns whether the region has been reported, has all its peers on stores that are up and
+   * staying, and needs no operator apart from balancing. It uses the last round's store states.
+   */
+  isSettled(region: Region): boolean {
+    const reported = this.#deps.regions.reportedRegion(region);
+    const stores = this.#lastStores;
+    const isHealthy = region.peers.every(({ storeId }) => {
+      return stores.some(({ id, isLeaving, isUp }) => id === storeId && isUp && !isLeaving);
+    });
+    if (reported === null || !isHealthy || this.#splitKeys(region).length > 0) return false;
+    this.#planner.begin(stores);
+    return this.#planner.repair(reported, stores) === null;
+  }
+
+  /** Compares every region with its placement rules. */
+  async survey(): Promise<Survey> {
+    const { regions, rules } = this.#deps;
+    const all = regions.isBootstrapped ? regions.scan(Buffer.alloc(0), null, null) : [];
+    const stores = this.#storeStates(all.flatMap((each) => regions.reportedRegion(each) ?? []));
+    const planner = new Planner(rules);
+    const surveyed: Survey["regions"][number][] = [];
+    for (const region of all) {
+      if (planner.shouldYield()) await this.#env.clock.sleep(0);
+      const one = this.#splitKeys(region).length > 0 ? null : regions.reportedRegion(region);
+      surveyed.push({ region, fits: one !== null && planner.check(one, stores).fits });
+    }
+    return { stores, regions: surveyed };
+  }
+
   async #schedule(): Promise<void> {
-    const { commands, regions } = this.#deps;
-    const { replicas } = this.#options;
+    const { commands, isReserved, regions, rules } = this.#deps;
     const all = regions.scan(Buffer.alloc(0), null, null);
     const reported = all.flatMap((region) => regions.reportedRegion(region) ?? []);
     let stores = this.#storeStates(reported);
+    this.#lastStores = stores;
     // A store's peer count is known only after every region has been reported.
     if (reported.length === all.length) await this.#buryEmpty(stores);
     // Balance one operator at a time. Otherwise all would move to the same store, and then back.
     let mayBalance = reported.every((one) => this.#isDue(one));
-    let adding = all.filter(({ peers }) => {
-      return peers.length > replicas || peers.some(({ role }) => role === "learner");
-    }).length;
+    let adding = all.filter((region) => this.#isAdding(region, stores)).length;
+    const planner = this.#planner;
+    const ruleSet = rules.current;
+    planner.begin(stores);
     for (const one of reported) {
+      if (planner.shouldYield()) await this.#env.clock.sleep(0);
+      if (rules.current !== ruleSet) return;
       const { leader, region } = one;
-      const place = commands.get(leader)?.place ?? null;
-      if (place === null || !this.#isDue(one)) continue;
-      const needed = nextOperator(one, stores, { replicas, mayBalance: false });
-      const wish = needed ?? nextOperator(one, stores, { replicas, mayBalance });
-      if (wish === null || (wish.type === "add" && adding >= addingMax)) continue;
+      const store = commands.get(leader);
+      if (store?.place == null || !this.#isDue(one) || isReserved?.(region.id)) continue;
+      const keys = this.#splitKeys(region);
+      if (keys.length > 0) {
+        this.#send(one, { type: "split", keys: keys.length }, store.split(region, keys));
+        continue;
+      }
+      const needed = planner.repair(one, stores);
+      const plan = needed ?? (mayBalance ? planner.balance(one, stores) : null);
+      if (plan === null || (plan.type === "add" && adding >= addingMax)) continue;
       if (needed === null) mayBalance = false;
-      if (wish.type === "add") adding += 1;
-      if (wish.type === "hand-over") stores = afterLeaderTransfer(stores, one, wish.peer);
-      this.#given.set(region.id, { name: fingerprintOf(one), at: this.#env.clock.monotonic() });
-      const operator = await this.#operatorFor(wish);
-      this.#env.log.info("scheduling an operator for a region", {
-        region: region.id,
-        leader,
-        ...wish,
-      });
-      place(region, operator).catch((error: unknown) => {
-        if (!(error instanceof IoError)) throw error;
-        const what = { region: region.id, error: errorMessage(error) };
-        this.#env.log.debug("an operator for a region failed", what);
-      });
+      if (plan.type === "add") adding += 1;
+      if (plan.type === "hand-over") stores = afterLeaderTransfer(stores, one, plan.peer);
+      this.#send(one, plan, store.place(region, await this.#operatorFor(plan)));
     }
   }
 
-  async #buryEmpty(stores: readonly StorePlacement[]): Promise<void> {
+  /** Records an operator as sent. Its result arrives in a region heartbeat. */
+  #send(one: ReportedRegion, fields: OperatorPlan | SplitPlan, sending: Promise<void>): void {
+    const env = this.#env;
+    const region = one.region.id;
+    this.#given.set(region, { name: fingerprintOf(one), at: env.clock.monotonic() });
+    env.log.info("scheduling an operator for a region", { region, leader: one.leader, ...fields });
+    sending.catch((error: unknown) => {
+      if (!(error instanceof IoError)) throw error;
+      env.log.debug("an operator for a region failed", { region, error: errorMessage(error) });
+    });
+  }
+
+  #splitKeys(region: Region): readonly Uint8Array[] {
+    return this.#deps.rules.current.splitKeys(region);
+  }
+
+  /** Returns whether the region counts towards `addingMax`. */
+  #isAdding(region: Region, stores: readonly LabeledStore[]): boolean {
+    const { regions, rules } = this.#deps;
+    const learners = region.peers.filter(({ role }) => role === "learner");
+    if (rules.isBuiltIn(rules.current.rulesAt(region.startKey))) {
+      return region.peers.length > this.#options.replicas || learners.length > 0;
+    }
+    // Under other rules a learner may be permanent. It counts only while it is catching up.
+    const pending = regions.reportedRegion(region)?.pending ?? [];
+    return learners.some(({ id, storeId }) => {
+      return pending.includes(id) && stores.some((store) => store.id === storeId && store.isUp);
+    });
+  }
+
+  async #buryEmpty(stores: readonly LabeledStore[]): Promise<void> {
     for (const { id, peers } of stores) {
       if (peers > 0 || !this.#deps.stores.isLeaving(id)) continue;
       await this.#deps.stores.bury(id);
@@ -148,7 +219,7 @@ export class Scheduler {
     return { type: "add", peer: { id, storeId: wish.storeId } };
   }
 
-  #storeStates(reported: readonly ReportedRegion[]): readonly StorePlacement[] {
+  #storeStates(reported: readonly ReportedRegion[]): readonly LabeledStore[] {
     const peers = new Map<StoreId, number>();
     const leaders = new Map<StoreId, number>();
     for (const { leader, region } of reported) {
@@ -159,6 +230,7 @@ export class Scheduler {
     const evicted = this.#deps.stores.evicted();
     return present.map((store) => {
       const id = Number(store.id);
+      const labels = new Map(store.labels?.map(({ key = "", value = "" }) => [key, value]));
       const silence = this.silenceMs(id);
       return {
         id,
@@ -167,7 +239,8 @@ export class Scheduler {
         isUp: silence < silentMs,
         isLeaving: this.#deps.stores.isLeaving(id) || silence >= this.#options.storeDownMs,
         isEvicted: evicted.includes(store.id),
-        place: locationOf(store.labels ?? []),
+        place: defaultLocationLabels.flatMap((name) => labels.get(name) ?? []),
+        labels,
       };
     });
   }
@@ -177,23 +250,15 @@ export class Scheduler {
  * Counts a transfer in advance, or all leaders of an evicted store would move to the same store.
  */
 function afterLeaderTransfer(
-  stores: readonly StorePlacement[],
+  stores: readonly LabeledStore[],
   { leader, region }: ReportedRegion,
   heir: PeerId,
-): readonly StorePlacement[] {
+): readonly LabeledStore[] {
   const to = region.peers.find(({ id }) => id === heir)?.storeId;
   return stores.map((store) => {
     const gain = Number(store.id === to) - Number(store.id === leader);
     return { ...store, leaders: store.leaders + gain };
   });
-}
-
-/** TiKV's conventional location labels, from the largest failure domain to the smallest. */
-const locationLabels = ["zone", "rack", "host"];
-
-function locationOf(labels: NonNullable<StoreMessage["labels"]>): readonly string[] {
-  const named = locationLabels.map((name) => labels.find(({ key }) => key === name)?.value);
-  return named.filter((value) => value !== undefined);
 }
 
 /** A fingerprint of the region's state, which changes when an operator takes effect. */

@@ -188,7 +188,9 @@ function encodeOperator(operator: Operator): OperatorMessage {
     ];
     return { changePeerV2: { changes } };
   }
-  const changeType = operator.type === "promote" ? addNode : removeNode;
+  const changeType = { promote: addNode, demote: addLearnerNode, remove: removeNode }[
+    operator.type
+  ];
   return { changePeer: { peer: { id: BigInt(operator.peer) }, changeType } };
 }
 

@@ -152,7 +152,7 @@ async function runOperator(
   const keys = splitRegion?.keys ?? [];
   if (keys.length > 0) await commands.split(region, keys);
   const heir = transferLeader?.peer ?? null;
-  const change = changePeerV2 === null ? changeOf(changePeer) : jointChangeOf(changePeerV2);
+  const change = changePeerV2 === null ? changeOf(changePeer, region) : jointChangeOf(changePeerV2);
   const decoded: Operator | null =
     heir === null ? change : { type: "hand-over", peer: Number(heir.id) };
   if (decoded === null || commands.place === null) return;
@@ -165,12 +165,13 @@ async function runOperator(
   });
 }
 
-function changeOf(change: ChangePeer | null): Operator | null {
+function changeOf(change: ChangePeer | null, { peers }: Region): Operator | null {
   const { changeType, peer } = change ?? { peer: null };
   if (peer === null) return null;
   const id = Number(peer.id);
   if (changeType === ConfChangeType.removeNode) return { type: "remove", peer: id };
   if (changeType === ConfChangeType.addNode) return { type: "promote", peer: id };
+  if (peers.some((each) => each.id === id)) return { type: "demote", peer: id };
   return { type: "add", peer: { id, storeId: Number(peer.storeId) } };
 }
 

@@ -8,6 +8,8 @@ import type { Peer, PeerId, PeerRole, Region } from "./region.ts";
 export type PeerChange =
   | { readonly type: "add"; readonly peer: Pick<Peer, "id" | "storeId"> }
   | { readonly type: "promote"; readonly peer: PeerId }
+  /** Only placement rules ask for this, so older stores never receive it. */
+  | { readonly type: "demote"; readonly peer: PeerId }
   | { readonly type: "enter-joint"; readonly promote: PeerId; readonly demote: PeerId }
   | { readonly type: "leave-joint" }
   | { readonly type: "remove"; readonly peer: PeerId };
@@ -52,6 +54,10 @@ function peersAfter(peers: readonly Peer[], change: PeerChange): readonly Peer[]
     return roleOf(change.peer) === "learner" ? withRole(peers, change.peer, "voter") : null;
   }
   const left = peers.filter(({ id }) => id !== change.peer);
+  if (change.type === "demote") {
+    const isValid = roleOf(change.peer) === "voter" && left.some(staysVoter);
+    return isValid ? withRole(peers, change.peer, "learner") : null;
+  }
   return left.length < peers.length && left.some(staysVoter) ? left : null;
 }
 

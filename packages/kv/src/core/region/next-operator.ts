@@ -68,6 +68,9 @@ export interface PlacementRules {
   readonly mayBalance: boolean;
 }
 
+/** The number of location labels that `closeness` weighs exactly. */
+const levelsMax = 4;
+
 interface PeerWithStore {
   readonly peer: Peer;
   readonly store: StorePlacement;
@@ -114,7 +117,7 @@ const mayLead = ({ store }: PeerWithStore): boolean => store.isEvicted !== true;
 const addTo = ({ id }: StorePlacement): OperatorPlan => ({ type: "add", storeId: id });
 
 /** Never rolls back: whenever the joint state has a quorum, the new voters alone have one. */
-function leaveJoint(
+export function leaveJoint(
   reported: ReportedRegion,
   placed: readonly PeerWithStore[],
 ): OperatorPlan | null {
@@ -203,7 +206,7 @@ function remove(
   return transferLeader(reported, heirs.filter(mayLead));
 }
 
-function isReady({ peer, store }: PeerWithStore, pending: readonly PeerId[]): boolean {
+export function isReady({ peer, store }: PeerWithStore, pending: readonly PeerId[]): boolean {
   return store.isUp && !pending.includes(peer.id);
 }
 
@@ -236,7 +239,7 @@ function isBetter(
   return change < 0 || (change === 0 && there.peers + 2 <= store.peers);
 }
 
-function shareLeaders(
+export function shareLeaders(
   { leader, pending }: ReportedRegion,
   staying: readonly PeerWithStore[],
 ): OperatorPlan | null {
@@ -250,21 +253,27 @@ function shareLeaders(
 /**
  * Scores how close a store is to the other peers' stores, by the location labels that they share.
  */
-function closeness({ id, place }: StorePlacement, staying: readonly PeerWithStore[]): number {
+export function closeness(
+  { id, place }: StorePlacement,
+  staying: readonly PeerWithStore[],
+): number {
   let sum = 0;
   for (const { store } of staying) {
     if (store.id === id) continue;
     const apart = place.findIndex((name, at) => name !== store.place[at]);
     const shared = apart < 0 ? place.length : apart;
-    // One store that also shares the narrower label outweighs several that share only the wider
-    // one.
-    sum += shared === 0 ? 0 : 100 ** shared;
+    // A shared zone outweighs any number of shared racks or hosts, because losing a zone that has a
+    // majority of the voters stops the region.
+    for (let level = 0; level < shared; level += 1) sum += 100 ** (levelsMax - level);
   }
   return sum;
 }
 
 /** Returns the item with the lowest rank. Ranks are compared lexicographically. */
-function least<Item>(items: readonly Item[], rank: (item: Item) => readonly number[]): Item | null {
+export function least<Item>(
+  items: readonly Item[],
+  rank: (item: Item) => readonly number[],
+): Item | null {
   const ranked = items.map((item) => ({ item, by: rank(item) }));
   ranked.sort((a, b) => {
     const differs = a.by.findIndex((value, at) => value !== b.by[at]);

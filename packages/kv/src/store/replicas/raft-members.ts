@@ -35,6 +35,11 @@ export function confChangeOf(change: PeerChange, next: Region): ConfChange {
     return { version: 2, transition: "explicit", changes, context };
   }
   const peer = change.type === "add" ? change.peer.id : change.peer;
-  const type = { add: "add-learner", promote: "add-voter", remove: "remove" } as const;
+  const type = {
+    add: "add-learner",
+    promote: "add-voter",
+    demote: "add-learner",
+    remove: "remove",
+  } as const;
   return { version: 1, transition: "auto", changes: [{ type: type[change.type], peer }], context };
 }

@@ -1,0 +1,77 @@
+// Reports how far the cluster is from its placement rules, and which rules it cannot satisfy.
+
+import {
+  bestLayout,
+  isVoterRule,
+  type LabeledStore,
+  matchesLabels,
+  type PlacementRule,
+  peerCount,
+  type Region,
+  type RuleSet,
+  ruleName,
+} from "../../core/index.ts";
+
+export interface Survey {
+  readonly stores: readonly LabeledStore[];
+  /** A region that no leader has reported yet does not fit. */
+  readonly regions: readonly { readonly region: Region; readonly fits: boolean }[];
+}
+
+/** The response of `GET /pd/api/v1/config/rules/status`. */
+export interface RuleStatus {
+  readonly regions: number;
+  /** The regions that do not fit their rules yet. */
+  readonly pending_regions: number;
+  readonly rules: readonly {
+    readonly group_id: string;
+    readonly id: string;
+    readonly regions: number;
+    readonly pending_regions: number;
+  }[];
+  readonly warnings: readonly string[];
+}
+
+export function ruleStatus(set: RuleSet, { regions, stores }: Survey): RuleStatus {
+  const ruled = regions.map(({ fits, region }) => {
+    const keys = [region.startKey, ...set.splitKeys(region)];
+    return { fits, rules: new Set(keys.flatMap((key) => set.rulesAt(key))) };
+  });
+  const counts = (some: typeof ruled) => {
+    return { regions: some.length, pending_regions: some.filter(({ fits }) => !fits).length };
+  };
+  const rules = set.rules.map((rule) => {
+    const own = ruled.filter((each) => each.rules.has(rule));
+    return { group_id: rule.groupId, id: rule.id, ...counts(own) };
+  });
+  const usable = stores.filter((each) => !each.isLeaving).map((each) => ({ ...each, isUp: true }));
+  const warnings = new Set(set.ranges.flatMap((range) => warningsFor(range.rules, usable)));
+  return { ...counts(ruled), rules, warnings: [...warnings] };
+}
+
+function warningsFor(
+  rules: readonly PlacementRule[],
+  stores: readonly LabeledStore[],
+): readonly string[] {
+  const placed = [...bestLayout({ rules, stores, peers: [], mayBalance: false }).values()];
+  const warnings = rules.flatMap((rule) => {
+    if (placed.filter((each) => each === rule).length === rule.count) return [];
+    return `rule ${ruleName(rule)} cannot be satisfied: ${shortage(rule, stores)}`;
+  });
+  const voting = rules.filter(isVoterRule);
+  const voters = peerCount(voting);
+  if (voters % 2 === 1) return warnings;
+  const names = voting.map(ruleName).join(" and ");
+  const even = `${voters} voters (${names}) tolerate no more failures than ${voters - 1}`;
+  return [...warnings, `${even}; use an odd number`];
+}
+
+function shortage(rule: PlacementRule, stores: readonly LabeledStore[]): string {
+  const matching = stores.filter(({ labels }) => matchesLabels(rule, labels)).length;
+  if (matching === 0) return "no available store has the labels that it requires";
+  if (matching < rule.count) return `it needs ${rule.count} stores, but can use only ${matching}`;
+  const alone = bestLayout({ rules: [rule], stores, peers: [], mayBalance: false });
+  return alone.size < rule.count
+    ? `it needs stores in ${rule.count} different values of the label ${rule.isolationLevel}`
+    : "other rules need the same stores, and a store holds only one replica of a region";
+}
