@@ -18,8 +18,12 @@ export class Connections {
     return connection;
   }
 
-  /** Closes a connection, so that the next call reconnects without waiting for its backoff. */
-  drop(address: string): void {
+  /**
+   * Closes a connection, so that the next call reconnects without waiting for its backoff. Does
+   * nothing if `failed` has already been replaced.
+   */
+  drop(address: string, failed?: RpcConnection): void {
+    if (failed !== undefined && this.#open.get(address) !== failed) return;
     this.#open.get(address)?.close();
     this.#open.delete(address);
   }

@@ -1,7 +1,7 @@
 // Finds the PD leader through any member, and finds it again whenever it is lost.
 
 import { setMaxListeners } from "node:events";
-import { type Env, errorMessage, IoError } from "@sampan/env";
+import { type Env, errorMessage, IoError, type Timer } from "@sampan/env";
 import { Keyspace } from "../../proto/keyspacepb.ts";
 import type { HeaderError } from "../../proto/pdpb/header.ts";
 import { ErrorType } from "../../proto/pdpb/header.ts";
@@ -10,6 +10,7 @@ import { withTimeLimit } from "../../rpc/time-limit.ts";
 import { type Client, statusOf, type Transport, unimplemented } from "../transport.ts";
 import type { Backoffer } from "./backoffer.ts";
 import { Connections } from "./connections.ts";
+import { firstAnswer } from "./first-answer.ts";
 
 export interface Leader {
   readonly address: string;
@@ -27,6 +28,8 @@ interface Reply {
 
 /** The call timeout, longer than any response of a healthy PD takes. */
 const callMsMax = 3_000;
+/** While a call has no response, the other members are asked for the leader at this interval. */
+const checkMs = 500;
 const membersMsMax = 60_000;
 /** gRPC's FAILED_PRECONDITION: the request was meant for another cluster. */
 const failedPrecondition = 9;
@@ -42,6 +45,9 @@ export class Placement {
   #clusterId: bigint | null = null;
   #leader: Promise<Leader> | null = null;
   readonly #enders = new WeakMap<Leader, AbortController>();
+  readonly #checks = new WeakMap<Leader, Promise<boolean>>();
+  /** The address of the leader that was lost last. It is the last to be asked for the next one. */
+  #lostAddress: string | null = null;
 
   constructor(env: Env, transport: Transport, endpoints: readonly string[]) {
     this.#env = env;
@@ -74,8 +80,7 @@ export class Placement {
     for (;;) {
       const leader = await this.leader(backoffer);
       try {
-        const limit = { ms: callMsMax, outer: backoffer.signal };
-        return await withTimeLimit(this.#env.clock, limit, (signal) => call(leader, signal));
+        return await this.#call(leader, call, backoffer.signal);
       } catch (error) {
         if (error instanceof IoError || statusOf(error) === unimplemented) throw error;
         if (statusOf(error) === failedPrecondition) throw otherCluster(errorMessage(error));
@@ -83,6 +88,54 @@ export class Placement {
         await backoffer.backoff("the placement driver cannot be reached", { cause: error });
       }
     }
+  }
+
+  async #call<Response>(
+    leader: Leader,
+    call: (leader: Leader, signal: AbortSignal) => Promise<Response>,
+    outer: AbortSignal | undefined,
+  ): Promise<Response> {
+    const ender = new AbortController();
+    const abort = () => ender.abort(outer?.reason);
+    if (outer?.aborted) abort();
+    outer?.addEventListener("abort", abort);
+    const watch = this.watch(leader, abort);
+    try {
+      return await call(leader, ender.signal);
+    } finally {
+      watch.cancel();
+      outer?.removeEventListener("abort", abort);
+    }
+  }
+
+  /**
+   * Times a call to the leader; cancel it when the call ends. Calls `giveUp` at the timeout, or as
+   * soon as the other members have a new leader, which is sooner if the old one is cut off.
+   */
+  watch(leader: Leader, giveUp: () => void): Timer {
+    const { clock } = this.#env;
+    let waitedMs = 0;
+    let isOver = false;
+    const cancel = (): void => {
+      isOver = true;
+      timer.cancel();
+    };
+    const end = (): void => {
+      if (isOver) return;
+      cancel();
+      giveUp();
+    };
+    const check = (): void => {
+      waitedMs += checkMs;
+      if (waitedMs >= callMsMax) {
+        end();
+        return;
+      }
+      timer = clock.timer(checkMs, check);
+      void this.#isReplaced(leader).then((isReplaced) => isReplaced && end());
+    };
+    let timer = clock.timer(checkMs, check);
+    return { cancel };
   }
 
   async leader(backoffer: Backoffer): Promise<Leader> {
@@ -117,6 +170,7 @@ export class Placement {
     if (ender === undefined || ender.signal.aborted) return;
     ender.abort();
     this.#connections.drop(leader.address);
+    this.#lostAddress = leader.address;
     this.#leader = null;
   }
 
@@ -125,29 +179,50 @@ export class Placement {
   }
 
   async #find(): Promise<Leader> {
-    const failures: unknown[] = [];
-    for (const address of new Set([...this.#members, ...this.#endpoints])) {
-      try {
-        const leader = await this.#askMember(address);
-        if (leader !== null) return leader;
-      } catch (error) {
+    const all = [...new Set([...this.#members, ...this.#endpoints])];
+    const lost = this.#lostAddress;
+    const addresses = all.toSorted((one, other) => Number(one === lost) - Number(other === lost));
+    const failures = new Map<string, string>();
+    const leader = await firstAnswer(this.#env.clock, addresses, (address) =>
+      this.#askMember(address).catch((error: unknown) => {
         if (error instanceof IoError) throw error;
-        this.#connections.drop(address);
-        failures.push(`${address}: ${describeFailure(error)}`);
-      }
-    }
-    throw new Error(
-      failures.length === 0 ? "the placement driver has no leader" : failures.join("; "),
+        failures.set(address, `${address}: ${describeFailure(error)}`);
+        return "failed" as const;
+      }),
     );
+    if (leader !== null) return leader;
+    const reasons = all.flatMap((address) => failures.get(address) ?? []);
+    throw new Error(
+      reasons.length === 0 ? "the placement driver has no leader" : reasons.join("; "),
+    );
+  }
+
+  /** Returns true if another member names a different leader. Concurrent callers share a check. */
+  #isReplaced(leader: Leader): Promise<boolean> {
+    const running = this.#checks.get(leader);
+    if (running !== undefined) return running;
+    const others = this.#members.filter((address) => address !== leader.address);
+    const ask = (address: string) => this.#askMember(address).catch(() => "failed" as const);
+    const check = firstAnswer(this.#env.clock, others, ask).then((named) => {
+      const isReplaced = named !== null && named.address !== leader.address;
+      if (!isReplaced) this.#checks.delete(leader);
+      return isReplaced;
+    });
+    this.#checks.set(leader, check);
+    return check;
   }
 
   /** Returns null if the member reports no leader. */
   async #askMember(address: string): Promise<Leader | null> {
-    const { pd } = this.#clientsOf(address);
+    const connection = this.#connections.to(address);
     const limit = { ms: callMsMax, outer: undefined };
     const answer = await withTimeLimit(this.#env.clock, limit, (signal) =>
-      pd.GetMembers({}, { signal }),
-    );
+      connection.client(PD).GetMembers({}, { signal }),
+    ).catch((error: unknown) => {
+      // The search may have ended long ago, and a newer connection may be in use.
+      this.#connections.drop(address, connection);
+      throw error;
+    });
     const clusterId = answer.header?.clusterId ?? 0n;
     const url = answer.leader?.clientUrls[0];
     if (url === undefined || clusterId === 0n) return null;

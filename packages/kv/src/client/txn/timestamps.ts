@@ -11,7 +11,6 @@ import type { Leader, Placement } from "../routing/placement.ts";
 
 /** The limit per request. Further callers wait for the next one. */
 const countMax = 10_000;
-const callMsMax = 3_000;
 
 interface Waiter {
   readonly resolve: (timestamp: Timestamp) => void;
@@ -84,7 +83,7 @@ export class Timestamps {
       try {
         requests.push({ header: leader.header, count });
         // Drop the stream on a timeout, so that a late response is not matched to a later request.
-        const limit = this.#env.clock.timer(callMsMax, () => this.#drop());
+        const limit = this.#placement.watch(leader, () => this.#drop());
         const answer = await answers.next().finally(() => limit.cancel());
         const timestamp = answer.done === true ? null : answer.value.timestamp;
         if (timestamp !== null) {
