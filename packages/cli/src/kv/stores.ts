@@ -7,6 +7,7 @@ import { CommandFailure } from "../failure.ts";
 import { printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { addClusterOptions, type ClusterOptions } from "./cluster.ts";
+import { printPendingFeatures, readFeatures } from "./features.ts";
 import { callPd, type PdRequest, type PdResponse } from "./pd-api.ts";
 
 const storeHelp = "the store ID, as shown by `kv cluster status`";
@@ -110,8 +111,9 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     return { name, address, state: isUp ? "Up" : "Down", leads: name === leader?.name };
   });
   const withoutMajority = await regionsWithoutMajority(terminal, options, { stores });
+  const features = await readFeatures(terminal, options);
   if (options.json === true)
-    return printJson(terminal, { stores: found, drivers, withoutMajority });
+    return printJson(terminal, { stores: found, drivers, features, withoutMajority });
   const rows = found.map(({ evicted, leads, ...store }) => {
     return [...Object.values(store).map(String), evicted ? `${leads} (evicted)` : `${leads}`];
   });
@@ -121,6 +123,7 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     return [name, address, state, leads ? "yes" : ""];
   });
   printTable(terminal, ["DRIVER", "ADDRESS", "STATE", "LEADS"], driverRows);
+  printPendingFeatures(terminal, features);
   if (withoutMajority.length === 0) return;
   const regions =
     withoutMajority.length === 1 ? "1 region has" : `${withoutMajority.length} regions have`;

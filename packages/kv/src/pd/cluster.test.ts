@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { composeTimestamp, type Timestamp } from "../core/index.ts";
+import { composeTimestamp, supportedFeatures, type Timestamp } from "../core/index.ts";
 import { Cluster } from "../proto/etcdserverpb.ts";
 import { Health } from "../proto/health.ts";
 import { Keyspace } from "../proto/keyspacepb.ts";
@@ -149,11 +149,11 @@ test("a store cannot register the address of another live store", async () => {
       /store 7 is already registered at kv\.test:20160: remove it/,
     );
     await world.pd.page({ method: "DELETE", path: "/pd/api/v1/store/7" });
-    const again = await world.ask(PutStore, { store: { id: 8n, address } });
+    const again = await world.ask(PutStore, { store: { id: 8n, address }, supportedFeatures });
     assert.equal(again.header?.error, null);
     // A disconnected store may have moved, for example if two stores swapped addresses.
     await world.simulated.env.clock.sleep(10_000);
-    const late = await world.ask(PutStore, { store: { id: 9n, address } });
+    const late = await world.ask(PutStore, { store: { id: 9n, address }, supportedFeatures });
     assert.equal(late.header?.error, null);
   });
 });

@@ -15,17 +15,20 @@ import type { PdMembers } from "./pd-members.ts";
 import { featurePrefix, readRecords } from "./records.ts";
 import type { Stores } from "./stores.ts";
 
-export interface FeatureStatus {
+/** An item of `GET /pd/api/v1/features`. */
+export type FeatureStatus = {
   readonly name: string;
-  readonly isEnabled: boolean;
+  readonly enabled: boolean;
   /** The nodes that are older or have not reported, such as "store 4" or "PD member pd-2". */
   readonly waitingFor: readonly string[];
-}
+};
 
 export interface FeatureDeps {
   readonly engine: Engine;
   readonly stores: Pick<Stores, "all" | "byId" | "hasLeft">;
   readonly members: () => PdMembers;
+  /** See `PlacementDriverOptions.persistFeatures`. */
+  readonly persist: boolean;
 }
 
 export class Features {
@@ -62,8 +65,8 @@ export class Features {
 
   status(): readonly FeatureStatus[] {
     return supportedFeatures.map((name) => {
-      const isEnabled = this.isEnabled(name);
-      return { name, isEnabled, waitingFor: isEnabled ? [] : this.#waitingFor(name) };
+      const enabled = this.isEnabled(name);
+      return { name, enabled, waitingFor: enabled ? [] : this.#waitingFor(name) };
     });
   }
 
@@ -97,9 +100,11 @@ export class Features {
     for (const name of due) {
       batch.put("raft", Buffer.concat([featurePrefix, Buffer.from(name)]), Buffer.alloc(0));
     }
-    await this.#deps.engine.write(batch, { sync: true });
+    if (this.#deps.persist) {
+      await this.#deps.engine.write(batch, { sync: true });
+      this.#env.log.info("enabled cluster features", { features: due.join(", ") });
+    }
     for (const name of due) this.#enabled.add(name);
-    this.#env.log.info("enabled cluster features", { features: due.join(", ") });
   }
 
   #waitingFor(feature: Feature): readonly string[] {

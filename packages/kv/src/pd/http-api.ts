@@ -6,6 +6,7 @@ import type { Draft } from "../proto/message.ts";
 import * as metapb from "../proto/metapb.ts";
 import type { Member } from "../proto/pdpb.ts";
 import { type EvictionRequest, evictLeader, parseEvictionRequest } from "./eviction-request.ts";
+import type { Features } from "./features.ts";
 import type { PdMembers } from "./pd-members.ts";
 import type { Regions } from "./regions.ts";
 import { handleRulesApi, type RulesApiDeps } from "./rules/rules-api.ts";
@@ -16,6 +17,7 @@ export interface HttpApiDeps extends RulesApiDeps {
   readonly clusterId: bigint;
   readonly members: () => PdMembers;
   readonly stores: Stores;
+  readonly features: Features;
   readonly regions: Regions;
   readonly scheduler: Pick<Scheduler, "silenceMs" | "survey">;
   readonly replicas: number;
@@ -46,6 +48,7 @@ const pages: Readonly<Record<string, Page>> = {
     return { "cluster-version": release, replication: { "max-replicas": replicas } };
   },
   "config/replicate": ({ replicas }) => ({ "max-replicas": replicas }),
+  features: ({ features }) => features.status(),
   health: ({ members }) => {
     const { absent, all } = members();
     return all.map((each) => ({ ...memberPage(each), health: !absent.has(each.name) }));

@@ -53,6 +53,11 @@ export interface PlacementDriverOptions {
   readonly members?: () => PdMembers;
   /** If absent, each region has one replica. */
   readonly placement?: Partial<SchedulerOptions>;
+  /**
+   * False for a standalone node, which no other node can join. It enables all features at each
+   * start, and an older release can still use its data.
+   */
+  readonly persistFeatures?: boolean;
 }
 
 const defaultPlacement: SchedulerOptions = { replicas: 1, storeDownMs: 30 * 60 * 1_000 };
@@ -102,6 +107,7 @@ export async function createPlacementDriver(
     engine,
     clientUrls,
     members = standaloneMembers(clientUrls),
+    persistFeatures = true,
     placement,
   }: PlacementDriverOptions,
 ): Promise<LocalPlacementDriver> {
@@ -111,7 +117,7 @@ export async function createPlacementDriver(
   const stores = await openStores(engine);
   const features = new Features(
     env,
-    { engine, stores, members },
+    { engine, stores, members, persist: persistFeatures },
     await readEnabledFeatures(engine),
   );
   const safePoints = await openSafePoints(engine);

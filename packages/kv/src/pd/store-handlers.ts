@@ -84,7 +84,6 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
       const highest = await stores.raiseGeneration(storeId, generation);
       return { generation: highest, enabledFeatures: features.enabled };
     }),
-    GetFeatures: headers.checked(() => ({ features: features.status() })),
     PutStore: headers.checked(async ({ store, supportedFeatures }) => {
       if (store !== null && stores.hasLeft(store.id)) {
         const why = `store ${store.id} has left the cluster: give it an empty directory to rejoin`;

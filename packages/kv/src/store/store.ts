@@ -50,6 +50,7 @@ import { unaryCalls } from "./unary-calls.ts";
 import { writeBytesMaxDefault } from "./write-limits.ts";
 
 export type { ApiVersion, SplitLimits } from "../core/index.ts";
+export { supportedFeatures } from "../core/index.ts";
 export type { LogLimits } from "../multiraft/long-logs.ts";
 export type { Envelope } from "../multiraft/message-form.ts";
 export { replicationHandlers, StoreLinks } from "../multiraft/store-links.ts";

@@ -34,6 +34,8 @@ import { syncDirectory, syncNamesAbove, writeFileDurably } from "./durable-file.
 import { lockInKernel } from "./kernel-lock.ts";
 
 export const formatVersion = 1;
+/** The format of a key-value node whose cluster has enabled features (kv/format-fence.ts). */
+export const featuresFormatVersion = 2;
 
 const another = "or choose another directory with --data";
 
@@ -169,13 +171,21 @@ async function create(held: Held): Promise<void> {
 }
 
 /** Marks the directory as complete, so it must be the last step of creation. */
-export async function writeFormat({
-  holds,
-  path,
-  version,
-}: Pick<Held, "holds" | "path" | "version">): Promise<void> {
-  const format = { format: `sampan-${holds}`, version: formatVersion, createdBy: version };
+export async function writeFormat(
+  { holds, path, version }: Pick<Held, "holds" | "path" | "version">,
+  written = formatVersion,
+): Promise<void> {
+  const format = { format: `sampan-${holds}`, version: written, createdBy: version };
   await writeFileDurably(join(path, "FORMAT"), `${JSON.stringify(format)}\n`);
+}
+
+/** Raises the format of an open directory, so that releases without that format refuse it. */
+export async function raiseFormat(
+  held: Pick<Held, "holds" | "path" | "version">,
+  to: number,
+): Promise<void> {
+  const found = parseFormat(await readFile(join(held.path, "FORMAT"), "utf8"));
+  if (found === null || found.version < to) await writeFormat(held, to);
 }
 
 async function makeDirectory(path: string, parents: boolean): Promise<void> {
@@ -205,9 +215,10 @@ export async function readFormat(
       `${path} is the data directory of ${is}, not of ${isNot}; choose another with --data`,
     );
   }
-  if (format.version > formatVersion) {
+  const newest = holds === "kv" ? featuresFormatVersion : formatVersion;
+  if (format.version > newest) {
     return err(
-      `${path} has data format ${format.version}, but this version supports only up to ${formatVersion}; ` +
+      `${path} has data format ${format.version}, but this version supports only up to ${newest}; ` +
         `start the newer version that wrote it (${format.createdBy} or later), ${another}`,
     );
   }

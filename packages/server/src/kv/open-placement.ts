@@ -38,7 +38,8 @@ export async function openPlacement(
 ): Promise<OpenPlacement> {
   // Filled before the first request is served, because port 0 is resolved only by listening.
   const clientUrls: string[] = [];
-  const pd = await createPlacementDriver(env, { engine, clientUrls, placement });
+  const persistFeatures = (placement.replicas ?? 1) > 1;
+  const pd = await createPlacementDriver(env, { engine, clientUrls, persistFeatures, placement });
   closers.add("placement driver", () => pd.close());
   const { PD, Keyspace, Cluster, KV, Health } = pd.handlers;
   const answers = [

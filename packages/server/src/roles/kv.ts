@@ -19,6 +19,7 @@ import {
   type PlacementDriver,
   readClusterOfStore,
   type Store,
+  supportedFeatures,
 } from "@sampan/kv/store";
 import { Closers } from "../closers.ts";
 import { formatAddress } from "../config/config.ts";
@@ -26,6 +27,7 @@ import type { KvConfig } from "../config/kv-config.ts";
 import { unusedByPd, unusedByStore } from "../config/unused.ts";
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
 import { createDiskSpaceMonitor, type DiskSpaceMonitor } from "../kv/disk-space.ts";
+import { fenceOlderReleases } from "../kv/format-fence.ts";
 import { type KvIdentity, readIdentity } from "../kv/identity.ts";
 import { openMember } from "../kv/open-member.ts";
 import { openPlacement, type PdDeps } from "../kv/open-placement.ts";
@@ -76,7 +78,16 @@ export async function runKv(
     const { kv, path } = directory.value;
     const directories = { directory: kv, logDirectory: join(path, "raft") };
     const fatal = new AbortController();
-    const node = { config, ...directories, identity: identity.value, life, signal, fatal };
+    const node = {
+      config,
+      ...directories,
+      path,
+      version,
+      identity: identity.value,
+      life,
+      signal,
+      fatal,
+    };
     const { store, places, hasCaughtUp } = await openNode(env, node, closers);
     isCatchingUp = () => !hasCaughtUp();
     hasFailed = () => store.hasFailed();
@@ -99,6 +110,9 @@ export async function runKv(
 
 interface Node {
   readonly config: KvConfig;
+  /** The data directory. */
+  readonly path: string;
+  readonly version: string;
   /** The RocksDB directory for data. */
   readonly directory: string;
   /** The RocksDB directory for Raft logs. */
@@ -120,7 +134,7 @@ interface OpenNode {
 
 async function openNode(
   env: NodeEnv,
-  { config, directory, fatal, identity, life, logDirectory, signal }: Node,
+  { config, directory, fatal, identity, life, logDirectory, path, signal, version }: Node,
   closers: Closers,
 ): Promise<OpenNode> {
   const engine = await openRocksEngine(env, { directory, cacheBytes: config.cacheSize });
@@ -159,6 +173,12 @@ async function openNode(
     }),
   );
   if (links !== null) background.start("Raft transport", (until) => links.run(until));
+  if (cluster !== null) {
+    const hasFeatures = () => supportedFeatures.some((feature) => cluster.isEnabled(feature));
+    background.start(fencing, (until) =>
+      fenceOlderReleases(env, { path, version, hasFeatures }, until),
+    );
+  }
   let hasCaughtUp = false;
   background.start("catching up", async (until) => {
     await store.untilCaughtUp(until);
@@ -177,6 +197,7 @@ async function openNode(
 
 /** Log reads are served from memory, so this block cache can be small. */
 const logCacheBytes = 1024 * 1024;
+const fencing = "data format update";
 const diskReportMs = 1_000;
 
 interface Joining {
@@ -300,6 +321,10 @@ export async function runPd(
     const background = createBackground(env, life);
     closers.add("background tasks", () => background.stop());
     background.start("PD member", (until) => member.run(until));
+    const hasFeatures = () => member.hasFeatures;
+    background.start(fencing, (until) =>
+      fenceOlderReleases(env, { path, version, hasFeatures }, until),
+    );
     const certificates = identity.value;
     if (certificates !== null) {
       background.start("TLS certificate reload", (until) => certificates.run(until));

@@ -146,6 +146,11 @@ export class PdMember {
     return this.#clusterId;
   }
 
+  /** True once this member knows of an enabled cluster feature. */
+  get hasFeatures(): boolean {
+    return this.#machine.enabledFeatures.size > 0;
+  }
+
   get isLeading(): boolean {
     return this.#pdLeader !== null;
   }

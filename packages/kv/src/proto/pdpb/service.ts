@@ -56,8 +56,6 @@ import {
   AllocIDResponse,
   BootstrapRequest,
   BootstrapResponse,
-  FeaturesRequest,
-  FeaturesResponse,
   GenerationRequest,
   GenerationResponse,
   IsBootstrappedRequest,
@@ -107,6 +105,4 @@ export const PD = service("pdpb.PD", {
   RegionHeartbeat: stream(RegionHeartbeatRequest, RegionHeartbeatResponse),
   // A Sampan extension between its stores and its PD. TiKV's PD has no such call.
   RaiseGeneration: unary(GenerationRequest, GenerationResponse),
-  // Also a Sampan extension: which cluster features are enabled.
-  GetFeatures: unary(FeaturesRequest, FeaturesResponse),
 });

@@ -107,21 +107,6 @@ export const GenerationResponse = message<GenerationResponse>(
   generationResponse,
 );
 
-const featuresRequest = { header: one(1, RequestHeader) };
-export interface FeaturesRequest extends Values<typeof featuresRequest> {}
-export const FeaturesRequest = message<FeaturesRequest>("sampan.FeaturesRequest", featuresRequest);
-
-const featureState = { name: string(1), isEnabled: bool(2), waitingFor: repeated(string(3)) };
-export interface FeatureState extends Values<typeof featureState> {}
-export const FeatureState = message<FeatureState>("sampan.FeatureState", featureState);
-
-const featuresResponse = { header: one(1, ResponseHeader), features: many(2, FeatureState) };
-export interface FeaturesResponse extends Values<typeof featuresResponse> {}
-export const FeaturesResponse = message<FeaturesResponse>(
-  "sampan.FeaturesResponse",
-  featuresResponse,
-);
-
 const putStoreRequest = {
   header: one(1, RequestHeader),
   store: one(2, metapb.Store),
