@@ -6,7 +6,7 @@ import { supportedFeatures } from "../core/index.ts";
 import { ErrorType } from "../proto/pdpb/header.ts";
 import { PD } from "../proto/pdpb.ts";
 import type { FeatureStatus } from "./features.ts";
-import { type PdWorld, withPd } from "./testing/pd-world.ts";
+import { type PdWorld, region, withPd } from "./testing/pd-world.ts";
 
 const { PutStore, RaiseGeneration, StoreHeartbeat } = PD.methods;
 const older: readonly string[] = [];
@@ -62,6 +62,12 @@ test("an older store holds features back until it is a tombstone", async () => {
   await withPd(async (world) => {
     await register(world, 1n, older);
     await register(world, 2n, supportedFeatures);
+    const whole = {
+      ...region(1, "", null, 1),
+      peers: [{ id: 9, storeId: 2, role: "voter" as const }],
+    };
+    await world.pd.begin(whole, 2);
+    await world.pd.report([whole], 2);
     await world.pd.page({ method: "DELETE", path: "/pd/api/v1/store/1" });
     assert.deepEqual((await beat(world, 2n, supportedFeatures)).enabledFeatures, []);
     const over = new AbortController();

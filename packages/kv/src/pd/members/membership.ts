@@ -77,7 +77,7 @@ export class Membership {
     if (name !== undefined && !this.#tooOld.has(from)) {
       this.#tooOld.add(from);
       const reason = tooOldMessage(`PD member ${name}`, missing);
-      this.#env.log.error("ignoring a member of the placement driver", { reason });
+      this.#env.log.warn("ignoring a member of the placement driver", { reason });
     }
     return false;
   }
