@@ -1,5 +1,5 @@
 // Checks the state that a cluster must reach after faults and clients have stopped: each key is in
-// one region, each region has exactly its voters, their rows are equal, and no store has other
+// one region, each region has exactly its peers, their rows are equal, and no store has other
 // rows.
 
 import {
@@ -17,7 +17,8 @@ import { readRegions } from "@sampan/kv/store";
 export interface Converging {
   /** The data of the stores that stay in the cluster. */
   readonly engines: ReadonlyMap<StoreId, Engine>;
-  readonly replicas: number;
+  /** The number of voters per region, or null if placement rules decide. */
+  readonly replicas: number | null;
   /** Each store collects the versions below this timestamp on its own schedule. */
   readonly safePoint: Timestamp;
 }
@@ -53,13 +54,15 @@ function nameOf({ epoch, id }: Region): string {
   return `region ${id} (version ${epoch.version}, configuration ${epoch.confVersion})`;
 }
 
-function findMisplaced(all: readonly Copies[], replicas: number): string | null {
+function findMisplaced(all: readonly Copies[], replicas: number | null): string | null {
   for (const { region, stores } of all) {
     const { peers } = region;
-    const hasAllVoters = peers.every(
-      ({ role, storeId }) => role === "voter" && stores.includes(storeId),
+    const roles = replicas === null ? ["voter", "learner"] : ["voter"];
+    const hasAllPeers = peers.every(
+      ({ role, storeId }) => roles.includes(role) && stores.includes(storeId),
     );
-    if (hasAllVoters && peers.length === replicas && stores.length === replicas) continue;
+    const count = replicas ?? peers.length;
+    if (hasAllPeers && peers.length === count && stores.length === count) continue;
     const wanted = peers.map(({ role, storeId }) => `${role} on ${storeId}`).join(", ");
     return `${nameOf(region)} has ${wanted}, and is on stores ${stores.join(", ")}`;
   }

@@ -1,8 +1,11 @@
 // The features of the cluster simulation. Each name selects a random stream.
 
 import type { CreateFeature } from "./feature.ts";
+import { createRuleChanges } from "./rule-changes.ts";
 import { createSiteLoss } from "./site-loss.ts";
 
 export const features: Readonly<Record<string, CreateFeature>> = {
+  rules: createRuleChanges,
+  // This is last, because its check leaves a site cut off.
   "site-loss": createSiteLoss,
 };

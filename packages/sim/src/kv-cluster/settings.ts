@@ -13,6 +13,8 @@ export interface ClusterSettings extends NodeSettings {
   readonly pdMembers: number;
   /** Null if all machines are at one site and have no labels. */
   readonly sites: Sites | null;
+  /** True if placement rules change during the run. Requires sites. */
+  readonly hasRules: boolean;
   readonly storeDownMs: number;
   readonly logLimits: LogLimits;
   readonly linkConditions: LinkConditions;
@@ -42,6 +44,7 @@ export function drawClusterSettings(env: Env, layout: Random): ClusterSettings {
   const lives = drawLives(env, random.int(seedsPerBusy) === 0 ? busyLives : usualLives);
   const node = drawNodeSettings(env, null, lives);
   const hasRegistry = node.keys !== "raw" && node.hasRealClients && random.int(4) === 0;
+  const sites = layout.int(2) === 0 ? drawSites(layout) : null;
   const sometimes = (min: number, more: number) => random.int(2) * (min + random.int(more));
   return {
     ...node,
@@ -58,7 +61,8 @@ export function drawClusterSettings(env: Env, layout: Random): ClusterSettings {
       messagesPerEcho: sometimes(5, 100),
       snapshotsPerAbort: sometimes(2, 4),
     },
-    sites: layout.int(2) === 0 ? drawSites(layout) : null,
+    sites,
+    hasRules: sites !== null && layout.int(4) > 0,
   };
 }
 

@@ -1,16 +1,25 @@
 // The loss of a whole site: its links to the other sites are cut, or its machines lose power.
+// When the cluster has converged, one more site is cut off without other faults, and a client at
+// another site must be able to write again in time.
 
+import { errorMessage } from "@sampan/env";
+import { openClient } from "@sampan/kv/client";
 import { between } from "../faults/outages.ts";
 import type { ClusterFeature, SimulatedCluster } from "./feature.ts";
+import { listRegions } from "./pd-regions.ts";
 import { type Site, siteNames, siteOf } from "./sites.ts";
 
 const lossesMax = 2;
 /** Long enough that PD replaces the site's replicas in some seeds. */
 const lossMsMax = 15_000;
+const failoverMsMax = 10_000;
 
 export function createSiteLoss(cluster: SimulatedCluster): ClusterFeature | null {
   if (cluster.settings.sites === null) return null;
-  return { start: (_client, durationMs) => planLosses(cluster, durationMs) };
+  return {
+    start: (_client, durationMs) => planLosses(cluster, durationMs),
+    check: () => checkFailover(cluster),
+  };
 }
 
 function planLosses(cluster: SimulatedCluster, durationMs: number): void {
@@ -23,6 +32,40 @@ function planLosses(cluster: SimulatedCluster, durationMs: number): void {
     const fault = { type: isCut ? "site-cut" : "site-blackout", of: site, atMs };
     faults.schedule(world.env, fault, () => (isCut ? cutOff : powerOff)(cluster, site, forMs));
   }
+}
+
+async function checkFailover(cluster: SimulatedCluster): Promise<readonly string[]> {
+  const { operations, pd, random, settings, wire, world } = cluster;
+  const at = random.int(siteNames.length);
+  const site = siteNames[at] ?? siteNames[0];
+  if (!(await survivesLossOf(cluster, site))) return [];
+  const { env } = world.process("failover");
+  const transport = wire.transportOf(env, `client-${at + 2}`);
+  const keyspace = settings.node.apiVersion === "v2" ? { keyspace: "DEFAULT" } : {};
+  const client = await openClient(env, { transport }, { endpoints: pd.endpoints, ...keyspace });
+  const write = async (key: string): Promise<void> => {
+    if (settings.keys === "raw") return await client.raw.put(key, "here");
+    const transaction = await client.begin();
+    transaction.put(key, "here");
+    await transaction.commit();
+  };
+  await write("failover/before");
+  cutOff(cluster, site, 10 * failoverMsMax);
+  const failure = await Promise.race([
+    write("failover/after").then(() => null, errorMessage),
+    env.clock.sleep(failoverMsMax).then(() => `no response in ${failoverMsMax} ms`),
+  ]);
+  operations.add("site-loss failover checked");
+  return failure === null ? [] : [`a write failed after ${site} was cut off: ${failure}`];
+}
+
+/** Returns true if PD and every region have a majority outside the site. */
+async function survivesLossOf({ pd }: SimulatedCluster, site: Site): Promise<boolean> {
+  if (pd.hosts.length < siteNames.length) return false;
+  return (await listRegions(pd)).every(({ replicas }) => {
+    const voters = replicas.filter(({ role }) => role !== "learner");
+    return 2 * voters.filter((each) => each.site === site).length < voters.length;
+  });
 }
 
 function cutOff({ network, pd, stores, world }: SimulatedCluster, site: Site, forMs: number): void {

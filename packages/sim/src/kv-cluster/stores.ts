@@ -83,6 +83,16 @@ export class Stores {
     return [...this.#machines.values()];
   }
 
+  /** The stores that have joined and were not told to leave. */
+  get staying(): readonly StoreId[] {
+    return [...this.#machines.keys()].filter((id) => id !== this.#leaving);
+  }
+
+  /** The store whose leaders are evicted, or null. */
+  get evicted(): StoreId | null {
+    return this.#evicted;
+  }
+
   /** Bootstraps PD with the first region, then starts that region's stores. */
   async start(): Promise<void> {
     const { env } = this.#world;

@@ -197,15 +197,14 @@ class ClusterRun {
   async #converge({ cluster }: NodeTarget): Promise<readonly string[]> {
     const { clock } = this.#world.env;
     const endMs = clock.monotonic() + convergenceMsMax;
-    const safePoint = await cluster.safePoint();
+    const expected = {
+      safePoint: await cluster.safePoint(),
+      replicas: this.#settings.hasRules ? null : replicas,
+    };
     for (;;) {
       let wrong = await this.#stores.findEvictedLeaders();
       for (const feature of this.#features) wrong ??= (await feature.findDivergence?.()) ?? null;
-      wrong ??= await findDivergence({
-        engines: await this.#stores.copyData(),
-        replicas,
-        safePoint,
-      });
+      wrong ??= await findDivergence({ engines: await this.#stores.copyData(), ...expected });
       if (wrong === null) return [];
       if (clock.monotonic() > endMs) return [`no convergence: ${wrong}`];
       await clock.sleep(pollMs);
