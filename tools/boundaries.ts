@@ -226,6 +226,17 @@ export const areas: readonly Area[] = [
     why: "the client must work with any TiKV cluster",
   },
   {
+    path: "packages/kv/src/backup",
+    values: [
+      "packages/kv/src/client",
+      "packages/kv/src/core",
+      "packages/kv/src/proto",
+      "packages/env",
+    ],
+    types: ["packages/backup"],
+    why: "a backup and a restore use only what any client may request",
+  },
+  {
     path: "packages/kv/src/adopt",
     values: [
       "packages/kv/src/embedded",

@@ -40,10 +40,8 @@ function addCreate(group: Command, terminal: Terminal): void {
       "Back up a running registry. This command writes the backup, so a directory is on this " +
         "machine. Blobs that the destination already has are not copied again; to resume an " +
         "interrupted backup, run it again. Requires an administrator.",
-    )
-    .option("--keep <COUNT>", "then delete all but the newest COUNT backups", (text) =>
-      expectParsed(text, backupCount.parse(text), backupCount.allowed),
-    )
+    );
+  addKeep(command)
     .option("--allow-missing-blobs", "finish even if the registry has lost some blobs")
     .option("-q, --quiet", "print the ID only");
   addAccess(command, { withPassphrase: true });
@@ -113,7 +111,13 @@ function addDelete(group: Command, terminal: Terminal): void {
     });
 }
 
-function addAccess(command: Command, { withPassphrase }: { withPassphrase: boolean }): Command {
+export function addKeep(command: Command): Command {
+  return command.option("--keep <COUNT>", "then delete all but the newest COUNT backups", (text) =>
+    expectParsed(text, backupCount.parse(text), backupCount.allowed),
+  );
+}
+
+export function addAccess(command: Command, { withPassphrase }: { withPassphrase: boolean }): Command {
   if (!withPassphrase) return addSettings(command, backupS3SettingNames);
   const instead = "in SAMPAN_BACKUP_PASSPHRASE, or in a file with --backup-passphrase-file";
   rejectSecretFlag(command, "--passphrase", instead);

@@ -80,8 +80,12 @@ export async function verify(terminal: Terminal, text: string, options: StoredOp
   if (options.json === true) printJson(terminal, { ...report, backup: backupJson(backup) });
   else if (problemCount > 0) for (const problem of problems) terminal.out(`${problem}\n`);
   else {
-    const content = `${plural(backup.records, "record")}, ${plural(backup.blobs, "blob")}`;
-    terminal.out(`backup ${backup.id} is intact: ${content}, ${binarySize(backup.blobBytes)}\n`);
+    const { records, blobs, blobBytes, metadataBytes } = backup;
+    const content =
+      backup.origin.kind === "kv"
+        ? `${plural(records, "key")}, ${binarySize(metadataBytes)}`
+        : `${plural(records, "record")}, ${plural(blobs, "blob")}, ${binarySize(blobBytes)}`;
+    terminal.out(`backup ${backup.id} is intact: ${content}\n`);
   }
   if (problemCount === 0) return;
   throw new CommandFailure(

@@ -7,6 +7,7 @@ import type { KvReady } from "@sampan/server/roles/kv";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { addPodLabels } from "../kubernetes/pod-labels.ts";
+import { addKvBackup } from "../kv/backup.ts";
 import { addMvcc } from "../kv/mvcc.ts";
 import { addStatus } from "../kv/status.ts";
 import { addKeyVerbs } from "../kv/verbs.ts";
@@ -53,6 +54,7 @@ export function addKv(program: Command, terminal: Terminal): void {
   addKeyVerbs(kv, terminal);
   addMvcc(kv, terminal);
   addStatus(kv, terminal);
+  addKvBackup(kv, terminal);
 }
 
 const examples = `

@@ -35,13 +35,15 @@ export interface Keys {
 
 const defaultPd = "127.0.0.1:2379";
 
-export function addClusterOptions(command: Command): Command {
+export function addClusterOptions(command: Command, { withKeyspace = true } = {}): Command {
+  command.option(
+    "--pd <HOST:PORT,…>",
+    `placement driver (PD) addresses [SAMPAN_PD, default: ${defaultPd}]`,
+  );
+  if (withKeyspace) {
+    command.option("--keyspace <NAME>", "keyspace in an API V2 cluster, such as DEFAULT");
+  }
   return command
-    .option(
-      "--pd <HOST:PORT,…>",
-      `placement driver (PD) addresses [SAMPAN_PD, default: ${defaultPd}]`,
-    )
-    .option("--keyspace <NAME>", "keyspace in an API V2 cluster, such as DEFAULT")
     .option("--ca <FILE>", "use TLS and trust the CAs in this PEM file")
     .option("--cert <FILE>", "client certificate for mutual TLS (PEM)")
     .option("--key <FILE>", "private key for --cert (PEM)")
@@ -107,7 +109,7 @@ export async function withClient<Value>(
 
 const retryTimeoutMs = 10_000;
 /** A short timeout, so that an interactive user learns of a wrong address quickly. */
-const openMs = 2_000;
+export const openMs = 2_000;
 
 export type Tls = Readonly<Partial<Record<"ca" | "cert" | "key", Buffer>>>;
 
@@ -123,7 +125,7 @@ export async function readTls({ ca, cert, key }: ClusterOptions): Promise<Tls> {
   return tls;
 }
 
-async function transportOf(options: ClusterOptions) {
+export async function transportOf(options: ClusterOptions) {
   const { createGrpcTransport } = await import("@sampan/kv/client");
   const { ca, cert, key } = await readTls(options);
   if (ca === undefined && cert === undefined) return createGrpcTransport();

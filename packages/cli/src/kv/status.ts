@@ -27,6 +27,9 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     "API version": found.apiVersion?.toUpperCase() ?? "unknown (no store is reachable)",
     members: found.members.map(showMember).join("; "),
     regions: `${found.regionCount}`,
+    ...(found.unfinishedRestore !== null && {
+      restore: `unfinished; resume it with \`sampan kv restore --backup ${found.unfinishedRestore}\``,
+    }),
   });
   terminal.out("\n");
   const rows = found.stores.map(({ id, address, version, state }) => {

@@ -4,6 +4,7 @@ import { type Env, errorCode } from "@sampan/env";
 import { type Store, StoreState } from "../proto/metapb.ts";
 import type { Region } from "../proto/pdpb.ts";
 import { KeySpace } from "./key-space.ts";
+import { readRestoreMarks } from "./restore-marks.ts";
 import { Backoffer } from "./routing/backoffer.ts";
 import type { Cluster } from "./routing/cluster.ts";
 import { KeyCommands } from "./routing/key-commands.ts";
@@ -27,6 +28,8 @@ export interface ClusterStatus {
     readonly state: keyof typeof StoreState | "disconnected";
   }[];
   readonly regionCount: number;
+  /** The ID of a backup that has been restored into the cluster only in part. */
+  readonly unfinishedRestore: string | null;
 }
 
 interface StatusDeps {
@@ -63,6 +66,7 @@ export async function readClusterStatus(env: Env, deps: StatusDeps): Promise<Clu
       return { id, address, version, state: stateOf(store, Number(timestamp?.physical ?? 0n)) };
     }),
     regionCount: await countRegions(placement, backoffer),
+    unfinishedRestore: (await readRestoreMarks(env, deps))[0]?.backupId ?? null,
   };
 }
 
@@ -106,9 +110,9 @@ async function countRegions(placement: Placement, backoffer: Backoffer): Promise
 }
 
 /** Probes with a V2 request, which only a V2 store accepts. No call returns the API version. */
-async function readApiVersion(
+export async function readApiVersion(
   env: Env,
-  { cluster, retryTimeoutMs }: StatusDeps,
+  { cluster, retryTimeoutMs }: Omit<StatusDeps, "placement">,
 ): Promise<ClusterStatus["apiVersion"]> {
   const commands = new KeyCommands({ cluster, space: new KeySpace("raw", "all") });
   // The raw prefix of the keyspace DEFAULT, whose ID is 0.

@@ -114,6 +114,23 @@ export class TimestampOracle {
     this.#boundMs = boundMs;
   }
 
+  /** Makes all later timestamps greater than this one, also after a restart. */
+  async advancePast(timestamp: Timestamp): Promise<void> {
+    const targetMs = physicalMs(timestamp) + 1;
+    while (this.#extending !== null) await this.#extending;
+    if (targetMs <= this.#physicalMs) return;
+    const boundMs = Math.max(this.#boundMs, targetMs + windowMsAhead);
+    const persisting = this.#persist(composeTimestamp(boundMs, 0)).then(() => {
+      this.#boundMs = boundMs;
+      this.#advance(targetMs, 1);
+      this.#ahead = null;
+    });
+    this.#extending = persisting.catch(leaveBound).finally(() => {
+      this.#extending = null;
+    });
+    await persisting;
+  }
+
   /**
    * Lowers the bound to just above the last timestamp, so that a clean restart does not skip ahead.
    */

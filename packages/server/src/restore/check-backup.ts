@@ -31,7 +31,9 @@ export async function checkBackup(
       `has record format ${format}, but this version supports only up to ${formatVersion}; ` +
         `restore it with Sampan ${origin.version} or later`,
     );
-  if (origin.kind !== "registry") throw refuse("is not of a registry");
+  if (origin.kind !== "registry") {
+    throw refuse("is not of a registry but of a KV cluster; restore it with `sampan kv restore`");
+  }
   if (origin.recordFormat > formatVersion) throw newer(origin.recordFormat);
 
   const missing = new Set(reader.backup.missingBlobs);

@@ -1,0 +1,52 @@
+// `sampan kv backup` and `sampan kv restore`. The actions load on first use.
+
+import type { Command } from "commander";
+import { addAccess, addKeep } from "../backup/backup.ts";
+import { locationHelp } from "../backup/location.ts";
+import type { Terminal } from "../terminal.ts";
+import type { BackupOptions, RestoreOptions } from "./backup-actions.ts";
+import { addClusterOptions } from "./cluster.ts";
+
+export function addKvBackup(kv: Command, terminal: Terminal): void {
+  const backup = kv
+    .command("backup")
+    .argument("<DESTINATION>", locationHelp)
+    .summary("back up a running cluster")
+    .description(
+      "Back up all keys of a running cluster. Transactional keys are read at one timestamp; " +
+        "raw keys are not. `sampan backup list`, `verify` and `delete` work on the result. See " +
+        "docs/guides/kv-backup.md.",
+    );
+  addKeep(backup)
+    .option("--txn", "an API V1 cluster has transactional keys; default: detected")
+    .option("--raw", "an API V1 cluster has raw keys; default: detected")
+    .option("-q, --quiet", "print the ID only");
+  addAccess(addClusterOptions(backup, { withKeyspace: false }), { withPassphrase: true })
+    .addHelpText("after", backupExamples)
+    .action(async (location: string, options: BackupOptions) => {
+      const { backUp } = await import("./backup-actions.ts");
+      await backUp(terminal, location, options);
+    });
+
+  const restore = kv
+    .command("restore")
+    .argument("<SOURCE>", locationHelp)
+    .summary("restore a backup into an empty cluster")
+    .description(
+      "Restore a backup into a running, empty cluster of any size. Keep applications away from " +
+        "the cluster until the restore has finished. To resume an interrupted restore, run it " +
+        "again.",
+    )
+    .option("--backup <ID>", "the backup to restore [default: the newest]");
+  addAccess(addClusterOptions(restore, { withKeyspace: false }), { withPassphrase: true })
+    .addHelpText("after", "\nExamples:\n  sampan kv restore /mnt/kv-backups --pd 10.0.1.5:2379")
+    .action(async (location: string, options: RestoreOptions) => {
+      const { restore } = await import("./backup-actions.ts");
+      await restore(terminal, location, options);
+    });
+}
+
+const backupExamples = `
+Examples:
+  sampan kv backup /mnt/kv-backups --pd 10.0.0.5:2379
+  sampan kv backup s3://backups/kv --keep 14 --backup-passphrase-file secret.txt`;

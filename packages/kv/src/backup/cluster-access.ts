@@ -1,0 +1,92 @@
+// A connection to a whole cluster. Unlike an ordinary client, it spans all keyspaces of API V2, so
+// its keys include their keyspace prefixes.
+
+import { type Env, IoError } from "@sampan/env";
+import { KeyCommands } from "../client/routing/key-commands.ts";
+import { BackgroundTasks } from "../client/txn/background-tasks.ts";
+import type { CommitDeps } from "../client/txn/commit-plan.ts";
+import { LockResolver } from "../client/txn/lock-resolver.ts";
+import { Timestamps } from "../client/txn/timestamps.ts";
+import { readApiVersion } from "../client/cluster-status.ts";
+import { KeySpace } from "../client/key-space.ts";
+import { RawRequests } from "../client/raw/raw-requests.ts";
+import { Backoffer } from "../client/routing/backoffer.ts";
+import { Cluster } from "../client/routing/cluster.ts";
+import { Placement } from "../client/routing/placement.ts";
+import type { Transport } from "../client/transport.ts";
+import type { KeyspaceRecord } from "./records.ts";
+
+/** Long enough for an election or a store's restart, since starting over is expensive. */
+const retryTimeoutMs = 60_000;
+const keyspacesPerPage = 1_000;
+
+export interface ClusterAccess {
+  readonly apiVersion: "v1" | "v2";
+  readonly clusterId: bigint;
+  readonly txn: CommitDeps;
+  readonly raw: RawRequests;
+  readonly placement: Placement;
+  readonly retryTimeoutMs: number;
+  /** Returns none with API V1. */
+  keyspaces(): Promise<KeyspaceRecord[]>;
+  close(): Promise<void>;
+}
+
+/** Fails with the `IoError` `unavailable` if PD does not respond within `openMs`, or no store does. */
+export async function openClusterAccess(
+  env: Env,
+  { transport }: { readonly transport: Transport },
+  options: { readonly endpoints: readonly string[]; readonly openMs?: number },
+): Promise<ClusterAccess> {
+  const placement = new Placement(env, transport, options.endpoints);
+  const cluster = new Cluster(env, { transport, placement }, "leader");
+  try {
+    const { header } = await placement.leader(
+      new Backoffer(env, { forMs: options.openMs ?? retryTimeoutMs }),
+    );
+    const apiVersion = await readApiVersion(env, { cluster, retryTimeoutMs });
+    if (apiVersion === null) throw new IoError("unavailable", "no store responds");
+    const keyspace = apiVersion === "v2" ? "all" : null;
+    const commands = new KeyCommands({ cluster, space: new KeySpace("transactional", keyspace) });
+    const timestamps = new Timestamps(env, placement, { retryTimeoutMs });
+    const background = new BackgroundTasks(env.log);
+    const locks = new LockResolver(env, { commands, timestamps, background });
+    const rawScope = { cluster, space: new KeySpace("raw", keyspace) };
+    return {
+      clusterId: header.clusterId,
+      apiVersion,
+      txn: { commands, timestamps, background, locks },
+      raw: new RawRequests(env, rawScope, { retryTimeoutMs }),
+      placement,
+      retryTimeoutMs,
+      keyspaces: async () => (apiVersion === "v2" ? await listKeyspaces(env, placement) : []),
+      async close() {
+        await background.end();
+        timestamps.close();
+        cluster.close();
+        placement.close();
+      },
+    };
+  } catch (error) {
+    cluster.close();
+    placement.close();
+    throw error;
+  }
+}
+
+async function listKeyspaces(env: Env, placement: Placement): Promise<KeyspaceRecord[]> {
+  const all: KeyspaceRecord[] = [];
+  for (;;) {
+    const startId = (all.at(-1)?.id ?? -1) + 1;
+    const page = await placement.ask(
+      new Backoffer(env, { forMs: retryTimeoutMs }),
+      ({ keyspaces, header }, signal) =>
+        keyspaces.GetAllKeyspaces({ header, startId, limit: keyspacesPerPage }, { signal }),
+    );
+    for (const { id, name, config } of page.keyspaces) {
+      const entries = config.map(({ key, value }) => [key, value]);
+      all.push({ id: id ?? 0, name, config: Object.fromEntries(entries) });
+    }
+    if (page.keyspaces.length < keyspacesPerPage) return all;
+  }
+}

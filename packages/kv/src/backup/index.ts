@@ -1,0 +1,11 @@
+// Backup and restore of a whole cluster, through the requests that any client may send.
+
+export { type ClusterAccess, openClusterAccess } from "./cluster-access.ts";
+export {
+  type PdAdmin,
+  type RestoreOptions,
+  type RestoreProgress,
+  type RestoreResult,
+  restoreCluster,
+} from "./restore.ts";
+export { createClusterSource, type SourceOptions } from "./source.ts";

@@ -1,0 +1,143 @@
+// Reads and writes raw keys with their column families and expiry times.
+
+import { errorCode, errorMessage } from "@sampan/env";
+import type { WireRange } from "../client/key-space.ts";
+import { keyAfter } from "../client/keys.ts";
+import { scanRawRegion } from "../client/raw/raw-scan.ts";
+import { physicalMs } from "../core/index.ts";
+import type { KvPair } from "../proto/kvrpcpb.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
+import { pageRowsMax, type RawFamily, type Row, rawFamilies } from "./records.ts";
+
+/** A scan does not return TTLs, so each key takes a request. This many are in flight. */
+const ttlRequestsMax = 64;
+
+/** Yields the keys of one column family in order. Each page is a separate read. */
+export async function* readRawRows(
+  access: ClusterAccess,
+  family: RawFamily,
+  signal: AbortSignal,
+): AsyncGenerator<Row[]> {
+  const hasTtl = await supportsTtl(access, signal);
+  for (let range: WireRange = access.raw.scope.space.all; ; ) {
+    const pairs = await readPage(access, { family, range, wanted: pageRowsMax }, signal);
+    const last = pairs.at(-1);
+    if (last === undefined) return;
+    range = { start: keyAfter(last.key), end: range.end };
+    const rows = pairs.map(({ key, value }) => ({ kind: family, key, value, expiresAtS: 0n }));
+    if (!hasTtl) {
+      yield rows;
+      continue;
+    }
+    for (let start = 0; start < rows.length; start += ttlRequestsMax) {
+      yield await withExpiry(access, rows.slice(start, start + ttlRequestsMax), signal);
+    }
+  }
+}
+
+/** Omits the keys that have been deleted or have expired since the scan. */
+async function withExpiry(
+  access: ClusterAccess,
+  rows: readonly Row[],
+  signal: AbortSignal,
+): Promise<Row[]> {
+  const nowS = await clusterSeconds(access);
+  const found = await Promise.all(
+    rows.map(async (row) => {
+      const { notFound, ttl } = await readTtl(access, row, signal);
+      return notFound ? [] : [{ ...row, expiresAtS: ttl === 0n ? 0n : nowS + ttl }];
+    }),
+  );
+  return found.flat();
+}
+
+/** Writes rows of one column family. Returns how many were skipped because they have expired. */
+export async function writeRawRows(
+  access: ClusterAccess,
+  { family, rows }: { readonly family: RawFamily; readonly rows: readonly Row[] },
+  signal: AbortSignal,
+): Promise<number> {
+  const nowS = await clusterSeconds(access);
+  const items = rows.filter(({ expiresAtS }) => expiresAtS === 0n || expiresAtS > nowS);
+  const batches = {
+    items,
+    keyOf: ({ key }: Row) => key,
+    bytesOf: ({ key, value }: Row) => key.length + value.length,
+    requestOf: (batch: readonly Row[]) => ({
+      cf: cfOf(family),
+      pairs: batch.map(({ key, value }) => ({ key, value })),
+      ttls: batch.map(({ expiresAtS }) => (expiresAtS === 0n ? 0n : expiresAtS - nowS)),
+    }),
+  };
+  await access.raw.sendAll("rawBatchPut", batches, { signal });
+  return rows.length - items.length;
+}
+
+/**
+ * Returns the column families that have raw keys, or `transactional` if the cluster rejects raw
+ * requests because it holds transactional data.
+ */
+export async function findRawFamilies(
+  access: ClusterAccess,
+  signal: AbortSignal,
+): Promise<RawFamily[] | "transactional"> {
+  const found: RawFamily[] = [];
+  const range = access.raw.scope.space.all;
+  for (const family of access.apiVersion === "v2" ? (["default"] as const) : rawFamilies) {
+    try {
+      const pairs = await readPage(access, { family, range, wanted: 1 }, signal);
+      if (pairs.length > 0) found.push(family);
+    } catch (error) {
+      if (/keeps transactional data/.test(errorMessage(error))) return "transactional";
+      throw error;
+    }
+  }
+  return found;
+}
+
+export async function supportsTtl(access: ClusterAccess, signal: AbortSignal): Promise<boolean> {
+  if (access.apiVersion === "v2") return true;
+  try {
+    await readTtl(access, { kind: "default", key: Buffer.of(0) }, signal);
+    return true;
+  } catch (error) {
+    if (errorCode(error) === "refused" && /ttl/i.test(errorMessage(error))) return false;
+    throw error;
+  }
+}
+
+/** Returns entries of the first region that has any in the range. */
+async function readPage(
+  { raw }: ClusterAccess,
+  scan: { readonly family: RawFamily; readonly range: WireRange; readonly wanted: number },
+  signal: AbortSignal,
+): Promise<readonly KvPair[]> {
+  let pairs: readonly KvPair[] = [];
+  await raw.walk({ range: scan.range }, { signal }, async (slice, backoffer) => {
+    const request = { slice, wanted: scan.wanted, cf: cfOf(scan.family) };
+    const found = await scanRawRegion(raw.scope, request, backoffer);
+    if (found === null) return "again";
+    pairs = found.pairs;
+    return pairs.length > 0 ? "stop" : "next-region";
+  });
+  return pairs;
+}
+
+function readTtl(
+  { raw }: ClusterAccess,
+  { kind, key }: Pick<Row, "kind" | "key">,
+  signal: AbortSignal,
+) {
+  return raw.call(key, { signal }, (store, context, call) =>
+    store.RawGetKeyTTL({ key, cf: cfOf(kind), context }, call),
+  );
+}
+
+/** With API V2, TiKV rejects any name, even `default`. */
+function cfOf(kind: Row["kind"]): string {
+  return kind === "default" ? "" : kind;
+}
+
+async function clusterSeconds({ txn }: ClusterAccess): Promise<bigint> {
+  return BigInt(Math.floor(physicalMs(await txn.timestamps.next()) / 1_000));
+}

@@ -1,0 +1,65 @@
+// Reads a whole backup before a restore writes anything. That checks every chunk, and finds what the
+// backup needs of its target.
+
+import type { BackupReader } from "@sampan/backup";
+import { IoError } from "@sampan/env";
+import type { KeyMode } from "../core/index.ts";
+import { type ClusterRecord, decodeCluster, decodeRow, recordFormat } from "./records.ts";
+
+/** With the limit on a backup's size, these also bound the number of split keys. */
+const regionBytesDefault = 64 * 2 ** 20;
+const regionKeysMax = 640_000;
+
+export interface RestorePlan extends ClusterRecord {
+  readonly keys: Readonly<Record<KeyMode, number>>;
+  readonly hasTtl: boolean;
+  readonly splitKeys: Readonly<Record<KeyMode, readonly Uint8Array[]>>;
+}
+
+export function checkOrigin({ backup: { id, origin } }: BackupReader): void {
+  if (origin.kind !== "kv") {
+    const remedy = "restore it with `sampan backup restore`";
+    throw new IoError("refused", `backup ${id} is of a registry, not of a KV cluster; ${remedy}`);
+  }
+  if (origin.recordFormat > recordFormat) {
+    const remedy = `restore it with Sampan ${origin.version} or later`;
+    throw new IoError("newer-format", `backup ${id} has a newer record format; ${remedy}`);
+  }
+}
+
+export async function planRestore(
+  reader: BackupReader,
+  options: { readonly regionBytes?: number | undefined; onRead(records: number): void },
+  signal: AbortSignal,
+): Promise<RestorePlan> {
+  const { regionBytes = regionBytesDefault } = options;
+  let cluster: ClusterRecord | null = null;
+  let hasTtl = false;
+  const keys = { transactional: 0, raw: 0 };
+  const splitKeys: Record<KeyMode, Uint8Array[]> = { transactional: [], raw: [] };
+  let region = { bytes: 0, keys: 0 };
+  for await (const items of reader.items()) {
+    signal.throwIfAborted();
+    for (const item of items) {
+      if (item.type === "file") cluster = decodeCluster(item);
+      if (item.type !== "record") continue;
+      const { kind, key, value, expiresAtS } = decodeRow(item);
+      const mode = kind === "transactional" ? kind : "raw";
+      keys[mode] += 1;
+      hasTtl ||= expiresAtS !== 0n;
+      if (region.bytes >= regionBytes || region.keys >= regionKeysMax) {
+        // The copy does not pin the chunk.
+        splitKeys[mode].push(Buffer.from(key));
+        region = { bytes: 0, keys: 0 };
+      }
+      region.bytes += key.length + value.length;
+      region.keys += 1;
+    }
+    options.onRead(keys.transactional + keys.raw);
+  }
+  if (cluster === null) {
+    const message = `backup ${reader.backup.id} does not describe its cluster; use another backup`;
+    throw new IoError("corrupt", message);
+  }
+  return { ...cluster, keys, hasTtl, splitKeys };
+}

@@ -1,0 +1,125 @@
+// Checks and prepares the cluster that a backup is restored into.
+
+import { type Env, IoError } from "@sampan/env";
+import { barrierIdOf, type RestoreMark, readRestoreMarks } from "../client/restore-marks.ts";
+import { Backoffer } from "../client/routing/backoffer.ts";
+import { statusOf, unimplemented } from "../client/transport.ts";
+import { wholeCluster } from "../client/txn-store/safe-point.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
+import { findRawFamilies, supportsTtl } from "./raw-rows.ts";
+import type { RestorePlan } from "./restore-plan.ts";
+import { hasTransactionalRows } from "./transactional-rows.ts";
+
+/** The TTL with which a barrier never expires. */
+const foreverSeconds = 2n ** 63n - 1n;
+
+export function refuse(why: string): IoError {
+  return new IoError("refused", `cannot restore into this cluster: ${why}`);
+}
+
+/** Returns how many records an earlier run has written, or null if no restore has begun. */
+export async function readProgress(
+  env: Env,
+  access: ClusterAccess,
+  backupId: string,
+): Promise<number | null> {
+  const marks = await readRestoreMarks(env, access);
+  const other = marks.find((mark) => mark.backupId !== backupId)?.backupId;
+  if (other === undefined) return marks[0]?.records ?? null;
+  throw refuse(
+    `it holds a part of backup ${other}; finish that with --backup ${other}, or use a new cluster`,
+  );
+}
+
+export async function checkEmpty(
+  env: Env,
+  access: ClusterAccess,
+  signal: AbortSignal,
+): Promise<void> {
+  const raw = await findRawFamilies(access, signal);
+  const hasRaw = raw !== "transactional" && raw.length > 0;
+  // With API V1, a raw scan that is served also finds the records of transactions.
+  const mayHaveOthers = raw === "transactional" || access.apiVersion === "v2";
+  if (hasRaw || (mayHaveOthers && (await hasTransactionalRows(env, access, signal)))) {
+    throw refuse("it is not empty; start a new cluster and restore into that");
+  }
+}
+
+export async function checkCompatible(
+  env: Env,
+  access: ClusterAccess,
+  plan: RestorePlan,
+  signal: AbortSignal,
+): Promise<void> {
+  const needs = (version: string) =>
+    refuse(
+      `the backup needs API ${version.toUpperCase()}; start a cluster with --api-version ${version}`,
+    );
+  if (plan.apiVersion !== access.apiVersion) {
+    throw needs(plan.apiVersion === "v1" && plan.hasTtl ? "v1ttl" : plan.apiVersion);
+  }
+  if (plan.apiVersion === "v2") return;
+  if (plan.keys.raw > 0 && (await findRawFamilies(access, signal)) === "transactional") {
+    throw refuse("it has held transactional keys, and the backup has raw keys; use a new cluster");
+  }
+  if (plan.hasTtl && !(await supportsTtl(access, signal))) throw needs("v1ttl");
+  if (plan.keys.transactional === 0) return;
+  try {
+    await hasTransactionalRows(env, access, signal);
+  } catch (error) {
+    throw error instanceof Error && /V1TTL/.test(error.message) ? needs("v1") : error;
+  }
+}
+
+/** Marks the cluster as partly restored. Fails if another backup's restore has marked it too. */
+export async function claimCluster(
+  env: Env,
+  access: ClusterAccess,
+  backupId: string,
+): Promise<void> {
+  await saveProgress(env, access, { backupId, records: 0 });
+  try {
+    await readProgress(env, access, backupId);
+  } catch (error) {
+    await deleteMarks(env, access, { backupId, records: Number.POSITIVE_INFINITY });
+    throw error;
+  }
+}
+
+export async function saveProgress(
+  env: Env,
+  access: ClusterAccess,
+  mark: RestoreMark,
+): Promise<void> {
+  const barrier = {
+    keyspaceScope: wholeCluster,
+    barrierId: barrierIdOf(mark),
+    barrierTs: await access.txn.timestamps.next(),
+    ttlSeconds: foreverSeconds,
+  };
+  await access.placement
+    .ask(new Backoffer(env, { forMs: access.retryTimeoutMs }), ({ pd, header }, signal) =>
+      pd.SetGCBarrier({ header, ...barrier }, { signal }),
+    )
+    .catch((error: unknown) => {
+      if (statusOf(error) !== unimplemented) throw error;
+      throw refuse("its PD has no GC barriers; restore into a Sampan cluster");
+    });
+  await deleteMarks(env, access, mark);
+}
+
+/** Deletes the backup's marks that are behind `below`. */
+export async function deleteMarks(
+  env: Env,
+  access: ClusterAccess,
+  below: RestoreMark,
+): Promise<void> {
+  for (const mark of (await readRestoreMarks(env, access)).reverse()) {
+    if (mark.backupId !== below.backupId || mark.records >= below.records) continue;
+    const barrier = { keyspaceScope: wholeCluster, barrierId: barrierIdOf(mark) };
+    await access.placement.ask(
+      new Backoffer(env, { forMs: access.retryTimeoutMs }),
+      ({ pd, header }, signal) => pd.DeleteGCBarrier({ header, ...barrier }, { signal }),
+    );
+  }
+}

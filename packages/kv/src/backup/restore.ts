@@ -1,0 +1,207 @@
+// Restores a backup into an empty cluster with ordinary writes, so the target may have any size.
+// Writing a record twice is harmless, which lets a restore resume from its last saved position.
+
+import type { BackupReader } from "@sampan/backup";
+import type { Env } from "@sampan/env";
+import { RegionClient } from "../client/region-client.ts";
+import type { KeyMode, Timestamp } from "../core/index.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
+import { writeRawRows } from "./raw-rows.ts";
+import {
+  decodeRow,
+  type KeyspaceRecord,
+  keyspaceIdOf,
+  type Row,
+  withKeyspaceId,
+} from "./records.ts";
+import { checkOrigin, planRestore, type RestorePlan } from "./restore-plan.ts";
+import {
+  checkCompatible,
+  checkEmpty,
+  claimCluster,
+  deleteMarks,
+  readProgress,
+  refuse,
+  saveProgress,
+} from "./restore-target.ts";
+import { writeTransactionalRows } from "./transactional-rows.ts";
+
+/** Limits of one write. A larger record is written alone. */
+const batchRowsMax = 512;
+const batchBytesMax = 512 * 1024;
+/** The batches that are written concurrently. The position is saved after each such round. */
+const roundBatchesMax = 8;
+const splitKeysPerCall = 16;
+
+/** The operations that PD offers only over HTTP. */
+export interface PdAdmin {
+  createKeyspace(keyspace: KeyspaceRecord): Promise<void>;
+  /** Makes all later timestamps greater than this one. */
+  advanceTimestamps(timestamp: Timestamp): Promise<void>;
+}
+
+export interface RestoreProgress {
+  readonly phase: "checking" | "splitting" | "writing";
+  readonly done: number;
+  readonly total: number;
+}
+
+export interface RestoreOptions {
+  readonly onProgress?: (progress: RestoreProgress) => void;
+  /** The amount of data for each region that is split off in advance. */
+  readonly regionBytes?: number;
+}
+
+export interface RestoreResult {
+  /** The numbers of keys in the backup. */
+  readonly keys: Readonly<Record<KeyMode, number>>;
+  /** The raw keys that this run skipped because their TTL had run out. */
+  readonly expiredKeys: number;
+  /** The keys that an earlier run had written. */
+  readonly resumedKeys: number;
+  readonly keyspaces: readonly string[];
+}
+
+interface RestoreDeps {
+  readonly reader: BackupReader;
+  readonly access: ClusterAccess;
+  readonly admin: PdAdmin;
+}
+
+/** Maps a key of the backup to its key in the target. */
+type MapKey = (key: Uint8Array) => Uint8Array;
+
+/** Throws `IoError`, or the signal's reason. Nothing is written until all checks have passed. */
+export async function restoreCluster(
+  env: Env,
+  deps: RestoreDeps,
+  { onProgress, regionBytes }: RestoreOptions,
+  signal: AbortSignal,
+): Promise<RestoreResult> {
+  const { reader, access } = deps;
+  const { id: backupId, records: total, origin } = reader.backup;
+  checkOrigin(reader);
+  const resumeAt = await readProgress(env, access, backupId);
+  if (resumeAt === null) await checkEmpty(env, access, signal);
+  const onRead = (done: number) => onProgress?.({ phase: "checking", done, total });
+  const plan = await planRestore(reader, { regionBytes, onRead }, signal);
+  if (resumeAt === null) {
+    // Reading the backup may have taken long.
+    await checkEmpty(env, access, signal);
+    await checkCompatible(env, access, plan, signal);
+    await claimCluster(env, access, backupId);
+  }
+
+  // Applications may have stored timestamps in their values, and expect new ones to be greater.
+  const backupTs = BigInt(origin.timestamp);
+  if ((await access.txn.timestamps.next()) <= backupTs) await deps.admin.advanceTimestamps(backupTs);
+  const mapKey = await restoreKeyspaces(deps, plan);
+  const resumedKeys = resumeAt ?? 0;
+  if (resumedKeys === 0) await splitRegions(env, access, { plan, mapKey, onProgress }, signal);
+
+  let done = resumedKeys;
+  let expiredKeys = 0;
+  for await (const round of readRounds(reader, { skipped: resumedKeys, mapKey })) {
+    signal.throwIfAborted();
+    const writes = round.map((batch) => writeBatch(env, access, batch, signal));
+    await Promise.allSettled(writes);
+    for (const write of writes) expiredKeys += await write;
+    for (const { length } of round) done += length;
+    await saveProgress(env, access, { backupId, records: done });
+    onProgress?.({ phase: "writing", done, total });
+  }
+  await deleteMarks(env, access, { backupId, records: Number.POSITIVE_INFINITY });
+  const keyspaces = plan.keyspaces.map(({ name }) => name);
+  return { keys: plan.keys, expiredKeys, resumedKeys, keyspaces };
+}
+
+/** The target assigns its own IDs, so keyspaces are matched by name. */
+async function restoreKeyspaces(
+  { access, admin }: RestoreDeps,
+  plan: RestorePlan,
+): Promise<MapKey> {
+  if (plan.apiVersion === "v1") return (key) => key;
+  const idsByName = async () =>
+    new Map((await access.keyspaces()).map(({ name, id }) => [name, id]));
+  const existing = await idsByName();
+  for (const keyspace of plan.keyspaces) {
+    if (!existing.has(keyspace.name)) await admin.createKeyspace(keyspace);
+  }
+  const created = await idsByName();
+  const ids = new Map(plan.keyspaces.map(({ id, name }) => [id, created.get(name)]));
+  const taken = new Set(created.values());
+  return (key) => {
+    const id = keyspaceIdOf(key);
+    const newId = ids.get(id);
+    if (newId !== undefined) return newId === id ? key : withKeyspaceId(key, newId);
+    // Stores accept any prefix, so a client may have written keys outside of all keyspaces.
+    if (!taken.has(id)) return key;
+    throw refuse(`the backup has keys of keyspace ID ${id}, which another keyspace has here`);
+  };
+}
+
+async function splitRegions(
+  env: Env,
+  { txn, raw, retryTimeoutMs }: ClusterAccess,
+  work: {
+    readonly plan: RestorePlan;
+    readonly mapKey: MapKey;
+    readonly onProgress: RestoreOptions["onProgress"];
+  },
+  signal: AbortSignal,
+): Promise<void> {
+  for (const mode of ["transactional", "raw"] as const) {
+    const keys = work.plan.splitKeys[mode].map(work.mapKey).sort(Buffer.compare);
+    const scope = mode === "raw" ? raw.scope : txn.commands.scope;
+    const regions = new RegionClient(env, scope, { face: mode, retryTimeoutMs });
+    for (let done = 0; done < keys.length; done += splitKeysPerCall) {
+      signal.throwIfAborted();
+      work.onProgress?.({ phase: "splitting", done, total: keys.length });
+      await regions.split(keys.slice(done, done + splitKeysPerCall));
+    }
+  }
+}
+
+/** Yields the records after the first `skipped`, in batches whose rows are of one kind. */
+async function* readRounds(
+  reader: BackupReader,
+  { skipped, mapKey }: { readonly skipped: number; readonly mapKey: MapKey },
+): AsyncGenerator<Row[][]> {
+  let round: Row[][] = [];
+  let batchBytes = 0;
+  let position = 0;
+  for await (const items of reader.items()) {
+    for (const item of items) {
+      if (item.type !== "record" || ++position <= skipped) continue;
+      const row = decodeRow(item);
+      const bytes = row.key.length + row.value.length;
+      let batch = round.at(-1) ?? [];
+      const fits = batch.length < batchRowsMax && batchBytes + bytes <= batchBytesMax;
+      if (batch[0]?.kind !== row.kind || !fits) {
+        if (round.length === roundBatchesMax) {
+          yield round;
+          round = [];
+        }
+        batch = [];
+        batchBytes = 0;
+        round.push(batch);
+      }
+      batch.push({ ...row, key: mapKey(row.key) });
+      batchBytes += bytes;
+    }
+  }
+  if (round.length > 0) yield round;
+}
+
+/** Returns the number of expired keys that it skipped. */
+async function writeBatch(
+  env: Env,
+  access: ClusterAccess,
+  rows: readonly Row[],
+  signal: AbortSignal,
+): Promise<number> {
+  const kind = rows[0]?.kind ?? "transactional";
+  if (kind !== "transactional") return await writeRawRows(access, { family: kind, rows }, signal);
+  await writeTransactionalRows(env, access, rows, signal);
+  return 0;
+}

@@ -1,0 +1,111 @@
+// A running cluster as the source of a backup. Transactional keys are read at one timestamp, as any
+// transaction reads them, so locks are resolved. Raw keys have no versions to read at a timestamp.
+
+import type { BackupSession, BackupSource, Item } from "@sampan/backup/source";
+import { type Env, IoError } from "@sampan/env";
+import { readRestoreMarks } from "../client/restore-marks.ts";
+import { readSafePoint } from "../client/txn-store/safe-point.ts";
+import { keepServiceSafePoint } from "../client/txn-store/service-safe-point.ts";
+import { type KeyMode, physicalMs } from "../core/index.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
+import { findRawFamilies, readRawRows } from "./raw-rows.ts";
+import { encodeCluster, encodeRow, type RawFamily, recordFormat } from "./records.ts";
+import { readTransactionalRows } from "./transactional-rows.ts";
+
+export interface SourceOptions {
+  /** The version of Sampan, for the manifest. */
+  readonly version: string;
+  /** The kind of keys in an API V1 cluster. By default it is detected. */
+  readonly mode?: KeyMode | undefined;
+  /** Called with the number of keys of each kind that have been read. */
+  readonly onProgress?: (keys: Readonly<Record<KeyMode, number>>) => void;
+}
+
+export function createClusterSource(
+  env: Env,
+  access: ClusterAccess,
+  options: SourceOptions,
+): BackupSource {
+  return { open: (signal) => openSession(env, access, options, signal) };
+}
+
+async function openSession(
+  env: Env,
+  access: ClusterAccess,
+  options: SourceOptions,
+  signal: AbortSignal,
+): Promise<BackupSession> {
+  const { apiVersion, clusterId } = access;
+  const [mark] = await readRestoreMarks(env, access);
+  if (mark !== undefined) {
+    throw refuse(`the restore of backup ${mark.backupId} into it is unfinished; finish it first`);
+  }
+  const timestamp = await access.txn.timestamps.next();
+  // The kinds are detected after the timestamp is taken, or the first keys could be missed.
+  const kinds = await findKinds(access, options.mode, signal);
+  const hold = await keepServiceSafePoint(env, access, timestamp);
+
+  async function* items(): AsyncGenerator<readonly Item[]> {
+    const keys = { transactional: 0, raw: 0 };
+    if (kinds.transactional) {
+      for await (const rows of readTransactionalRows(env, access, timestamp, signal)) {
+        keys.transactional += rows.length;
+        options.onProgress?.(keys);
+        yield rows.map(encodeRow);
+      }
+      // The hold expires if PD is unreachable for minutes, and a store may then drop versions.
+      if (timestamp < (await readSafePoint(env, access))) {
+        throw refuse("garbage collection has passed the backup's timestamp; run the backup again");
+      }
+    }
+    await hold.remove();
+    for (const family of kinds.raw) {
+      for await (const rows of readRawRows(access, family, signal)) {
+        keys.raw += rows.length;
+        options.onProgress?.(keys);
+        yield rows.map(encodeRow);
+      }
+    }
+    // Keyspaces are listed last, so that the list includes those of all keys that were read.
+    yield [encodeCluster({ apiVersion, keyspaces: await access.keyspaces() })];
+  }
+
+  return {
+    origin: {
+      kind: "kv",
+      installation: `${clusterId}`,
+      version: options.version,
+      recordFormat,
+      timestamp: `${timestamp}`,
+      timeMs: physicalMs(timestamp),
+    },
+    items,
+    readBlob: () => Promise.reject(new IoError("not-found", "a KV cluster has no blobs")),
+    close: () => hold.remove(),
+  };
+}
+
+async function findKinds(
+  access: ClusterAccess,
+  mode: KeyMode | undefined,
+  signal: AbortSignal,
+): Promise<{ readonly transactional: boolean; readonly raw: readonly RawFamily[] }> {
+  if (access.apiVersion === "v2") {
+    if (mode === undefined) return { transactional: true, raw: ["default"] };
+    throw refuse("with API V2, a backup has both kinds of keys; leave out --txn and --raw");
+  }
+  const raw = mode === "transactional" ? mode : await findRawFamilies(access, signal);
+  if (raw === "transactional") {
+    if (mode === "raw") throw refuse("it holds transactional keys; leave out --raw");
+    return { transactional: true, raw: [] };
+  }
+  // Upstream TiKV serves a raw scan of transactional data, whose records are in these two families.
+  if (mode === undefined && raw.some((family) => family !== "default")) {
+    throw refuse("its keys may be transactional or raw; specify --txn or --raw");
+  }
+  return { transactional: false, raw };
+}
+
+function refuse(why: string): IoError {
+  return new IoError("refused", `cannot back up the cluster: ${why}`);
+}
