@@ -166,7 +166,7 @@ test("an unknown store returns the error text that client-go matches", async () 
   });
 });
 
-test("there is the default keyspace and no other", async () => {
+test("a new cluster has the default keyspace and no other", async () => {
   await withPd(async (world) => {
     const { LoadKeyspace } = Keyspace.methods;
     const { keyspace } = await world.ask(LoadKeyspace, { name: "DEFAULT" });

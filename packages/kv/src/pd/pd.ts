@@ -16,18 +16,21 @@ import type { Engine } from "../engine/engine.ts";
 import type { Cluster, KV } from "../proto/etcdserverpb.ts";
 import { type Health, ServingStatus } from "../proto/health.ts";
 import type { Keyspace } from "../proto/keyspacepb.ts";
+import type { MetaStorage } from "../proto/meta-storagepb.ts";
 import type { PD } from "../proto/pdpb.ts";
 import type { Handlers } from "../rpc/handlers.ts";
 import { openTimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import { clusterHandlers } from "./cluster-handlers.ts";
 import { openClusterId } from "./cluster-id.ts";
-import { keyValueHandlers, memberHandlers } from "./etcd-handlers.ts";
+import { keyValueHandlers, memberHandlers, metaStorageHandlers } from "./etcd-handlers.ts";
 import { Features, readEnabledFeatures } from "./features.ts";
 import { gcHandlers } from "./gc-handlers.ts";
 import { Headers } from "./header.ts";
 import { type HttpApiRequest, type HttpApiResponse, handleHttpApi } from "./http-api.ts";
 import { openIds } from "./ids.ts";
+import { handleKeyspaceApi } from "./keyspace-api.ts";
 import { keyspaceHandlers } from "./keyspace-handlers.ts";
+import { openKeyspaces } from "./keyspaces.ts";
 import { type PdMembers, standaloneMembers } from "./pd-members.ts";
 import { readNumber, timeBoundKey, writeNumber } from "./records.ts";
 import { regionHandlers } from "./region-handlers.ts";
@@ -89,6 +92,7 @@ export interface LocalPlacementDriver {
     readonly Keyspace: Handlers<typeof Keyspace.methods>;
     readonly Cluster: Handlers<typeof Cluster.methods>;
     readonly KV: Handlers<typeof KV.methods>;
+    readonly MetaStorage: Handlers<typeof MetaStorage.methods>;
     readonly Health: Handlers<typeof Health.methods>;
   };
   /** Handles an HTTP API request. */
@@ -121,6 +125,7 @@ export async function createPlacementDriver(
     await readEnabledFeatures(engine),
   );
   const safePoints = await openSafePoints(engine);
+  const keyspaces = await openKeyspaces(engine);
   const oracle = await openTimestampOracle(
     env,
     (bound) => writeNumber(engine, timeBoundKey, bound),
@@ -192,12 +197,14 @@ export async function createPlacementDriver(
           isStandalone,
         }),
       },
-      Keyspace: keyspaceHandlers(headers),
+      Keyspace: keyspaceHandlers(headers, keyspaces),
       Cluster: memberHandlers(etcd),
       KV: keyValueHandlers(etcd, safePoints, nowMs),
+      MetaStorage: metaStorageHandlers(etcd, safePoints),
       Health: { Check: () => ({ status: ServingStatus.serving }) },
     },
-    page: (question) => handleHttpApi(pages, question),
+    page: async (question) =>
+      (await handleKeyspaceApi({ keyspaces, nowMs }, question)) ?? handleHttpApi(pages, question),
     close: () => oracle.close(),
   };
 }

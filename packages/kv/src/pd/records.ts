@@ -7,6 +7,7 @@
 //   01 70 65 store id    metapb.Store with only the ID: its leaders are evicted
 //   01 70 66 name        empty: the feature is enabled
 //   01 70 69             ID bound: no ID at or above it was ever allocated
+//   01 70 6b keyspace id keyspacepb.KeyspaceMeta
 //   01 70 6d member id   pdpb.Member, in a replicated PD
 //   01 70 70             the placement rules, as a JSON list
 //   01 70 72 region id   metapb.Region; together the regions always cover all keys
@@ -28,6 +29,7 @@ export const generationPrefix = localKey(0x64);
 export const evictionPrefix = localKey(0x65);
 export const featurePrefix = localKey(0x66);
 export const idBoundKey = localKey(0x69);
+export const keyspacePrefix = localKey(0x6b);
 export const memberPrefix = localKey(0x6d);
 export const placementRulesKey = localKey(0x70);
 export const regionPrefix = localKey(0x72);

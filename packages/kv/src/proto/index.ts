@@ -7,6 +7,7 @@ export * as health from "./health.ts";
 export * as keyspacepb from "./keyspacepb.ts";
 export * as kvrpcpb from "./kvrpcpb.ts";
 export { type DecodeError, type Draft, elementsMax, type Message } from "./message.ts";
+export * as metaStoragepb from "./meta-storagepb.ts";
 export * as metapb from "./metapb.ts";
 export * as pdpb from "./pdpb.ts";
 export * as replicationpb from "./replicationpb.ts";

@@ -50,6 +50,40 @@ export const LoadKeyspaceResponse = message<LoadKeyspaceResponse>(
   loadKeyspaceResponse,
 );
 
+const loadKeyspaceByIdRequest = {
+  header: one(1, RequestHeader),
+  id: uint32(2),
+};
+export interface LoadKeyspaceByIDRequest extends Values<typeof loadKeyspaceByIdRequest> {}
+export const LoadKeyspaceByIDRequest = message<LoadKeyspaceByIDRequest>(
+  "keyspacepb.LoadKeyspaceByIDRequest",
+  loadKeyspaceByIdRequest,
+);
+
+const getAllKeyspacesRequest = {
+  header: one(1, RequestHeader),
+  startId: uint32(2),
+  /** Zero means all. */
+  limit: uint32(3),
+};
+export interface GetAllKeyspacesRequest extends Values<typeof getAllKeyspacesRequest> {}
+export const GetAllKeyspacesRequest = message<GetAllKeyspacesRequest>(
+  "keyspacepb.GetAllKeyspacesRequest",
+  getAllKeyspacesRequest,
+);
+
+const getAllKeyspacesResponse = {
+  header: one(1, ResponseHeader),
+  keyspaces: many(2, KeyspaceMeta),
+};
+export interface GetAllKeyspacesResponse extends Values<typeof getAllKeyspacesResponse> {}
+export const GetAllKeyspacesResponse = message<GetAllKeyspacesResponse>(
+  "keyspacepb.GetAllKeyspacesResponse",
+  getAllKeyspacesResponse,
+);
+
 export const Keyspace = service("keyspacepb.Keyspace", {
   LoadKeyspace: unary(LoadKeyspaceRequest, LoadKeyspaceResponse),
+  LoadKeyspaceByID: unary(LoadKeyspaceByIDRequest, LoadKeyspaceResponse),
+  GetAllKeyspaces: unary(GetAllKeyspacesRequest, GetAllKeyspacesResponse),
 });

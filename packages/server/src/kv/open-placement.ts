@@ -7,7 +7,7 @@ import {
   type LocalPlacementDriver,
   type PlacementDriverOptions,
 } from "@sampan/kv/pd";
-import { etcdserverpb, health, keyspacepb, pdpb } from "@sampan/kv/proto";
+import { etcdserverpb, health, keyspacepb, metaStoragepb, pdpb } from "@sampan/kv/proto";
 import { type Route, routes, serveRpc } from "@sampan/kv/rpc";
 import type { Closers } from "../closers.ts";
 import { formatAddress, isLoopback } from "../config/config.ts";
@@ -41,12 +41,13 @@ export async function openPlacement(
   const persistFeatures = (placement.replicas ?? 1) > 1;
   const pd = await createPlacementDriver(env, { engine, clientUrls, persistFeatures, placement });
   closers.add("placement driver", () => pd.close());
-  const { PD, Keyspace, Cluster, KV, Health } = pd.handlers;
+  const { PD, Keyspace, Cluster, KV, MetaStorage, Health } = pd.handlers;
   const answers = [
     ...routes(pdpb.PD, PD),
     ...routes(keyspacepb.Keyspace, Keyspace),
     ...routes(etcdserverpb.Cluster, Cluster),
     ...routes(etcdserverpb.KV, KV),
+    ...routes(metaStoragepb.MetaStorage, MetaStorage),
     ...routes(health.Health, Health),
   ];
   return {

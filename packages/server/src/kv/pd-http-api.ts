@@ -44,7 +44,8 @@ async function answer(
     }
     const { body, status } = await ask({
       method,
-      path: isRead ? pathOf(request) : url,
+      // Of the pages, only those of API v2 take a query.
+      path: isRead && !url.startsWith("/pd/api/v2/") ? pathOf(request) : url,
       body: sent,
     });
     if (status === 405) response.setHeader("allow", "GET, HEAD");

@@ -5,6 +5,7 @@ import { Driver } from "../../proto/driverpb.ts";
 import { Cluster, KV } from "../../proto/etcdserverpb.ts";
 import { Health, ServingStatus } from "../../proto/health.ts";
 import { Keyspace } from "../../proto/keyspacepb.ts";
+import { MetaStorage } from "../../proto/meta-storagepb.ts";
 import { PD } from "../../proto/pdpb.ts";
 import { Replication } from "../../proto/replicationpb.ts";
 import type { Service } from "../../proto/service.ts";
@@ -57,6 +58,10 @@ export function memberRoutes(
     ...routes(
       KV,
       pdLeader(KV, ({ driver }) => driver.handlers.KV),
+    ),
+    ...routes(
+      MetaStorage,
+      pdLeader(MetaStorage, ({ driver }) => driver.handlers.MetaStorage),
     ),
     ...routes(Cluster, {
       MemberList: async () => etcdMemberHandlers(await ofCluster()).MemberList(),
