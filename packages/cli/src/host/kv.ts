@@ -8,6 +8,7 @@ import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { addPodLabels } from "../kubernetes/pod-labels.ts";
 import { addKvBackup } from "../kv/backup.ts";
+import { addKeyspaces } from "../kv/keyspaces.ts";
 import { addMvcc } from "../kv/mvcc.ts";
 import { addStatus } from "../kv/status.ts";
 import { addKeyVerbs } from "../kv/verbs.ts";
@@ -52,6 +53,7 @@ export function addKv(program: Command, terminal: Terminal): void {
   addAdopt(kv, terminal);
   addPodLabels(kv, terminal);
   addKeyVerbs(kv, terminal);
+  addKeyspaces(kv, terminal);
   addMvcc(kv, terminal);
   addStatus(kv, terminal);
   addKvBackup(kv, terminal);

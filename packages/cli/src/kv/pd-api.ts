@@ -5,11 +5,18 @@ import { request as plain } from "node:http";
 import { request as secure } from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "@sampan/env";
+import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { rejectUnused } from "../input.ts";
 import type { Terminal } from "../terminal.ts";
 import { userAgentHeaders } from "../version.ts";
-import { type ClusterOptions, pdAddresses, readTls, type Tls } from "./cluster.ts";
+import {
+  addClusterOptions,
+  type ClusterOptions,
+  pdAddresses,
+  readTls,
+  type Tls,
+} from "./cluster.ts";
 
 const waitMsMax = 5_000;
 
@@ -20,10 +27,20 @@ export interface PdResponse {
 
 export interface PdRequest {
   readonly method: "GET" | "DELETE" | "POST";
-  /** The path relative to `/pd/api/v1/`. */
+  /** The default is v1. */
+  readonly api?: "v1" | "v2";
+  /** The path relative to `/pd/api/v1/` or `/pd/api/v2/`. */
   readonly path: string;
   /** JSON text. */
   readonly body?: string;
+}
+
+/** `callPd` rejects --keyspace, so the help omits it. */
+export function addPdOptions(command: Command): Command {
+  addClusterOptions(command)
+    .options.find(({ long }) => long === "--keyspace")
+    ?.hideHelp();
+  return command;
 }
 
 /** Tries each PD member in turn, and retries for a few seconds while they elect a leader. */
@@ -64,10 +81,15 @@ const retryMs = 300;
 function callMember(
   address: string,
   tls: Tls,
-  { body, method, path }: PdRequest,
+  { api = "v1", body, method, path }: PdRequest,
 ): Promise<PdResponse> {
   const [host = "", port = ""] = address.split(/:(?=\d+$)/);
-  const target = { host: host.replace(/^\[|\]$/g, ""), port, path: `/pd/api/v1/${path}`, method };
+  const target = {
+    host: host.replace(/^\[|\]$/g, ""),
+    port,
+    path: `/pd/api/${api}/${path}`,
+    method,
+  };
   const isSecure = Object.keys(tls).length > 0;
   return new Promise((resolve, reject) => {
     const send = isSecure ? secure : plain;
@@ -85,4 +107,16 @@ function callMember(
     sent.on("error", reject);
     sent.end(body);
   });
+}
+
+/** Returns the response if it is a success, and otherwise fails with PD's reason. */
+export function required(answer: PdResponse): PdResponse {
+  if (answer.status === 200) return answer;
+  throw new CommandFailure(`the placement driver rejected the request: ${reasonOf(answer)}`);
+}
+
+/** Sampan's PD returns the error in a JSON field; upstream PD returns plain text. */
+function reasonOf({ status, text }: PdResponse): string {
+  const [, reason] = /^\{"error":(".*")\}$/.exec(text.trim()) ?? [];
+  return reason === undefined ? `${status} ${text.trim()}` : (JSON.parse(reason) as string);
 }

@@ -6,9 +6,9 @@ import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
-import { addClusterOptions, type ClusterOptions } from "./cluster.ts";
+import type { ClusterOptions } from "./cluster.ts";
 import { printPendingFeatures, readFeatures } from "./features.ts";
-import { callPd, type PdRequest, type PdResponse } from "./pd-api.ts";
+import { addPdOptions, callPd, type PdRequest, required } from "./pd-api.ts";
 
 const storeHelp = "the store ID, as shown by `kv cluster status`";
 const memberHelp = "a store ID or PD member name, as shown by `kv cluster status`";
@@ -49,14 +49,6 @@ export function addStores(cluster: Command, terminal: Terminal): void {
     .addHelpText("after", "\nExamples:\n  sampan kv cluster keep 4")
     .action((store: string, options: ClusterOptions) => cancelRemoval(terminal, store, options));
   addEviction(cluster, terminal);
-}
-
-/** These verbs reject --keyspace (see pd-api.ts), so their help omits it. */
-function addPdOptions(command: Command): Command {
-  addClusterOptions(command)
-    .options.find(({ long }) => long === "--keyspace")
-    ?.hideHelp();
-  return command;
 }
 
 function addEviction(cluster: Command, terminal: Terminal): void {
@@ -328,15 +320,4 @@ function idOf(store: string): number {
     `invalid store ID ${store}: expected a number shown by sampan kv cluster status`,
     2,
   );
-}
-
-function required(answer: PdResponse): PdResponse {
-  if (answer.status === 200) return answer;
-  throw new CommandFailure(`the placement driver rejected the request: ${reasonOf(answer)}`);
-}
-
-/** Sampan's PD returns the error in a JSON field; upstream PD returns plain text. */
-function reasonOf({ status, text }: PdResponse): string {
-  const [, reason] = /^\{"error":(".*")\}$/.exec(text.trim()) ?? [];
-  return reason === undefined ? `${status} ${text.trim()}` : (JSON.parse(reason) as string);
 }

@@ -132,3 +132,21 @@ test("kv: where no cluster answers, the error names the address and the option",
   assert.equal(await main(["kv", "status", "--pd", "127.0.0.1:1"], terminal), 3);
   assert.match(terminal.errors(), /cannot reach the cluster at 127\.0\.0\.1:1 \(--pd\)/);
 });
+
+test("kv keyspace: keyspaces are created and listed, and a taken or bad name fails", async () => {
+  assert.match(
+    (await kv("keyspace", "create", "orders")).out,
+    /^created keyspace orders with ID 1/,
+  );
+  const again = await kv("keyspace", "create", "orders");
+  assert.equal(again.code, 1);
+  assert.match(again.err, /keyspace orders already exists/);
+  assert.match((await kv("keyspace", "create", "my orders")).err, /1 to 20 letters/);
+  assert.equal(
+    (await kv("keyspace", "list")).out,
+    "ID   NAME      STATE\n0    DEFAULT   ENABLED\n1    orders    ENABLED\n",
+  );
+  assert.equal(JSON.parse((await kv("keyspace", "list", "--json")).out)[1].name, "orders");
+  const page = await fetch(`http://${pd}/pd/api/v2/keyspaces?limit=1`);
+  assert.match(await page.text(), /"next_page_token":"1"/);
+});
