@@ -6,4 +6,5 @@ export * from "./kvrpcpb/raw.ts";
 export * from "./kvrpcpb/read.ts";
 export * from "./kvrpcpb/resolve.ts";
 export * from "./kvrpcpb/store.ts";
+export * from "./kvrpcpb/unsupported.ts";
 export * from "./kvrpcpb/write.ts";

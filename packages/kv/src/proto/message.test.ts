@@ -39,7 +39,7 @@ test("a list of numbers is read packed, one by one, and mixed", () => {
 });
 
 test("an unknown command decodes to null and keeps its position", () => {
-  const batch = read(tikvpb.BatchCommandsRequest, hex("0a 03 b201 00  0a 02 6a 00"));
+  const batch = read(tikvpb.BatchCommandsRequest, hex("0a 03 a206 00  0a 02 6a 00"));
 
   assert.deepEqual(
     batch.requests.map((request) => request?.type),

@@ -3,6 +3,7 @@
 // Requests are handled independently, and all ready responses are sent together, in any order.
 // Backpressure: if the client does not read its responses, the store stops reading requests.
 
+import type { HealthFeedback } from "../proto/kvrpcpb.ts";
 import type { Draft } from "../proto/message.ts";
 import type {
   BatchCommandsRequest,
@@ -43,6 +44,8 @@ class BatchStream {
   readonly #call: Call;
   #responses: Draft<CommandResponse | null>[] = [];
   #requestIds: bigint[] = [];
+  /** client-go reads the feedback from the frame, not from the response to its request. */
+  #healthFeedback: Draft<HealthFeedback> | null = null;
   #open = 0;
   #largeOpen = 0;
   /** The size of `#responses` plus the frame that is being sent. */
@@ -100,7 +103,7 @@ class BatchStream {
     this.#open += 1;
     try {
       const command = request === null ? undefined : this.#commandOf(request);
-      // Like TiKV, send an empty response to an unsupported command, or the client would hang.
+      // Like TiKV, send an empty response to an unknown command, or the client would hang.
       if (request === null || command === undefined) {
         this.#end(id, null);
         return;
@@ -127,6 +130,9 @@ class BatchStream {
   }
 
   #end(id: bigint, response: Draft<CommandResponse> | null): void {
+    if (response?.type === "getHealthFeedback") {
+      this.#healthFeedback = response.value.healthFeedback ?? null;
+    }
     this.#responses.push(response);
     this.#requestIds.push(id);
     this.#open -= 1;
@@ -152,7 +158,9 @@ class BatchStream {
   }
 
   #take(count: number): Draft<BatchCommandsResponse> {
-    const frame = { responses: this.#responses, requestIds: this.#requestIds };
+    const healthFeedback = this.#healthFeedback;
+    const frame = { responses: this.#responses, requestIds: this.#requestIds, healthFeedback };
+    this.#healthFeedback = null;
     this.#responses = frame.responses.splice(count);
     this.#requestIds = frame.requestIds.splice(count);
     this.#tellChange();

@@ -10,6 +10,7 @@ const large: ReadonlySet<CommandName> = new Set<CommandName>([
   "batchGet",
   "bufferBatchGet",
   "rawBatchGet",
+  "rawBatchScan",
   "rawScan",
   "scan",
   "scanLock",

@@ -22,6 +22,7 @@ import { Admission } from "./admission.ts";
 import { createBatchCommands } from "./batch-commands.ts";
 import { countCommands } from "./command-counts.ts";
 import { collectGarbage } from "./garbage.ts";
+import { createHealthFeedback } from "./health-feedback.ts";
 import { Latches } from "./latches.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 import { createRangeCalls } from "./range-calls.ts";
@@ -39,6 +40,7 @@ import {
 import { RegionChanges } from "./regions/region-changes.ts";
 import { splitRegions } from "./regions/region-splitter.ts";
 import type { WaitRequest } from "./replicas/cluster-waits.ts";
+import { type ResponseLimits, responseLimitsDefault } from "./response-limits.ts";
 import { claimCluster, firstBatch, readStoreRecord, type StoreRecord } from "./store-records.ts";
 import { StoreRegions } from "./store-regions.ts";
 import { KeyWriter } from "./transactional/key-writer.ts";
@@ -47,6 +49,7 @@ import { createMvccCall } from "./transactional/mvcc-call.ts";
 import { createTransactionalCommands } from "./transactional/transactional.ts";
 import { admitTransactional } from "./transactional-admission.ts";
 import { unaryCalls } from "./unary-calls.ts";
+import { unsupportedCommands } from "./unsupported-commands.ts";
 import { writeBytesMaxDefault } from "./write-limits.ts";
 
 export type { ApiVersion, SplitLimits } from "../core/index.ts";
@@ -81,6 +84,8 @@ export interface StoreOptions {
   readonly apiVersion: ApiVersion;
   /** The thresholds for automatic region splits. If absent, regions split only on request. */
   readonly splitLimits?: SplitLimits;
+  /** The limits on what one read may return. */
+  readonly responseLimits?: ResponseLimits;
   /** Called before each write. If absent, the disk is never considered full. */
   readonly isDiskFull?: () => boolean;
 }
@@ -128,7 +133,7 @@ export async function createStore(
   options: StoreOptions,
 ): Promise<Store> {
   const { placement } = parts;
-  const { apiVersion, splitLimits: limits } = options;
+  const { apiVersion, splitLimits: limits, responseLimits = responseLimitsDefault } = options;
   const record = await openRecord(parts, apiVersion);
   const known = new KnownRecords(parts.engine);
   await known.open();
@@ -152,10 +157,11 @@ export async function createStore(
   const counted = countCommands(
     env,
     leaderOnly({
-      ...admitTransactional(createTransactionalCommands(writer), admission),
-      ...createRawReads(rows, requests),
+      ...unsupportedCommands,
+      ...admitTransactional(createTransactionalCommands(writer, responseLimits), admission),
+      ...createRawReads(rows, requests, responseLimits),
       ...createRawWrites(raw, apiVersion),
-      getHealthFeedback: () => ({ healthFeedback: { storeId: BigInt(record.id) } }),
+      getHealthFeedback: createHealthFeedback(env.clock, record.id),
       empty: ({ testId }) => ({ testId }),
     }),
   );

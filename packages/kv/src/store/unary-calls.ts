@@ -33,6 +33,11 @@ const commandOf = {
   RawBatchDelete: "rawBatchDelete",
   RawScan: "rawScan",
   RawDeleteRange: "rawDeleteRange",
+  RawBatchScan: "rawBatchScan",
+  Coprocessor: "coprocessor",
+  RawCoprocessor: "rawCoprocessor",
+  KvPrepareFlashbackToVersion: "prepareFlashbackToVersion",
+  KvFlashbackToVersion: "flashbackToVersion",
   GetHealthFeedback: "getHealthFeedback",
   BroadcastTxnStatus: "broadcastTxnStatus",
 } as const satisfies { readonly [Name in keyof Methods]?: CommandName };

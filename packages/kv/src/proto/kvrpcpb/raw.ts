@@ -256,3 +256,19 @@ export const RawChecksumResponse = message<RawChecksumResponse>(
   "kvrpcpb.RawChecksumResponse",
   rawChecksumResponse,
 );
+
+const rawBatchScanRequest = {
+  context: one(1, Context),
+  ranges: many(2, KeyRange),
+  /** The limit for each range. */
+  eachLimit: uint32(3),
+  keyOnly: bool(4),
+  cf: string(5),
+  reverse: bool(6),
+};
+export interface RawBatchScanRequest extends Values<typeof rawBatchScanRequest> {}
+/** The response has the fields of `RawScanResponse`. */
+export const RawBatchScanRequest = message<RawBatchScanRequest>(
+  "kvrpcpb.RawBatchScanRequest",
+  rawBatchScanRequest,
+);

@@ -14,6 +14,7 @@ import type { Draft } from "../../proto/message.ts";
 import type { Tikv } from "../../proto/tikvpb.ts";
 import type { Handlers } from "../../rpc/handlers.ts";
 import type { Rejected } from "../admission.ts";
+import { keySizeError } from "../key-size.ts";
 import { regionIdOf } from "../regions/propose.ts";
 import { crc64 } from "./crc64.ts";
 import type { RawValue } from "./raw-value.ts";
@@ -28,7 +29,7 @@ export function createRawCalls(deps: RawWriteDeps, version: ApiVersion) {
   async function compareAndSwap(request: RawCASRequest): Promise<Draft<RawCASResponse>> {
     const { key, value, ttl } = request;
     const keys = [key];
-    const wrong = ttlError(version, [ttl], 1);
+    const wrong = ttlError(version, [ttl], 1) ?? (request.delete ? null : keySizeError(key));
     if (wrong !== null) return refuse(wrong);
     return requests.onKeys<Draft<RawCASResponse>>(request, keys, refuse, (family) =>
       latches.hold(keys, async () => {

@@ -5,6 +5,7 @@ import type { Family, Maybe, WriteBatch } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { RawBatchPutRequest } from "../../proto/kvrpcpb.ts";
 import type { Commands } from "../commands.ts";
+import { keySizeError } from "../key-size.ts";
 import type { Latches } from "../latches.ts";
 import { type Propose, regionIdOf } from "../regions/propose.ts";
 import type { RawRequest, RawRequests } from "./raw-requests.ts";
@@ -44,6 +45,10 @@ export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
     const keys = pairs.map(({ key }) => key);
     const wrong = ttlError(version, ttls, pairs.length);
     if (wrong !== null) return refuse(wrong);
+    for (const key of keys) {
+      const tooLong = keySizeError(key);
+      if (tooLong !== null) return refuse(tooLong);
+    }
     return write(request, { keys, isPut: true }, (batch, family) => {
       for (const [index, { key, value }] of pairs.entries()) {
         const ttlSeconds = ttls[index] ?? ttls[0] ?? 0n;

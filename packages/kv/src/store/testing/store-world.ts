@@ -10,6 +10,7 @@ import type { Draft, Message } from "../../proto/message.ts";
 import { Tikv } from "../../proto/tikvpb.ts";
 import type { Call } from "../../rpc/handlers.ts";
 import { regionToWire } from "../regions/region-message.ts";
+import type { ResponseLimits } from "../response-limits.ts";
 import { type ApiVersion, createStore, type SplitLimits, type Store } from "../store.ts";
 
 type Methods = (typeof Tikv)["methods"];
@@ -36,6 +37,7 @@ export interface StoreWorldOptions {
   readonly seed?: number;
   readonly apiVersion?: ApiVersion;
   readonly splitLimits?: SplitLimits;
+  readonly responseLimits?: ResponseLimits;
   readonly isDiskFull?: () => boolean;
 }
 

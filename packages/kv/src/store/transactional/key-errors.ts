@@ -42,6 +42,15 @@ const reasons = {
   "lazy-uniqueness-check": WriteConflictReason.lazyUniquenessCheck,
 } as const;
 
+/** These errors have no field of their own, so programs look for TiKV's name in the text. */
+const abortNames = {
+  committed: "Committed",
+  "commit-ts-too-small": "InvalidTxnTso",
+  "lock-type-mismatch": "LockTypeNotMatch",
+  "pessimistic-lock-not-found": "PessimisticLockNotFound",
+  "rolled-back": "PessimisticLockRolledBack",
+} as const;
+
 /** The kvrpcpb.Op for each lock type. */
 export const lockTypes = {
   put: Op.put,
@@ -89,7 +98,7 @@ export function keyError(refusal: KeyRejection, primary?: Key): Draft<KeyError> 
     case "lock-type-mismatch":
     case "pessimistic-lock-not-found":
     case "rolled-back":
-      return { abort: `${refusal.code}: key ${hex(key)}` };
+      return { abort: `${abortNames[refusal.code]}: key ${hex(key)}` };
     default:
       return unreachable(refusal);
   }

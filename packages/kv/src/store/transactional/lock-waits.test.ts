@@ -4,19 +4,22 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
 import { createMemoryEngine } from "../../engine/memory.ts";
-import { Op } from "../../proto/kvrpcpb.ts";
+import { Op, PessimisticLockWakeUpMode, WriteConflictReason } from "../../proto/kvrpcpb.ts";
 import type { ResponseOf } from "../commands.ts";
 import { keyHash } from "./key-hash.ts";
 import { type Caller, createCaller } from "./testing/command-caller.ts";
 import { createClockwork, createWriter, wholeRange } from "./testing/command-world.ts";
 import { createTransactionalCommands } from "./transactional.ts";
 
+const { wakeUpModeForceLock, wakeUpModeNormal } = PessimisticLockWakeUpMode;
+
 type Locked = ResponseOf<"pessimisticLock">;
 
 interface Lockers {
   readonly world: SimulatedWorld;
   readonly call: Caller;
-  lock(startVersion: bigint, key: string): Promise<Locked>;
+  /** Uses the force-lock mode unless `wakeUpMode` is given. */
+  lock(startVersion: bigint, key: string, wakeUpMode?: number): Promise<Locked>;
   unlock(startVersion: bigint, key: string): Promise<unknown>;
 }
 
@@ -25,13 +28,14 @@ async function withLockers(body: (lockers: Lockers) => Promise<void>): Promise<v
   const engine = createMemoryEngine(world.env, { delayMsMax: 4, readsPerWait: 3 });
   const parts = { engine, placement: createClockwork(), regions: wholeRange };
   const call = createCaller(createTransactionalCommands(createWriter(world.env, parts)));
-  const lock = (startVersion: bigint, key: string) =>
+  const lock = (startVersion: bigint, key: string, wakeUpMode: number = wakeUpModeForceLock) =>
     call("pessimisticLock", {
       mutations: [{ op: Op.pessimisticLock, key: Buffer.from(key) }],
       primaryLock: Buffer.from(key),
       startVersion,
       forUpdateTs: startVersion,
       lockTtl: 3000n,
+      wakeUpMode,
     });
   const unlock = (startVersion: bigint, key: string) =>
     call("pessimisticRollback", {
@@ -65,10 +69,24 @@ test("a commit wakes the waiters, which get a write conflict", () =>
     const a = Buffer.from("a");
     const mutations = [{ op: Op.put, key: a, value: a }];
     await call("prewrite", { mutations, primaryLock: a, startVersion: 10n, lockTtl: 3000n });
-    const waiting = lock(11n, "a");
+    const waiting = lock(11n, "a", wakeUpModeNormal);
     await call("commit", { keys: [a], startVersion: 10n, commitVersion: 12n });
     const { errors } = await waiting;
     assert.equal(errors[0]?.conflict?.conflictCommitTs, 12n);
+  }));
+
+test("after a rollback, a waiter in the normal mode gets a write conflict and no lock", () =>
+  withLockers(async ({ world, lock, unlock }) => {
+    await lock(10n, "a");
+    const waiting = lock(11n, "a", wakeUpModeNormal);
+    await world.env.clock.sleep(50);
+    await unlock(10n, "a");
+    const conflict = (await waiting).errors[0]?.conflict;
+    assert.deepEqual(
+      [conflict?.startTs, conflict?.conflictTs, conflict?.conflictCommitTs, conflict?.reason],
+      [11n, 10n, 0n, WriteConflictReason.pessimisticRetry],
+    );
+    assert.deepEqual((await lock(12n, "a", wakeUpModeNormal)).errors, []);
   }));
 
 test("of three transactions in a cycle the last is rejected, and the others continue", () =>

@@ -20,6 +20,7 @@ import {
 import type { Draft } from "../../proto/message.ts";
 import type { Call } from "../../rpc/handlers.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
+import { keySizeError } from "../key-size.ts";
 import { deadlockError, keyError } from "./key-errors.ts";
 import type { Decision, KeyWriter } from "./key-writer.ts";
 import { resolveRegionLocks } from "./lock-commands.ts";
@@ -49,11 +50,16 @@ export function createPessimisticCommands(store: KeyWriter) {
     const waitMs = waitTimeout <= 0n ? waitMsMax : Math.min(Number(waitTimeout), waitMsMax);
     const untilMs = env.clock.monotonic() + (waitTimeout < 0n ? 0 : waitMs);
     times.raise(request.forUpdateTs);
+    // The lock that a request in the normal wake-up mode waited for, once it is released.
+    let released: LockDecision["met"] = null;
     for (;;) {
       const waiting: Waiting[] = [];
       const written = await store.write(
         { context, keys },
-        (reader) => lockAll(reader, request),
+        (reader): LockDecision =>
+          released === null
+            ? lockAll(reader, request)
+            : conflictAfterWait(reader, request, released),
         ({ met }) => {
           if (met === null) return;
           const wait: Wait = { waiter, holder: met.lock.startTs, key: met.key };
@@ -68,6 +74,7 @@ export function createPessimisticCommands(store: KeyWriter) {
       const end = wait === undefined ? "over" : await wait.end;
       if (end === "over") return failure(request, error);
       if (end !== "released") return { errors: [deadlockError(end.chain)] };
+      if (request.wakeUpMode !== WakeUpMode.wakeUpModeForceLock) released = written.value.met;
     }
   }
 
@@ -125,6 +132,8 @@ function lockAll(reader: MvccReader, request: Request): LockDecision {
     if (op !== Op.pessimisticLock) {
       return refused({ abort: `pessimistic lock operation ${op} is not supported` });
     }
+    const abort = keySizeError(key);
+    if (abort !== null) return refused({ abort });
     const result = acquirePessimisticLock(reader, key, {
       primary: request.primaryLock,
       startTs: request.startVersion,
@@ -145,6 +154,28 @@ function lockAll(reader: MvccReader, request: Request): LockDecision {
     modifies.push(...result.value.modifies);
   }
   return { modifies, answers, error: null, met: null };
+}
+
+/**
+ * As in TiKV, a waiter in the normal wake-up mode gets a write conflict however the holder ended,
+ * and its client retries with a new for_update_ts. Only the force-lock mode takes over the lock.
+ */
+function conflictAfterWait(
+  reader: MvccReader,
+  request: Request,
+  { key, lock }: KeyLock,
+): LockDecision {
+  const { error } = lockAll(reader, request);
+  if (error?.conflict != null) return refused(error);
+  const conflict = {
+    code: "write-conflict",
+    reason: "pessimistic-retry",
+    key,
+    startTs: request.startVersion,
+    conflictStartTs: lock.startTs,
+    conflictCommitTs: 0n,
+  } as const;
+  return refused(keyError(conflict, request.primaryLock));
 }
 
 function refused(error: Draft<KeyError>): LockDecision {

@@ -119,6 +119,8 @@ function prewriteAll(reader: MvccReader, request: Request, maxTs: Timestamp | nu
   const modifies: Modify[] = [];
   const computed: KeyLock[] = [];
   const locked: Draft<KeyError>[] = [];
+  // Any other failure is reported first, because it may be the reason why the assertion is false.
+  let falseAssertion: Draft<KeyError> | null = null;
   let isNew = true;
   let isComputed = maxTs !== null;
   let minCommitTs: Timestamp = 0n;
@@ -128,8 +130,9 @@ function prewriteAll(reader: MvccReader, request: Request, maxTs: Timestamp | nu
     const result = prewriteOne(reader, { request, index, mutation, maxTs });
     if (!result.ok) {
       const error = keyError(result.error, request.primaryLock);
-      if (result.error.code !== "locked") return refused([error]);
-      locked.push(error);
+      if (result.error.code === "assertion-failed") falseAssertion ??= error;
+      else if (result.error.code === "locked") locked.push(error);
+      else return refused([error]);
       continue;
     }
     if (each.op === Op.checkNotExists) continue;
@@ -143,6 +146,7 @@ function prewriteAll(reader: MvccReader, request: Request, maxTs: Timestamp | nu
       if (status.minCommitTs > minCommitTs) minCommitTs = status.minCommitTs;
     }
   }
+  if (falseAssertion !== null) return refused([falseAssertion]);
   if (locked.length > 0) return refused(locked);
   const bound = isComputed ? minCommitTs : 0n;
   return { modifies, computed, errors: [], minCommitTs: bound, onePcCommitTs: 0n, isNew };

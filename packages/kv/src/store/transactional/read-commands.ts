@@ -7,18 +7,14 @@ import type { Context, KeyError, KvPair } from "../../proto/kvrpcpb.ts";
 import type { Draft } from "../../proto/message.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
 import { checkLeaderAfter } from "../leader-check.ts";
+import { type ResponseLimits, tooLargeReason } from "../response-limits.ts";
 import { clipRange } from "./clip-range.ts";
 import { keyError } from "./key-errors.ts";
 import type { KeyWriter } from "./key-writer.ts";
 import { quickGet } from "./quick-get.ts";
 import { ReadView, type Sight } from "./read-view.ts";
 
-/**
- * Limit on a response's values. A larger one fails, since clients take a truncated one as complete.
- */
-const answerBytesMax = 256 * 1024 * 1024;
-const pairsMax = 2 ** 18;
-/** This many values of the largest writable size add up to `answerBytesMax`. */
+/** This many values of the largest writable size add up to the default limit of a response. */
 const valuesAtOnce = 32;
 /**
  * How often a quick get may wait for the disk before it falls back to a `ReadView`: once for a lock
@@ -26,9 +22,7 @@ const valuesAtOnce = 32;
  */
 const waitsMax = 2;
 
-const tooLarge: Draft<KeyError> = { abort: "the response is too large: request fewer keys" };
-
-export function createReadCommands(store: KeyWriter) {
+export function createReadCommands(store: KeyWriter, limits: ResponseLimits) {
   const { engine, env, locks, regions, times } = store;
 
   async function read<Reply>(
@@ -87,15 +81,16 @@ export function createReadCommands(store: KeyWriter) {
     return read(request, times.begin(request.version, isOneOf(keys)), async (view) => {
       const sights: Sight[] = [];
       for (const key of keys) sights.push(await view.get(key));
-      return pairsOf(view, sights, request.needCommitTs);
+      return pairsOf(view, sights, request.needCommitTs, limits);
     });
   }
 
   async function scan(request: RequestOf<"scan">): Promise<Draft<ResponseOf<"scan">>> {
-    const { context, startKey, endKey, limit, reverse, keyOnly: keysOnly } = request;
+    const { context, startKey, endKey, reverse, keyOnly: keysOnly } = request;
+    // One row past the limit of a response shows that the result does not fit.
+    const limit = Math.min(request.limit, limits.rowsMax + 1);
     const region = regions.range(context, "transactional", reverse ? noKey : startKey);
     if (!("start" in region)) return { regionError: region };
-    if (limit > pairsMax) return { error: tooLarge, pairs: [{ error: tooLarge }] };
     // A reverse scan starts below `startKey` and includes `endKey`.
     const range = clipRange(region, reverse ? [endKey, startKey] : [startKey, endKey]);
     if (range === null || limit === 0) return {};
@@ -104,7 +99,10 @@ export function createReadCommands(store: KeyWriter) {
       (range.end === null || Buffer.compare(key, range.end) < 0);
     return read(request, times.begin(request.version, isIn), async (view) => {
       const { lower, upper } = dataRange(range.start, range.end);
-      return pairsOf(view, await view.scan({ lower, upper, limit, reverse, keysOnly }), false);
+      const sights = await view.scan({ lower, upper, limit, reverse, keysOnly });
+      return sights.length > limits.rowsMax
+        ? tooLarge(limits)
+        : pairsOf(view, sights, false, limits);
     });
   }
 
@@ -128,10 +126,17 @@ function nameOf(key: Key): string {
   return Buffer.from(key).toString("latin1");
 }
 
+/** Older clients look for the error only in the pairs. */
+function tooLarge(limits: ResponseLimits): { pairs: Draft<KvPair>[]; error: Draft<KeyError> } {
+  const error = { abort: tooLargeReason(limits) };
+  return { pairs: [{ error }], error };
+}
+
 async function pairsOf(
   view: ReadView,
   sights: readonly Sight[],
   needCommitTs: boolean,
+  limits: ResponseLimits,
 ): Promise<{ pairs: Draft<KvPair>[]; error?: Draft<KeyError> }> {
   const pairs: Draft<KvPair>[] = [];
   let bytes = 0;
@@ -148,10 +153,10 @@ async function pairsOf(
       }
       const value = values[next] ?? noKey;
       next += 1;
-      bytes += value.length;
+      bytes += sight.row.key.length + value.length;
       pairs.push({ key: sight.row.key, value, commitTs: needCommitTs ? sight.commitTs : 0n });
     }
-    if (bytes > answerBytesMax) return { pairs: [{ error: tooLarge }], error: tooLarge };
+    if (bytes > limits.bytesMax) return tooLarge(limits);
   }
   return { pairs };
 }

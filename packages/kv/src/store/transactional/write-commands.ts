@@ -4,6 +4,7 @@ import { commit, type Modify, rollback, txnHeartbeat } from "../../core/index.ts
 import { type KeyError, Op } from "../../proto/kvrpcpb.ts";
 import type { Draft } from "../../proto/message.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
+import { keySizeError } from "../key-size.ts";
 import { type KeyRejection, keyError } from "./key-errors.ts";
 import type { KeyWriter } from "./key-writer.ts";
 import { decidePrewrite } from "./prewrite-decision.ts";
@@ -13,6 +14,10 @@ export function createWriteCommands(store: KeyWriter) {
 
   async function prewrite(request: RequestOf<"prewrite">): Promise<Draft<ResponseOf<"prewrite">>> {
     const { context, mutations } = request;
+    for (const { op, key } of mutations) {
+      const abort = op === Op.del ? null : keySizeError(key);
+      if (abort !== null) return { errors: [{ abort }] };
+    }
     const keys = mutations.map(({ key }) => key);
     const isComputed = request.useAsyncCommit || request.tryOnePc;
     if (isComputed && store.newestRead === null) await store.syncMaxTs();

@@ -1,0 +1,29 @@
+// The messages of requests that the store rejects, with only the fields that a rejection needs.
+
+import * as errorpb from "../errorpb.ts";
+import { one, string, type Values } from "../field.ts";
+import { message } from "../message.ts";
+import { Context } from "./context.ts";
+
+const unsupportedRequest = { context: one(1, Context) };
+export interface UnsupportedRequest extends Values<typeof unsupportedRequest> {}
+/** Stands for the coprocessor, raw coprocessor and flashback requests, which all begin this way. */
+export const UnsupportedRequest = message<UnsupportedRequest>(
+  "kvrpcpb.UnsupportedRequest",
+  unsupportedRequest,
+);
+
+const unsupportedResponse = { regionError: one(1, errorpb.RegionError), error: string(2) };
+export interface UnsupportedResponse extends Values<typeof unsupportedResponse> {}
+/** Stands for the raw coprocessor and flashback responses. */
+export const UnsupportedResponse = message<UnsupportedResponse>(
+  "kvrpcpb.UnsupportedResponse",
+  unsupportedResponse,
+);
+
+const coprocessorResponse = { regionError: one(2, errorpb.RegionError), otherError: string(4) };
+export interface CoprocessorResponse extends Values<typeof coprocessorResponse> {}
+export const CoprocessorResponse = message<CoprocessorResponse>(
+  "coprocessor.Response",
+  coprocessorResponse,
+);

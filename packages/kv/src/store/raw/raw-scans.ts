@@ -1,0 +1,82 @@
+// The raw scan commands: a scan of one range, and a batch scan of several.
+
+import type { KvPair, RawScanRequest, RawScanResponse } from "../../proto/kvrpcpb.ts";
+import type { Draft } from "../../proto/message.ts";
+import type { Commands } from "../commands.ts";
+import type { KeyRange } from "../regions/region-guard.ts";
+import { type ResponseLimits, tooLargeReason } from "../response-limits.ts";
+import type { RawRequests } from "./raw-requests.ts";
+import type { RawRows } from "./raw-rows.ts";
+
+type Response = Draft<RawScanResponse>;
+
+/** What one request has found so far. */
+interface Found {
+  readonly kvs: Draft<KvPair>[];
+  bytes: number;
+}
+
+export function createRawScans(rows: RawRows, requests: RawRequests, limits: ResponseLimits) {
+  /** Adds the rows of one range to `found`. Returns null, or the response if the scan fails. */
+  function scanInto(found: Found, request: RawScanRequest) {
+    const { reverse, keyOnly, limit } = request;
+    const { kvs } = found;
+    const fits = () => kvs.length <= limits.rowsMax && found.bytes <= limits.bytesMax;
+    return requests.onRange<Response | null>(
+      request,
+      { range: scanRange(request), from: request.startKey },
+      (reason) => ({ kvs: refusedPairs(reason) }),
+      async (family, range) => {
+        if (limit === 0) return null;
+        const lengthMax = kvs.length + limit;
+        await rows.scan(family, { range, reverse, keyOnly }, (key, value) => {
+          kvs.push(keyOnly ? { key } : { key, value });
+          found.bytes += key.length + (keyOnly ? 0 : value.length);
+          return kvs.length < lengthMax && fits();
+        });
+        return fits() ? null : tooLarge(request, limits);
+      },
+    );
+  }
+
+  return {
+    async rawScan(request): Promise<Response> {
+      const found: Found = { kvs: [], bytes: 0 };
+      return (await scanInto(found, request)) ?? { kvs: found.kvs };
+    },
+
+    /** As in TiKV, a range without an end key ends where the next range starts. */
+    async rawBatchScan({ ranges, eachLimit: limit, ...options }): Promise<Response> {
+      const found: Found = { kvs: [], bytes: 0 };
+      for (const [index, range] of ranges.entries()) {
+        const { startKey } = range;
+        const next = ranges[index + 1];
+        const endKey =
+          range.endKey.length === 0 && next !== undefined ? next.startKey : range.endKey;
+        const failure = await scanInto(found, { ...options, startKey, endKey, limit });
+        if (failure !== null) return failure;
+      }
+      return { kvs: found.kvs };
+    },
+  } satisfies Commands;
+}
+
+/**
+ * client-go ignores an error in the pairs of a raw scan and goes on to the next region. This region
+ * error is the one for an oversized request, which clients return to the caller without a retry.
+ */
+function tooLarge({ context }: RawScanRequest, limits: ResponseLimits): Response {
+  const raftEntryTooLarge = { regionId: context?.regionId ?? 0n };
+  return { regionError: { message: tooLargeReason(limits), raftEntryTooLarge } };
+}
+
+/** In a reverse scan, the start key is the exclusive upper bound. An empty bound is unbounded. */
+function scanRange({ startKey, endKey, reverse }: RawScanRequest): KeyRange {
+  const [start, end] = reverse ? [endKey, startKey] : [startKey, endKey];
+  return { start, end: end.length === 0 ? null : end };
+}
+
+/** If a response has no error field, TiKV sends one pair that carries the error. */
+export function refusedPairs(reason: string): readonly Draft<KvPair>[] {
+  return [{ error: { abort: reason } }];
+}

@@ -1,0 +1,19 @@
+// Limits on what a read may find. They apply to the result, not to the limit in the request, because
+// programs ask for "all" with the largest u32. A read that finds more fails: clients take a page that
+// is shorter than their limit for the end of the region, and would skip the rest.
+
+export interface ResponseLimits {
+  readonly rowsMax: number;
+  /** The total size of the keys and values. */
+  readonly bytesMax: number;
+}
+
+export const responseLimitsDefault: ResponseLimits = {
+  rowsMax: 2 ** 18,
+  bytesMax: 256 * 1024 * 1024,
+};
+
+export function tooLargeReason({ rowsMax, bytesMax }: ResponseLimits): string {
+  const limit = `the limit is ${rowsMax} keys and ${bytesMax} bytes from one region`;
+  return `the response is too large: ${limit}; request fewer keys`;
+}

@@ -1,0 +1,85 @@
+// Responses that clients depend on although they read and write nothing: rejections and health.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Op } from "../proto/kvrpcpb.ts";
+import type { Draft } from "../proto/message.ts";
+import {
+  BatchCommandsRequest,
+  BatchCommandsResponse,
+  type CommandRequest,
+} from "../proto/tikvpb.ts";
+import { keyBytesMax } from "./key-size.ts";
+import type { Store } from "./store.ts";
+import { call, contextOf, copied, withStore } from "./testing/store-world.ts";
+
+/** Sends one command in a BatchCommands stream, and returns the frame of its response. */
+async function batched(
+  store: Store,
+  request: Draft<CommandRequest>,
+): Promise<BatchCommandsResponse> {
+  async function* frames(): AsyncGenerator<BatchCommandsRequest> {
+    yield copied(BatchCommandsRequest, { requests: [request], requestIds: [1n] });
+  }
+  const { signal } = new AbortController();
+  for await (const frame of store.tikv.BatchCommands?.(frames(), { signal }) ?? []) {
+    return copied<BatchCommandsResponse>(BatchCommandsResponse, frame);
+  }
+  throw new Error("the stream ended without a response");
+}
+
+test("an unsupported request gets an error in its own kind of response", () =>
+  withStore({}, async ({ store }) => {
+    const unsupported = [
+      ["flush", "KvFlush", /pipelined transactions/],
+      ["bufferBatchGet", "KvBufferBatchGet", /pipelined transactions/],
+      ["coprocessor", "Coprocessor", /coprocessor/],
+      ["rawCoprocessor", "RawCoprocessor", /coprocessor/],
+      ["prepareFlashbackToVersion", "KvPrepareFlashbackToVersion", /flashback/],
+      ["flashbackToVersion", "KvFlashbackToVersion", /flashback/],
+    ] as const;
+    for (const [type, method, feature] of unsupported) {
+      const unary = await call(store, method, {});
+      assert.match(JSON.stringify(unary), feature);
+      assert.deepEqual((await batched(store, { type, value: {} })).responses, [
+        { type, value: unary },
+      ]);
+    }
+  }));
+
+test("health feedback has a rising sequence number, and is also attached to its frame", () =>
+  withStore({}, async ({ store }) => {
+    const { healthFeedback: first } = await call(store, "GetHealthFeedback", {});
+    assert.ok(first && first.feedbackSeqNo > 0n);
+    assert.deepEqual([first.storeId, first.slowScore], [BigInt(store.id), 1]);
+    const frame = await batched(store, { type: "getHealthFeedback", value: {} });
+    assert.deepEqual(frame.healthFeedback, { ...first, feedbackSeqNo: first.feedbackSeqNo + 1n });
+  }));
+
+test("every kind of write rejects a key above 8 KiB, and a delete accepts it", () =>
+  withStore({ apiVersion: "v2" }, async ({ store, regions }) => {
+    const [region] = regions();
+    assert.ok(region);
+    const context = contextOf(region, "v2");
+    const value = Buffer.from("v");
+    const errorsOf = async (bytes: number, startVersion: bigint) => {
+      const raw = { context, key: Buffer.alloc(bytes, "r"), value };
+      const key = Buffer.alloc(bytes, "x");
+      const txn = (op: number) => {
+        return { context, startVersion, primaryLock: key, mutations: [{ op, key, value }] };
+      };
+      const lock = { ...txn(Op.pessimisticLock), forUpdateTs: startVersion };
+      const prewrite = { ...txn(Op.put), forUpdateTs: startVersion, pessimisticActions: [1] };
+      return [
+        (await call(store, "RawPut", raw)).error,
+        (await call(store, "RawBatchPut", { context, pairs: [raw] })).error,
+        (await call(store, "RawCompareAndSwap", raw)).error,
+        (await call(store, "KvPessimisticLock", lock)).errors[0]?.abort ?? "",
+        (await call(store, "KvPrewrite", prewrite)).errors[0]?.abort ?? "",
+        (await call(store, "RawDelete", raw)).error,
+      ];
+    };
+    assert.deepEqual(await errorsOf(keyBytesMax, 10n), Array(6).fill(""));
+    const tooLong = "KeyTooLarge: the key has 8193 bytes; the limit is 8192";
+    assert.deepEqual(await errorsOf(keyBytesMax + 1, 20n), [...Array(5).fill(tooLong), ""]);
+  }));
