@@ -66,6 +66,9 @@ async function prepare(program: string, bench: Bench): Promise<readonly Check[]>
     ...(await checksOf(program, "transactions", { KV_API: "v1", KV_PD: transactions })),
     ...(await checksOf(program, "raw", { KV_API: "v2", KV_PD: both })),
     ...(await checksOf(program, "transactions", { KV_API: "v2", KV_PD: both })),
+    ...(program === goProgram
+      ? await checksOf(program, "protocol", { KV_API: "v2", KV_PD: both })
+      : []),
   ];
 }
 

@@ -13,23 +13,22 @@ import (
 type cluster struct {
 	pd string
 	v2 bool
+	// Only API V2 has keyspaces.
+	keyspace string
 }
 
 // KV_PD is the PD address and KV_API is v1 or v2. KV_BREAKS is set if stores are killed during the
 // checks, which may then take longer.
 func clusterOfEnvironment() cluster {
-	return cluster{pd: os.Getenv("KV_PD"), v2: os.Getenv("KV_API") == "v2"}
+	return cluster{pd: os.Getenv("KV_PD"), v2: os.Getenv("KV_API") == "v2", keyspace: "DEFAULT"}
 }
-
-// The keyspace that API V2 clients use by default.
-const keyspace = "DEFAULT"
 
 func (c cluster) rawClient(ctx context.Context) (*rawkv.Client, error) {
 	if !c.v2 {
 		return rawkv.NewClientWithOpts(ctx, []string{c.pd})
 	}
 	version := rawkv.WithAPIVersion(kvrpcpb.APIVersion_V2)
-	return rawkv.NewClientWithOpts(ctx, []string{c.pd}, version, rawkv.WithKeyspace(keyspace))
+	return rawkv.NewClientWithOpts(ctx, []string{c.pd}, version, rawkv.WithKeyspace(c.keyspace))
 }
 
 func (c cluster) transactionClient() (*txnkv.Client, error) {
@@ -37,7 +36,7 @@ func (c cluster) transactionClient() (*txnkv.Client, error) {
 		return txnkv.NewClient([]string{c.pd})
 	}
 	version := txnkv.WithAPIVersion(kvrpcpb.APIVersion_V2)
-	return txnkv.NewClient([]string{c.pd}, version, txnkv.WithKeyspace(keyspace))
+	return txnkv.NewClient([]string{c.pd}, version, txnkv.WithKeyspace(c.keyspace))
 }
 
 func withRaw(body func(context.Context, *rawkv.Client) error) func(context.Context, cluster) error {

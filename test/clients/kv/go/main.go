@@ -17,7 +17,11 @@ type check struct {
 	run  func(context.Context, cluster) error
 }
 
-var checksOf = map[string][]check{"raw": rawChecks, "transactions": transactionChecks}
+var checksOf = map[string][]check{
+	"raw":          rawChecks,
+	"transactions": transactionChecks,
+	"protocol":     protocolChecks,
+}
 
 // timesLonger multiplies timeouts if stores are killed during the checks.
 func timesLonger() time.Duration {
@@ -46,7 +50,7 @@ func run(words []string) error {
 		return die(ctx, clusterOfEnvironment(), words[1])
 	}
 	if len(words) < 2 || checksOf[words[1]] == nil {
-		return fmt.Errorf("usage: list KIND | run KIND INDEX, of kind raw or transactions")
+		return fmt.Errorf("usage: list KIND | run KIND INDEX, of kind raw, transactions or protocol")
 	}
 	checks := checksOf[words[1]]
 	if words[0] == "list" {

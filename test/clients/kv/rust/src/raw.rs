@@ -62,6 +62,9 @@ async fn many(client: RawClient) -> Outcome {
     // A reverse scan of this library reads only the region of the lower bound.
     let last = client.scan_reverse(row(0)..row(2), 1).await?;
     expect_all("the last", &last, &pairs[1..2])?;
+    let ranges = [row(1)..row(3), row(7)..row(8)];
+    let batch = client.batch_scan(ranges, 10).await?;
+    expect("the rows of a batch scan", batch.len(), 3)?;
     client.delete_range(row(0)..row(ROW_COUNT)).await?;
     expect(
         "left",
