@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { IoError } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { changePeers, type Operator, type Region } from "../core/index.ts";
 import { ConfChangeType, type RegionHeartbeatResponse } from "../proto/pdpb.ts";
@@ -59,4 +60,39 @@ test("an operator applies only to the membership that PD based it on", async () 
     region.peers.map(({ storeId }) => storeId),
     [1, 2, 4],
   );
+});
+
+test("a starting store waits out an outage of PD, and a running one reports it", async () => {
+  const world = createSimulatedWorld(1);
+  const { env } = world;
+  const over = new AbortController();
+  const pd = {
+    RaiseGeneration: async () => ({ generation: 7n, enabledFeatures: ["merge"] }),
+    PutStore: async () => ({ header: null, enabledFeatures: [] }),
+  };
+  const leader = { pd, header: { clusterId: 1n } } as unknown as PdLeaderConnection;
+  let backMs = 60_000;
+  const calls: PdCalls<PdLeaderConnection> = {
+    leader: async () => leader,
+    lose: () => undefined,
+    reach: async (call) => {
+      if (env.clock.monotonic() >= backMs) return await call(leader, over.signal);
+      await env.clock.sleep(10_000);
+      throw new IoError("unavailable", "the placement driver cannot be reached");
+    },
+  };
+  const play = async () => {
+    const placement = await connectPlacement(env, calls, over.signal);
+    assert.equal(await placement.raiseGeneration(1, 0n), 7n);
+    await placement.register({ id: 1, address: "store-1:20160", statusAddress: "", labels: [] });
+    assert.ok(placement.isEnabled("merge"));
+    backMs = Infinity;
+    await assert.rejects(placement.raiseGeneration(1, 8n), { code: "busy" });
+
+    const starting = await connectPlacement(env, calls, over.signal);
+    env.clock.timer(60_000, () => over.abort());
+    await assert.rejects(starting.raiseGeneration(1, 0n), { code: "busy" });
+    assert.ok(over.signal.aborted);
+  };
+  await world.drive(play());
 });

@@ -104,7 +104,7 @@ export async function connectPlacement<Leader extends PdLeaderConnection>(
 
   return {
     clusterId: header.clusterId,
-    ...pdCalls(calls),
+    ...pdCalls(env, calls, signal),
     async report(regions, leader, leading = standaloneLeading) {
       for (const region of regions) {
         const led = { region, leader, leading };
@@ -185,11 +185,26 @@ function jointChangeOf({ changes }: ChangePeerV2): Operator | null {
   return { type: "enter-joint", promote: Number(promote), demote: Number(demote) };
 }
 
-/** The unary PD calls. */
+/** The unary PD calls. `stopped` ends the wait of a store that is still starting. */
 function pdCalls<Leader extends PdLeaderConnection>(
+  env: Env,
   calls: PdCalls<Leader>,
+  stopped: AbortSignal,
 ): Omit<RemotePlacement, "clusterId" | "report" | "run"> {
-  const reach: PdCalls<Leader>["reach"] = (call) => calls.reach(call).catch(unreachable);
+  // A store cannot start without PD, so until it has registered, its calls outlast any outage.
+  let isRegistered = false;
+  const reach: PdCalls<Leader>["reach"] = async (call) => {
+    for (;;) {
+      try {
+        return await calls.reach(call);
+      } catch (error) {
+        if (isRegistered || stopped.aborted || errorCode(error) !== "unavailable")
+          unreachable(error);
+        env.log.warn("waiting for the placement driver", { reason: errorMessage(error) });
+      }
+      await sleepUnlessAborted(env.clock, retryMs, stopped);
+    }
+  };
   const enabled = new Set<string>();
   /** Like `reach`, for the calls whose responses list the enabled features. */
   const exchange = async <Reply extends { readonly enabledFeatures: readonly string[] }>(
@@ -273,6 +288,7 @@ function pdCalls<Leader extends PdLeaderConnection>(
       if (refusal !== null && refusal.type !== ErrorType.ok) {
         throw new IoError("refused", refusal.message);
       }
+      isRegistered = true;
     },
   };
 }
