@@ -211,6 +211,7 @@ void Database::Run(napi_deferred opened, std::function<napi_value(napi_env)> mak
                                          std::move(make_handle)));
   if (!is_open) return;
   while (std::unique_ptr<CommitGroup> group = queue_.Take()) Commit(std::move(group));
+  store_.CancelCompactions();
   pool_.Drain();
   FreeAll();
   store_.Close();

@@ -43,6 +43,19 @@ class PropertyRead : public Answer {
   const std::string value_;
 };
 
+class SizeRead : public Answer {
+ public:
+  SizeRead(napi_deferred deferred, uint64_t bytes) : deferred_(deferred), bytes_(bytes) {}
+
+  void Settle(napi_env env, const Answers& answers) override {
+    answers.Resolve(env, deferred_, NumberValue(env, static_cast<double>(bytes_)));
+  }
+
+ private:
+  const napi_deferred deferred_;
+  const uint64_t bytes_;
+};
+
 // Reads the fields of the options object, which src/native.ts declares.
 class OptionsReader {
  public:
@@ -172,6 +185,53 @@ napi_value Flush(napi_env env, napi_callback_info info) {
   });
 }
 
+// The arguments (database, family, lower, upper). The keys are copies.
+struct FamilyRange {
+  std::shared_ptr<Database> database;
+  size_t family = 0;
+  std::string lower;
+  std::string upper;
+};
+
+// Returns false if it has thrown.
+bool ReadFamilyRange(napi_env env, napi_callback_info info, FamilyRange* range) {
+  Arguments arguments(env, info);
+  range->database = arguments.Object<Database>(0);
+  if (!arguments.Ok()) return false;
+  range->family = arguments.Family(1, *range->database);
+  size_t index = 2;
+  for (std::string* key : {&range->lower, &range->upper}) {
+    uint8_t* data = nullptr;
+    size_t length = 0;
+    arguments.Bytes(index++, &data, &length);
+    if (length > 0) key->assign(reinterpret_cast<const char*>(data), length);
+  }
+  return arguments.Ok();
+}
+
+// compact(database, family, lower, upper): Promise<void>
+napi_value Compact(napi_env env, napi_callback_info info) {
+  FamilyRange range;
+  if (!ReadFamilyRange(env, info, &range)) return nullptr;
+  return Promised(env, range.database, [range](napi_deferred deferred) {
+    range.database->Rocks().Compact(range.family, range.lower, range.upper);
+    return std::make_unique<Completed>(deferred, Failure());
+  });
+}
+
+// approximateSize(database, family, lower, upper): Promise<number>
+napi_value ApproximateSize(napi_env env, napi_callback_info info) {
+  FamilyRange range;
+  if (!ReadFamilyRange(env, info, &range)) return nullptr;
+  return Promised(env, range.database, [range](napi_deferred deferred) -> std::unique_ptr<Answer> {
+    uint64_t bytes = 0;
+    Failure failure =
+        range.database->Rocks().ApproximateSize(range.family, range.lower, range.upper, &bytes);
+    if (failure) return std::make_unique<Completed>(deferred, std::move(failure));
+    return std::make_unique<SizeRead>(deferred, bytes);
+  });
+}
+
 // checkpoint(database, directory): Promise<void>
 napi_value Checkpoint(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
@@ -238,7 +298,7 @@ const std::vector<Call> database_calls = {
     {"open", Open},           {"close", Close},       {"write", Write},
     {"kick", Kick},           {"flush", Flush},       {"checkpoint", Checkpoint},
     {"property", Property},   {"commits", Commits},   {"familyIds", FamilyIds},
-    {"version", Version},
+    {"version", Version},     {"compact", Compact},   {"approximateSize", ApproximateSize},
 };
 
 }  // namespace sampan

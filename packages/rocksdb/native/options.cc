@@ -4,6 +4,8 @@ namespace sampan {
 
 namespace {
 
+constexpr uint64_t kFilesPerCompaction = 4;
+
 rocksdb_block_based_table_options_t* CreateTableOptions(const OpenOptions& options,
                                                         rocksdb_cache_t* block_cache) {
   rocksdb_block_based_table_options_t* table = rocksdb_block_based_options_create();
@@ -37,6 +39,9 @@ void SetDurability(rocksdb_options_t* options) {
 void SetBackground(rocksdb_options_t* rocks, const OpenOptions& options) {
   rocksdb_options_set_max_background_jobs(rocks, options.background_jobs);
   rocksdb_options_set_level_compaction_dynamic_level_bytes(rocks, 1);
+  // A compaction needs free space for its output until it ends, so bound what one can rewrite.
+  rocksdb_options_set_max_compaction_bytes(rocks, kFilesPerCompaction * options.file_bytes);
+  rocksdb_options_set_max_bytes_for_level_base(rocks, kFilesPerCompaction * options.file_bytes);
   // Sync files incrementally, instead of in one large fsync that stalls other writes.
   rocksdb_options_set_bytes_per_sync(rocks, 1 << 20);
   // Delete obsolete files on background threads, not in the thread that closes an iterator.

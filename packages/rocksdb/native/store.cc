@@ -165,6 +165,25 @@ Failure Store::Flush() {
   return failure;
 }
 
+void Store::Compact(size_t family, const std::string& first, const std::string& last) {
+  rocksdb_compactoptions_t* options = rocksdb_compactoptions_create();
+  // Automatic compactions must continue meanwhile, or writes would stall.
+  rocksdb_compactoptions_set_exclusive_manual_compaction(options, 0);
+  rocksdb_compact_range_cf_opt(db_, families_[family], options, first.data(), first.size(),
+                               last.data(), last.size());
+  rocksdb_compactoptions_destroy(options);
+}
+
+Failure Store::ApproximateSize(size_t family, const std::string& lower, const std::string& upper,
+                               uint64_t* bytes) {
+  const Key from{lower.data(), lower.size()};
+  const Key to{upper.data(), upper.size()};
+  char* message = nullptr;
+  rocksdb_approximate_sizes_cf(db_, families_[family], 1, &from.data, &from.length, &to.data,
+                               &to.length, bytes, &message);
+  return TakeFailure(message);
+}
+
 Failure Store::Checkpoint(const std::string& directory) {
   char* message = nullptr;
   rocksdb_checkpoint_t* checkpoint = rocksdb_checkpoint_object_create(db_, &message);

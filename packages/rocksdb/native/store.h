@@ -85,6 +85,14 @@ class Store {
   Failure Get(size_t family, const rocksdb_readoptions_t* options, Key key,
               rocksdb_pinnableslice_t** value);
   Failure Flush();
+  // Compacts the files that overlap [first, last] down to the last level. RocksDB's C API reports
+  // no failure.
+  void Compact(size_t family, const std::string& first, const std::string& last);
+  // Makes running and later calls of Compact return early.
+  void CancelCompactions() { rocksdb_disable_manual_compaction(db_); }
+  // Estimates the bytes that [lower, upper) takes in SST files, including deleted rows.
+  Failure ApproximateSize(size_t family, const std::string& lower, const std::string& upper,
+                          uint64_t* bytes);
   Failure Checkpoint(const std::string& directory);
   // Returns false if RocksDB has no such property.
   bool Property(size_t family, const std::string& name, std::string* value);

@@ -253,6 +253,23 @@ export class Database {
   }
 
   /**
+   * Compacts the files that overlap the bounds, which frees the space of deleted rows that no
+   * snapshot needs. It occupies a read thread, and ends early if it fails or the database is closed.
+   */
+  compact(family: string, bounds: Bounds): Promise<void> {
+    this.#checkBounds(bounds);
+    const { lower, upper } = bounds;
+    return this.#native.compact(this.#handle, this.#familyIndex(family), lower, upper);
+  }
+
+  /** Estimates the bytes that the range takes in SST files, including deleted rows. */
+  approximateSize(family: string, bounds: Bounds): Promise<number> {
+    this.#checkBounds(bounds);
+    const { lower, upper } = bounds;
+    return this.#native.approximateSize(this.#handle, this.#familyIndex(family), lower, upper);
+  }
+
+  /**
    * Creates a checkpoint: a consistent copy that can be opened on its own. Rejects with `io` if
    * `directory` exists or its parent does not.
    */
@@ -332,6 +349,13 @@ export class Database {
       throw this.#createError("invalid", "the snapshot belongs to another database");
     }
     return handle;
+  }
+
+  #checkBounds({ lower, upper }: Bounds): void {
+    this.#checkBytes(lower);
+    this.#checkBytes(upper);
+    if (Buffer.compare(lower, upper) <= 0) return;
+    throw this.#createError("invalid", "the lower bound is above the upper bound");
   }
 
   #checkBytes(bytes: Uint8Array): void {

@@ -33,6 +33,8 @@ export interface Native {
   write(database: DatabaseHandle, batch: Uint8Array, sync: boolean): Promise<void> | undefined;
   kick(database: DatabaseHandle): void;
   flush(database: DatabaseHandle): Promise<void>;
+  compact(...args: FamilyRange): Promise<void>;
+  approximateSize(...args: FamilyRange): Promise<number>;
   checkpoint(database: DatabaseHandle, directory: string): Promise<void>;
   property(database: DatabaseHandle, family: number, name: string): Promise<string | null>;
   familyIds(database: DatabaseHandle): number[];
@@ -93,6 +95,7 @@ export interface Native {
   closeCursor(cursor: CursorHandle): void;
 }
 
+type FamilyRange = [database: DatabaseHandle, family: number, lower: Uint8Array, upper: Uint8Array];
 type ReadTarget = [database: DatabaseHandle, family: number, snapshot: SnapshotHandle | null];
 
 /** The exports of load.mjs. */

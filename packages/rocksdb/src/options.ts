@@ -31,7 +31,7 @@ export interface OpenOptions {
   readonly writeBufferBytes?: number;
   /** The limit for the memtables of all column families together. */
   readonly writeBuffersBytesMax?: number;
-  /** The target size of an SST file. */
+  /** The target size of an SST file. One compaction rewrites about four times as much at most. */
   readonly fileBytes?: number;
   /** The total WAL size above which memtables are flushed so that old WAL files can be deleted. */
   readonly walBytesMax?: number;
