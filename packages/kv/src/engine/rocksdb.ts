@@ -14,6 +14,7 @@ import {
   type VisibleOptions,
   type WriteBatch,
 } from "./engine.ts";
+import { type ReclaimOptions, SpaceReclaimer } from "./space-reclaimer.ts";
 import { familyIds } from "./write-batch.ts";
 
 export interface RocksEngineOptions {
@@ -21,6 +22,22 @@ export interface RocksEngineOptions {
   readonly directory: string;
   /** The size limit of the block cache, which grows on demand. */
   readonly cacheBytes?: number;
+  /** The disk space that stays free for compactions. If it is small, the engine uses small files. */
+  readonly spareBytes?: number;
+}
+
+export interface DiskEngine extends Engine {
+  /** Frees the disk space of deleted rows until the signal is aborted. */
+  reclaimSpace(options: ReclaimOptions, signal: AbortSignal): Promise<void>;
+}
+
+const MiB = 1024 * 1024;
+
+/** Scales files and memtables down so that a compaction and a flush fit in the spare space. */
+function sizesFor(spareBytes: number) {
+  const fileBytes = Math.floor(Math.max(2 * MiB, spareBytes / 8));
+  if (fileBytes >= 64 * MiB) return {};
+  return { fileBytes, walBytesMax: fileBytes, writeBufferBytes: Math.floor(fileBytes / 4) };
 }
 
 /**
@@ -29,8 +46,8 @@ export interface RocksEngineOptions {
  * Besides the errors of `Engine`, it fails with the `IoError` codes `locked` (the directory is
  * already open) and `invalid` (another program created the database).
  */
-export async function openRocksEngine(env: Env, options: RocksEngineOptions): Promise<Engine> {
-  const { directory, cacheBytes } = options;
+export async function openRocksEngine(env: Env, options: RocksEngineOptions): Promise<DiskEngine> {
+  const { directory, cacheBytes, spareBytes = Number.POSITIVE_INFINITY } = options;
   const started = env.clock.monotonic();
   let isOpen = false;
   // Once the database is open, an invalid call is a bug in this program, not an IO failure.
@@ -41,6 +58,7 @@ export async function openRocksEngine(env: Env, options: RocksEngineOptions): Pr
     families,
     createIfMissing: true,
     createError,
+    ...sizesFor(spareBytes),
     ...(cacheBytes === undefined ? {} : { blockCacheBytes: cacheBytes }),
   });
   await checkFamilyIds(database, directory);
@@ -63,10 +81,11 @@ async function checkFamilyIds(database: Database, directory: string): Promise<vo
 }
 
 // hot path
-class RocksEngine implements Engine {
+class RocksEngine implements DiskEngine {
   readonly #env: Env;
   readonly #database: Database;
   #refusesWrites = false;
+  #reclaimer: SpaceReclaimer | null = null;
 
   constructor(env: Env, database: Database) {
     this.#env = env;
@@ -101,7 +120,19 @@ class RocksEngine implements Engine {
   }
 
   write(batch: WriteBatch, options: { readonly sync: boolean }): Promise<void> {
-    return this.#database.write(batch.encoded(), options).catch((error) => this.#onRefused(error));
+    const encoded = this.#reclaimer?.observe(batch.encoded()) ?? batch.encoded();
+    return this.#database.write(encoded, options).catch((error) => this.#onRefused(error));
+  }
+
+  async reclaimSpace(options: ReclaimOptions, signal: AbortSignal): Promise<void> {
+    // RocksDB must not flush after a failed write.
+    const isWritable = () => !this.#refusesWrites && !this.#database.isClosed;
+    this.#reclaimer = new SpaceReclaimer(this.#env, { database: this.#database, isWritable });
+    try {
+      await this.#reclaimer.run(options, signal);
+    } finally {
+      this.#reclaimer = null;
+    }
   }
 
   checkpoint(directory: string): Promise<void> {

@@ -164,6 +164,14 @@ export function eachKey(encoded: Uint8Array, visit: (change: KeyChange) => void)
   }
 }
 
+/** Visits the deletes and range deletes in order. The keys are views of the batch. */
+export function eachDeletion(encoded: Uint8Array, visit: (change: WriteBatchEntry) => void): void {
+  const reader = new BatchReader(encoded);
+  for (let left = countOf(encoded); left > 0; left--) {
+    if (!reader.skipPut()) visit(reader.entry());
+  }
+}
+
 /**
  * Yields the changes of an encoded batch in order. Malformed bytes are a bug and fail an assertion.
  */
@@ -225,6 +233,17 @@ class BatchReader {
     const key = this.#bytes();
     if (isPut) this.#skip();
     return { type: isPut ? "put" : "delete", family, key };
+  }
+
+  /** Returns false, and does not move, if the next change is not a put. */
+  skipPut(): boolean {
+    const tag = this.#buffer[this.#offset];
+    if (tag !== tags.put && tag !== familyTags.put) return false;
+    this.#offset += 1;
+    if (tag === familyTags.put) this.#varint();
+    this.#skip();
+    this.#skip();
+    return true;
   }
 
   #skip(): void {

@@ -32,11 +32,14 @@ const laggingBytesMax = 64 * 1024 * 1024;
 export function longLogs(groups: readonly Group[], limits: LogLimits): readonly LongLog[] {
   const share = Math.floor(allBytesMax / Math.max(1, groups.length));
   const bytesMax = Math.min(limits.logBytesMax, Math.max(share, bytesMin));
-  const long = groups.filter(({ storage }) => storage.bytes > bytesMax);
+  // Every peer of a hibernating group has the whole log, so it only takes space.
+  const isIdle = (group: Group) => group.isHibernating && group.storage.bytes > bytesMin;
+  const long = groups.filter((group) => group.storage.bytes > bytesMax || isIdle(group));
   if (long.length === 0) return [];
   const allBytes = groups.reduce((sum, { storage }) => sum + storage.bytes, 0);
   return long.flatMap((group) => {
     const { shown, storage } = group;
+    if (isIdle(group)) return [{ group, end: shown }];
     const retained = Math.max(shown - limits.entriesKept, storage.retainFrom(bytesMax / 2));
     const hasRoom = allBytes <= allBytesMax && storage.bytes <= laggingBytesMax;
     const end = Math.min(shown, retained, hasRoom ? group.compactableUpTo : shown);

@@ -2,8 +2,9 @@
 // all writes until it is reopened.
 
 import { statfs } from "node:fs/promises";
+import { dirname } from "node:path";
 import type { Env } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { sleepUnlessAborted } from "@sampan/env/async";
 
 export interface DiskSpaceMonitor {
   /** The result of the latest check. */
@@ -14,16 +15,25 @@ export interface DiskSpaceMonitor {
   run(signal: AbortSignal): Promise<void>;
 }
 
-/** At 100 MB/s, 50 MB can be written between two checks. */
-const pollMs = 500;
+/** Checks are more frequent near the reserve, so that fast writers cannot use it up between two. */
+const pollMsMax = 500;
+const pollMsMin = 25;
+const writtenBytesPerMsMax = 1_000_000;
 /** Caps the reserve on a small disk. */
 const reserveOfDiskMax = 0.1;
+
+/** Returns the largest reserve that a directory's disk can have. Its parent must exist. */
+export async function readSpareBytes(directory: string): Promise<number> {
+  const disk = await statfs(directory).catch(() => statfs(dirname(directory)));
+  return disk.blocks * disk.bsize * reserveOfDiskMax;
+}
 
 export function createDiskSpaceMonitor(
   env: Env,
   { directory, reserveBytes }: { readonly directory: string; readonly reserveBytes: number },
 ): DiskSpaceMonitor {
   let isFull = false;
+  let pollMs = pollMsMax;
   let usage: ReturnType<DiskSpaceMonitor["usage"]>;
 
   async function check(): Promise<void> {
@@ -31,6 +41,8 @@ export function createDiskSpaceMonitor(
     const free = disk.bavail * disk.bsize;
     usage = { capacity: BigInt(disk.blocks * disk.bsize), available: BigInt(free) };
     const reserve = Math.min(reserveBytes, disk.blocks * disk.bsize * reserveOfDiskMax);
+    const untilFullMs = free < reserve ? pollMsMax : (free - reserve) / writtenBytesPerMsMax;
+    pollMs = Math.max(pollMsMin, Math.min(pollMsMax, untilFullMs));
     if (free < reserve !== isFull) {
       isFull = free < reserve;
       const fields = { freeBytes: free, reserveBytes: Math.round(reserve) };
@@ -43,10 +55,11 @@ export function createDiskSpaceMonitor(
   return {
     isFull: () => isFull,
     usage: () => usage,
-    run(signal) {
-      // If statfs fails, the previous result stands.
-      const run = () => check().catch(() => undefined);
-      return runPeriodically(env.clock, { intervalMs: pollMs, run }, signal);
+    async run(signal) {
+      do {
+        // If statfs fails, the previous result stands.
+        await check().catch(() => undefined);
+      } while (await sleepUnlessAborted(env.clock, pollMs, signal));
     },
   };
 }

@@ -26,7 +26,7 @@ import { formatAddress } from "../config/config.ts";
 import type { KvConfig } from "../config/kv-config.ts";
 import { unusedByPd, unusedByStore } from "../config/unused.ts";
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
-import { createDiskSpaceMonitor, type DiskSpaceMonitor } from "../kv/disk-space.ts";
+import { createDiskSpaceMonitor, type DiskSpaceMonitor, readSpareBytes } from "../kv/disk-space.ts";
 import { fenceOlderReleases } from "../kv/format-fence.ts";
 import { type KvIdentity, readIdentity } from "../kv/identity.ts";
 import { openMember } from "../kv/open-member.ts";
@@ -137,7 +137,13 @@ async function openNode(
   { config, directory, fatal, identity, life, logDirectory, path, signal, version }: Node,
   closers: Closers,
 ): Promise<OpenNode> {
-  const engine = await openRocksEngine(env, { directory, cacheBytes: config.cacheSize });
+  const spareBytes = await readSpareBytes(directory);
+  const engine = await openRocksEngine(env, {
+    directory,
+    cacheBytes: config.cacheSize,
+    spareBytes,
+  });
+  const engines = [engine];
   closers.add("engine", () => engine.close());
   const diskSpace = createDiskSpaceMonitor(env, { directory, reserveBytes: config.reserveSpace });
   const openedPd = await openPd(env, { config, engine, identity, diskSpace, signal }, closers);
@@ -145,7 +151,12 @@ async function openNode(
   const { cluster, placement } = openedPd;
   let others: ReplicationDeps | null = null;
   if (cluster !== null) {
-    const logs = await openRocksEngine(env, { directory: logDirectory, cacheBytes: logCacheBytes });
+    const logs = await openRocksEngine(env, {
+      directory: logDirectory,
+      cacheBytes: logCacheBytes,
+      spareBytes,
+    });
+    engines.push(logs);
     closers.add("Raft log engine", () => logs.close());
     const connect = (id: number) => connectStore(cluster, id, identity);
     const beat = (id: number) => cluster.beat(id, diskSpace.usage());
@@ -184,6 +195,9 @@ async function openNode(
     await store.untilCaughtUp(until);
     hasCaughtUp = true;
   });
+  for (const each of engines) {
+    background.start("reclaiming disk space", (until) => each.reclaimSpace({ isDiskFull }, until));
+  }
   background.start("disk space monitor", (until) => diskSpace.run(until));
   if (identity !== null) {
     background.start("TLS certificate reload", (until) => identity.run(until));

@@ -1,0 +1,97 @@
+// Deleted rows leave the disk without any further write, and the other rows stay.
+
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { readdirSync, statSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { createNodeEnv } from "@sampan/env/node";
+import type { WriteBatch } from "./engine.ts";
+import { openRocksEngine } from "./rocksdb.ts";
+import { createWriteBatch } from "./write-batch.ts";
+
+const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
+const rowBytes = 64 * 1024;
+const rows = [...Array(100).keys()];
+const keyOf = (row: number) => Buffer.from(`z${String(row).padStart(3, "0")}`);
+const options = { timeout: 120_000 };
+
+/** Opens an engine whose files hold `rows`. */
+async function openFilled(context: TestContext) {
+  const directory = await mkdtemp(join(tmpdir(), "space-"));
+  let engine = await openRocksEngine(env, { directory });
+  const stop = new AbortController();
+  let running = Promise.resolve();
+  context.after(async () => {
+    stop.abort();
+    await running;
+    await engine.close();
+    await rm(directory, { recursive: true });
+  });
+  const write = (fill: (batch: WriteBatch) => void) => {
+    const batch = createWriteBatch();
+    fill(batch);
+    return engine.write(batch, { sync: false });
+  };
+  const reopen = async () => {
+    await engine.close();
+    engine = await openRocksEngine(env, { directory });
+  };
+  const fileBytes = () =>
+    readdirSync(directory)
+      .filter((name) => name.endsWith(".sst"))
+      .map((name) => statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0)
+      .reduce((sum, size) => sum + size, 0);
+  await write((batch) => {
+    for (const row of rows) batch.put("default", keyOf(row), randomBytes(rowBytes));
+  });
+  await reopen();
+  assert.ok(fileBytes() > rows.length * rowBytes);
+  return {
+    write,
+    reopen,
+    reclaim({ isFull }: { readonly isFull: boolean }) {
+      running = engine.reclaimSpace({ isDiskFull: () => isFull, intervalMs: 10 }, stop.signal);
+    },
+    async expectOnly(left: readonly number[]) {
+      while (fileBytes() > (left.length + 0.5) * rowBytes && !context.signal.aborted) {
+        await env.clock.sleep(10);
+      }
+      const values = await engine.getMany("default", rows.map(keyOf), null);
+      assert.deepEqual(
+        rows.filter((row) => values[row] !== null),
+        left,
+      );
+    },
+  };
+}
+
+test("the space of deleted keys is freed", options, async (context) => {
+  const disk = await openFilled(context);
+  disk.reclaim({ isFull: false });
+  await disk.write((batch) => {
+    for (const row of rows) if (row % 2 === 1) batch.delete("default", keyOf(row));
+  });
+  await disk.expectOnly(rows.filter((row) => row % 2 === 0));
+});
+
+test("the space of a deleted range is freed, and a later put stays", options, async (context) => {
+  const disk = await openFilled(context);
+  disk.reclaim({ isFull: false });
+  await disk.write((batch) => {
+    batch.deleteRange("default", keyOf(99), keyOf(99));
+    batch.deleteRange("default", keyOf(10), keyOf(90));
+    batch.put("default", keyOf(10), randomBytes(rowBytes));
+  });
+  await disk.expectOnly(rows.filter((row) => row <= 10 || row >= 90));
+});
+
+test("a full disk frees even a few rows deleted before a restart", options, async (context) => {
+  const disk = await openFilled(context);
+  await disk.write((batch) => batch.deleteRange("default", keyOf(0), keyOf(3)));
+  await disk.reopen();
+  disk.reclaim({ isFull: true });
+  await disk.expectOnly(rows.slice(3));
+});

@@ -1,0 +1,219 @@
+// Frees the disk space of deleted rows. RocksDB drops a row only when a compaction meets it together
+// with its tombstone, and it compacts only when new data arrives, which a full disk prevents. So
+// this records what was deleted, and compacts the ranges where that frees enough.
+
+import { type Env, errorMessage, IoError } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
+import type { Database } from "@sampan/rocksdb";
+import { type EngineBounds, type Family, families } from "./engine.ts";
+import { createWriteBatch, decodeWriteBatch, eachDeletion } from "./write-batch.ts";
+
+export interface ReclaimOptions {
+  readonly isDiskFull: () => boolean;
+  /** How often to look for space to free. */
+  readonly intervalMs?: number;
+}
+
+export interface ReclaimerDeps {
+  readonly database: Database;
+  readonly isWritable: () => boolean;
+}
+
+const MiB = 1024 * 1024;
+const intervalMsDefault = 5_000;
+/** While deletes keep arriving and the disk has room, compaction waits for this many intervals. */
+const postponedMax = 120;
+/** The pause after a round, as a multiple of its duration, unless the disk is full. */
+const pauseShare = 4;
+/** A range is compacted if at least this much of it is deleted, in bytes and as a share. */
+const garbageBytesMin = MiB;
+const garbageShareMin = 0.25;
+/** On a full disk, a smaller share is enough, and a range up to this size is always compacted. */
+const fullGarbageShareMin = 0.02;
+const fullCheapBytes = 4096 * MiB;
+/** The limit of recorded range deletes per column family. Later ones widen the last. */
+const rangesMax = 4096;
+/** Above every key that a store writes. */
+const everything: EngineBounds = { lower: Buffer.alloc(0), upper: Buffer.of(0xff) };
+
+/** The deletes in one column family since they were last compacted. */
+interface Deleted {
+  /** Covers all the deletes. */
+  span: EngineBounds;
+  rows: number;
+  ranges: EngineBounds[];
+}
+
+export class SpaceReclaimer {
+  readonly #env: Env;
+  readonly #database: Database;
+  readonly #isWritable: () => boolean;
+  readonly #deleted = new Map<Family, Deleted>();
+  /** The number of deletes observed. */
+  #count = 0;
+
+  constructor(env: Env, { database, isWritable }: ReclaimerDeps) {
+    this.#env = env;
+    this.#database = database;
+    this.#isWritable = isWritable;
+  }
+
+  /** Records the deletes of a batch, and returns the equivalent batch to write. */
+  // hot path
+  observe(encoded: Buffer): Buffer {
+    let hasRanges = false;
+    eachDeletion(encoded, (change) => {
+      if (change.type === "delete-range") {
+        if (Buffer.compare(change.from, change.to) >= 0) return;
+        hasRanges = true;
+        const range = { lower: Buffer.from(change.from), upper: Buffer.from(change.to) };
+        this.#add(change.family, { span: range, rows: 0, ranges: [range] });
+      } else if (change.family !== "lock") {
+        // Every commit deletes its locks, which rarely reach a file.
+        const span = { lower: change.key, upper: change.key };
+        this.#add(change.family, { span, rows: 1, ranges: [] });
+      } else return;
+      this.#count += 1;
+    });
+    return hasRanges ? withRangeStarts(encoded) : encoded;
+  }
+
+  /** Runs until the signal is aborted. Closing the database ends a compaction in progress. */
+  async run(options: ReclaimOptions, signal: AbortSignal): Promise<void> {
+    const { isDiskFull, intervalMs = intervalMsDefault } = options;
+    const { clock } = this.#env;
+    const aborted = new Promise((resolve) => signal.addEventListener("abort", resolve));
+    await this.#attempt(() => this.#findTombstones());
+    let examined = { count: -1, isFull: false };
+    let lastCount = 0;
+    let postponed = 0;
+    let resumeMs = 0;
+    while (await sleepUnlessAborted(clock, intervalMs, signal)) {
+      const isFull = isDiskFull();
+      const isBusy = this.#count !== lastCount;
+      lastCount = this.#count;
+      if (lastCount === examined.count && (examined.isFull || !isFull)) continue;
+      postponed += 1;
+      const began = clock.monotonic();
+      if (!isFull && (began < resumeMs || (isBusy && postponed < postponedMax))) continue;
+      postponed = 0;
+      examined = { count: lastCount, isFull };
+      await Promise.race([this.#attempt(() => this.#reclaim(isFull)), aborted]);
+      resumeMs = clock.monotonic() + (clock.monotonic() - began) * pauseShare;
+    }
+  }
+
+  async #attempt(work: () => Promise<void>): Promise<void> {
+    try {
+      if (this.#isWritable()) await work();
+    } catch (error) {
+      if (!(error instanceof IoError)) throw error;
+      if (error.code === "closed") return;
+      this.#env.log.warn("cannot reclaim disk space", { error: errorMessage(error) });
+    }
+  }
+
+  /** Records the deletes from before a restart. Their keys are unknown. */
+  async #findTombstones(): Promise<void> {
+    for (const family of families) {
+      const { tombstones } = await this.#countEntries(family);
+      if (tombstones > 0) this.#add(family, { span: everything, rows: tombstones, ranges: [] });
+    }
+  }
+
+  async #reclaim(isFull: boolean): Promise<void> {
+    // This frees the WAL, and lets the estimates below see all rows.
+    if (isFull) await this.#database.flush();
+    for (const [family, deleted] of [...this.#deleted]) {
+      // Deletes that arrive from here on belong to the next round.
+      this.#deleted.delete(family);
+      const left = await this.#reclaimFamily(family, deleted, isFull);
+      if (left !== null) this.#add(family, left);
+    }
+  }
+
+  /** Returns the deletes that are not worth a compaction yet. */
+  async #reclaimFamily(family: Family, deleted: Deleted, isFull: boolean): Promise<Deleted | null> {
+    const sizeOf = (bounds: EngineBounds) => this.#database.approximateSize(family, bounds);
+    const { rows } = await this.#countEntries(family);
+    let garbageBytes = (deleted.rows * (await sizeOf(everything))) / Math.max(1, rows);
+    const small: EngineBounds[] = [];
+    const large: EngineBounds[] = [];
+    for (const range of joinTouching(deleted.ranges)) {
+      const bytes = await sizeOf(range);
+      garbageBytes += bytes;
+      (bytes < garbageBytesMin ? small : large).push(range);
+    }
+    const spanBytes = await sizeOf(deleted.span);
+    const share = garbageBytes / Math.max(1, spanBytes);
+    const isSpanWorthIt = isFull
+      ? spanBytes <= fullCheapBytes || share >= fullGarbageShareMin
+      : Math.min(garbageBytes, spanBytes) >= garbageBytesMin && share >= garbageShareMin;
+    for (const bounds of isSpanWorthIt ? [deleted.span] : large) {
+      if (!this.#isWritable()) return null;
+      await this.#database.flush();
+      await this.#database.compact(family, bounds);
+      this.#env.log.debug("deleted rows compacted", { family });
+    }
+    return isSpanWorthIt ? null : { ...deleted, ranges: small };
+  }
+
+  /** Counts the entries in a column family's files. */
+  async #countEntries(family: Family): Promise<{ rows: number; tombstones: number }> {
+    const text = await this.#database.property("rocksdb.aggregated-table-properties", family);
+    const tombstones = Number(/# deletions=(\d+)/.exec(text ?? "")?.[1] ?? 0);
+    return { rows: Number(/# entries=(\d+)/.exec(text ?? "")?.[1] ?? 0) - tombstones, tombstones };
+  }
+
+  #add(family: Family, { span, rows, ranges }: Deleted): void {
+    let deleted = this.#deleted.get(family);
+    if (deleted === undefined) {
+      const copy = { lower: Buffer.from(span.lower), upper: Buffer.from(span.upper) };
+      deleted = { span: copy, rows: 0, ranges: [] };
+      this.#deleted.set(family, deleted);
+    }
+    deleted.span = widen(deleted.span, span);
+    deleted.rows += rows;
+    for (const range of ranges) {
+      const last = deleted.ranges.length < rangesMax ? undefined : deleted.ranges.pop();
+      deleted.ranges.push(last === undefined ? range : widen(last, range));
+    }
+  }
+}
+
+/** Returns bounds that cover both. It copies the keys that it takes from `other`. */
+function widen(bounds: EngineBounds, other: EngineBounds): EngineBounds {
+  const { lower, upper } = bounds;
+  return {
+    lower: Buffer.compare(other.lower, lower) < 0 ? Buffer.from(other.lower) : lower,
+    upper: Buffer.compare(other.upper, upper) > 0 ? Buffer.from(other.upper) : upper,
+  };
+}
+
+function joinTouching(ranges: readonly EngineBounds[]): EngineBounds[] {
+  const joined: EngineBounds[] = [];
+  for (const range of ranges.toSorted((a, b) => Buffer.compare(a.lower, b.lower))) {
+    const last = joined.at(-1);
+    if (last === undefined || Buffer.compare(last.upper, range.lower) < 0) joined.push(range);
+    else joined[joined.length - 1] = widen(last, range);
+  }
+  return joined;
+}
+
+/**
+ * Follows each range delete with a delete of its first key, which changes no data. RocksDB 7 starts
+ * a new file only at a key. Without one, distant range tombstones share a file, and compacting it
+ * rewrites everything between them at once, which a full disk has no room for.
+ */
+function withRangeStarts(encoded: Buffer): Buffer {
+  const batch = createWriteBatch();
+  for (const change of decodeWriteBatch(encoded)) {
+    if (change.type === "put") batch.put(change.family, change.key, change.value);
+    else if (change.type === "delete") batch.delete(change.family, change.key);
+    else if (Buffer.compare(change.from, change.to) < 0) {
+      batch.deleteRange(change.family, change.from, change.to);
+      batch.delete(change.family, change.from);
+    }
+  }
+  return batch.encoded();
+}
