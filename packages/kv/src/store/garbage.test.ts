@@ -1,7 +1,7 @@
 // GC removes all garbage and nothing else, whatever clients write concurrently.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { mock, test } from "node:test";
 import { versionKey } from "../core/index.ts";
 import type { Family } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
@@ -82,7 +82,7 @@ test("expired values are removed from disk, but not a key that is put concurrent
       await client.put({ rd: "1" });
       const stop = new AbortController();
       const running = world.store.run(stop.signal);
-      await clock.sleep(3_600_000 - 10 + random.int(30));
+      await clock.sleep(10_000 - 10 + random.int(30));
       await client.put({ rb: "2" });
       await clock.sleep(60_000);
       stop.abort();
@@ -115,4 +115,40 @@ test("a malformed record keeps the older ones of its key, and no other", () =>
     stop.abort();
     await running;
     assert.equal(await rowsOf(world, "write"), 5 + 1);
+  }));
+
+test("GC reads only the rows near a version that the safe point has newly passed", () =>
+  withStore({}, async (world) => {
+    const context = firstContext(world);
+    const write = async (startVersion: bigint, names: readonly number[]) => {
+      const keys = names.map((name) => Buffer.from(`k${String(name).padStart(5, "0")}`));
+      const mutations = keys.map((key) => ({ key, value: Buffer.from("v") }));
+      const [primaryLock = assert.fail()] = keys;
+      const request = { context, mutations, primaryLock, startVersion, tryOnePc: true };
+      assert.deepEqual((await call(world.store, "KvPrewrite", request)).errors, []);
+    };
+    const iterate = mock.method(world.engine, "iterate");
+    /** Returns the number of slices of 1,000 rows that the round read, and the rows left. */
+    const collect = async (safePoint: bigint) => {
+      iterate.mock.resetCalls();
+      world.moveSafePoint(safePoint);
+      await world.world.env.clock.sleep(30_000);
+      const reads = iterate.mock.calls.filter((each) => each.arguments[0] === "write");
+      return { slices: reads.length, rows: await rowsOf(world, "write") };
+    };
+    await write(10n, [...Array(9_000).keys()]);
+    // The first segment ends within the versions of this key.
+    for (const startVersion of [20n, 30n, 200n]) await write(startVersion, [4_094]);
+    const stop = new AbortController();
+    const running = world.store.run(stop.signal);
+
+    const first = await collect(100n);
+    assert.ok(first.slices >= 9 && first.rows === 9_001, JSON.stringify(first));
+    assert.deepEqual(await collect(150n), { slices: 0, rows: 9_001 });
+    await write(300n, [8_999]);
+    assert.deepEqual(await collect(250n), { slices: 5, rows: 9_001 });
+    assert.deepEqual(await collect(350n), { slices: 1, rows: 9_000 });
+    assert.deepEqual(await collect(400n), { slices: 0, rows: 9_000 });
+    stop.abort();
+    await running;
   }));

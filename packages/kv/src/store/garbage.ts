@@ -4,64 +4,111 @@
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
-import { type ApiVersion, dataRange, type Timestamp } from "../core/index.ts";
+import {
+  type ApiVersion,
+  readInvertedTimestamp,
+  type Timestamp,
+  timestampBytes,
+} from "../core/index.ts";
+import { type GarbageIndex, never } from "./garbage-index.ts";
 import type { PlacementDriver } from "./placement.ts";
-import { removeExpired } from "./raw/expired-rows.ts";
-import type { RawRows } from "./raw/raw-rows.ts";
+import type { ExpiredRows } from "./raw/expired-rows.ts";
 import type { KeyMode } from "./regions/region-guard.ts";
 import { collectVersions, type LocalRows } from "./transactional/collect-versions.ts";
 
-/** How often the store polls PD for the safe point. */
-const safePointIntervalMs = 10_000;
-/** Reads already hide expired values, so this interval only delays freeing disk space. */
-const expiryIntervalMs = 3_600_000;
+/** How often the store polls PD for the safe point, and looks for expired values. */
+const intervalMs = 10_000;
+/**
+ * The pause after removing expired values, as a multiple of the time that it took, and its limit.
+ * Reads already hide these values, so the pause only delays freeing disk space.
+ */
+const expiryPauseShare = 10;
+const expiryPauseMsMax = 3_600_000;
 const pauseMs = 10;
 
 export interface GarbageDeps extends LocalRows {
   readonly placement: PlacementDriver;
-  readonly rows: RawRows;
+  readonly versions: GarbageIndex;
+  readonly expiry: ExpiredRows;
   readonly apiVersion: ApiVersion;
   readonly mode: () => KeyMode;
-  /**
-   * If true, expired values are not removed: only the leader sees in time that a key was put again.
-   */
-  readonly isReplicated: boolean;
 }
 
 /** Runs until the signal is aborted. A round that fails is retried at the next interval. */
 export async function collectGarbage(
   env: Env,
-  parts: GarbageDeps,
+  deps: GarbageDeps,
   signal: AbortSignal,
 ): Promise<void> {
-  const { apiVersion, isReplicated, mode } = parts;
+  const { apiVersion, engine, mode } = deps;
+  const { clock } = env;
   let collected: Timestamp = 0n;
-  const versions = every(env, safePointIntervalMs, signal, async () => {
+  const removeVersions = async () => {
     if (apiVersion !== "v2" && mode() === "raw") return;
-    const safePoint = await parts.placement.safePoint();
+    const safePoint = await deps.placement.safePoint();
     if (safePoint <= collected) return;
-    const all = dataRange(Buffer.alloc(0), null);
-    const removed = await collectVersions({ ...parts, env, pauseMs }, all, { safePoint, signal });
+    const counts = await sweepVersions(env, deps, { safePoint, signal });
     if (!signal.aborted) collected = safePoint;
-    env.log.debug("old versions collected", { safePoint: `${safePoint}`, removed });
-  });
-  const mayExpire = apiVersion !== "v1" && !isReplicated;
-  const removeOld = async () => {
-    const removed = await removeExpired({ ...parts, clock: env.clock }, apiVersion, signal);
+    env.log.debug("old versions collected", { safePoint: `${safePoint}`, ...counts });
+  };
+  let resumeMs = 0;
+  const removeExpired = async () => {
+    const began = clock.monotonic();
+    if (began < resumeMs) return;
+    const removed = await deps.expiry.remove(engine, signal);
+    const ended = clock.monotonic();
+    resumeMs = ended + Math.min(expiryPauseMsMax, (ended - began) * expiryPauseShare);
     if (removed > 0) env.log.debug("expired values removed", { removed });
   };
   await Promise.all([
-    versions,
-    mayExpire ? every(env, expiryIntervalMs, signal, removeOld) : undefined,
+    repeat(env, signal, removeVersions),
+    apiVersion === "v1" ? undefined : repeat(env, signal, removeExpired),
   ]);
 }
 
-async function every(
+/**
+ * Collects the segments that have a version which the safe point has newly passed. Elsewhere, every
+ * key has at most one version below the safe point, and that one stays.
+ */
+async function sweepVersions(
   env: Env,
-  intervalMs: number,
-  signal: AbortSignal,
-  work: () => Promise<void>,
-): Promise<void> {
+  deps: GarbageDeps,
+  { safePoint, signal }: { readonly safePoint: Timestamp; readonly signal: AbortSignal },
+): Promise<{ readonly examined: number; readonly removed: number }> {
+  const counts = { examined: 0, removed: 0 };
+  const { engine, versions } = deps;
+  await versions.sweep({ engine, now: safePoint, signal }, async (range, rowsMax) => {
+    let due = never;
+    let rest: Buffer | null = null;
+    let rows = 0;
+    /** The key at which the limit was reached. All its versions belong to this segment. */
+    let lastKey: Buffer | null = null;
+    const accept = (recordKey: Buffer): boolean => {
+      const end = recordKey.length - timestampBytes;
+      if (end <= 0) return true;
+      rows += 1;
+      if (rows >= rowsMax) {
+        const key = recordKey.subarray(0, end);
+        lastKey ??= Buffer.from(key);
+        if (key.compare(lastKey) > 0) {
+          rest = Buffer.from(key);
+          return false;
+        }
+      }
+      const commitTs = readInvertedTimestamp(recordKey, end);
+      if (commitTs > safePoint && commitTs < due) due = commitTs;
+      return true;
+    };
+    const options = { safePoint, signal, accept };
+    const removed = await collectVersions({ ...deps, env, pauseMs }, range, options);
+    counts.examined += rows;
+    counts.removed += removed;
+    return { due: signal.aborted ? 0n : due, rest, isEmpty: rows <= removed };
+  });
+  return counts;
+}
+
+async function repeat(env: Env, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
   const run = () =>
     work().catch((error: unknown) => {
       if (signal.aborted) return;

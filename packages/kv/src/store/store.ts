@@ -26,6 +26,7 @@ import { createHealthFeedback } from "./health-feedback.ts";
 import { Latches } from "./latches.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 import { createRangeCalls } from "./range-calls.ts";
+import { ExpiredRows } from "./raw/expired-rows.ts";
 import { createRawCalls } from "./raw/raw-calls.ts";
 import { createRawReads } from "./raw/raw-reads.ts";
 import { RawRequests } from "./raw/raw-requests.ts";
@@ -135,7 +136,8 @@ export async function createStore(
   const { placement } = parts;
   const { apiVersion, splitLimits: limits, responseLimits = responseLimitsDefault } = options;
   const record = await openRecord(parts, apiVersion);
-  const known = new KnownRecords(parts.engine);
+  const expiry = new ExpiredRows(env.clock, parts.engine, apiVersion);
+  const known = new KnownRecords(expiry.engine);
   await known.open();
   const { engine } = known;
   const backend = await openBackend(env, { ...parts, engine }, record.id);
@@ -170,7 +172,14 @@ export async function createStore(
     id: record.id,
     run: async (signal) => {
       const mode = () => admission.mode;
-      const garbage = { ...writer.local, placement, rows, apiVersion, mode, isReplicated };
+      const garbage = {
+        ...writer.local,
+        placement,
+        versions: known.versions,
+        expiry,
+        apiVersion,
+        mode,
+      };
       const splits =
         limits === undefined
           ? null

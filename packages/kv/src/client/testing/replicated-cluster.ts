@@ -2,7 +2,7 @@
 // Stores can lose power, and the network between them drops messages.
 
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
-import type { Region, StoreId } from "../../core/index.ts";
+import type { ApiVersion, Region, StoreId } from "../../core/index.ts";
 import { createMemoryEngine } from "../../engine/memory.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
 import { FailingNetwork, FailingNode } from "../../multiraft/testing/failing-node.ts";
@@ -62,7 +62,10 @@ export class ReplicatedCluster {
   mute: StoreId = 0;
   #pd: LocalPlacementDriver | null = null;
 
-  constructor(world: SimulatedWorld) {
+  readonly #apiVersion: ApiVersion;
+
+  constructor(world: SimulatedWorld, apiVersion: ApiVersion = "v1") {
+    this.#apiVersion = apiVersion;
     this.world = world;
     this.network = new FailingNetwork(world.env);
     this.stores = storeIds.map((id) => {
@@ -80,7 +83,11 @@ export class ReplicatedCluster {
     await pd.allocateIds(20);
     await pd.report([first], 1);
     for (const store of this.stores) {
-      await initReplicatedStore(store.node.data, { id: store.id, apiVersion: "v1" }, first);
+      await initReplicatedStore(
+        store.node.data,
+        { id: store.id, apiVersion: this.#apiVersion },
+        first,
+      );
       await this.announce(store);
       await this.#open(store);
     }
@@ -142,7 +149,7 @@ export class ReplicatedCluster {
       return target?.running?.store.answerWait(question) ?? null;
     };
     const parts = { engine: data, placement, replication: { ask, logs, send } };
-    const opened = await createStore(life.env, parts, { apiVersion: "v1" });
+    const opened = await createStore(life.env, parts, { apiVersion: this.#apiVersion });
     placement.attach(store.id, opened);
     const all = [...routes(Tikv, opened.tikv), ...routes(Health, opened.health)];
     const ended = opened.run(new AbortController().signal);

@@ -1,98 +1,111 @@
-// Removes raw values whose TTL has expired. A client may put the same key concurrently, and the new
-// value must not be deleted with the old one. Puts are therefore tracked from before a row is read
-// until its delete is submitted, and keys that were put are skipped. This relies on the engine
-// applying batches in the order of submission.
+// Removes raw values whose TTL has expired. Each replica does so on its own disk, never through
+// Raft: reads already hide these values, and a raw key has no older version that could reappear.
+//
+// The same key may be put concurrently, by a client, a Raft entry or a snapshot, and the new value
+// must not be deleted with the old one. Puts are therefore tracked from before a row is read until
+// its delete is submitted. This relies on the engine applying batches in the order of submission.
 
 import type { Clock } from "@sampan/env";
-import type { ApiVersion } from "../../core/index.ts";
-import type { Engine, Family } from "../../engine/engine.ts";
-import { createWriteBatch } from "../../engine/write-batch.ts";
-import type { RawRows } from "./raw-rows.ts";
+import type { ApiVersion, DataRange } from "../../core/index.ts";
+import type { Engine, Family, WriteBatch } from "../../engine/engine.ts";
+import { withWrites } from "../../engine/with-writes.ts";
+import { createWriteBatch, decodeWriteBatch } from "../../engine/write-batch.ts";
+import { awaitEarlierWrites, GarbageIndex, never, type Swept } from "../garbage-index.ts";
+import { walkRows } from "../transactional/row-walk.ts";
+import { decodeRawValue } from "./raw-value.ts";
 
-/** A slice takes one or two milliseconds. */
-const sliceRows = 1000;
-const slicePauseMs = 10;
+/** The pause after each segment, which takes a few milliseconds. */
+const pauseMs = 40;
+/** In API V2, raw keys start with `r`, after the prefix of all data keys. */
+const rawStart = "r".charCodeAt(0);
 
-export interface ExpiredDeps {
-  readonly clock: Clock;
+export class ExpiredRows {
+  /** The given engine, wrapped so that expiries are recorded. Every write must go through it. */
   readonly engine: Engine;
-  readonly rows: RawRows;
-}
+  readonly #clock: Clock;
+  readonly #version: ApiVersion;
+  /** By expiry in seconds, for each column family in which values can expire. */
+  readonly #indexes = new Map<Family, GarbageIndex>();
+  /** The keys that were put in a column family since the sweep of a segment began. */
+  #puts: { readonly family: Family; readonly keys: Set<string> } | null = null;
 
-interface Space {
-  readonly families: readonly Family[];
-  readonly lower: Buffer;
-  readonly upper: Buffer;
-}
-
-/** The ranges in which values can expire. In API V2, raw keys are those from `r` up to `s`. */
-const spaces: Readonly<Record<ApiVersion, Space>> = {
-  v1: { families: [], lower: Buffer.from("z"), upper: Buffer.from("{") },
-  v1ttl: {
-    families: ["default", "lock", "write"],
-    lower: Buffer.from("z"),
-    upper: Buffer.from("{"),
-  },
-  v2: { families: ["default"], lower: Buffer.from("zr"), upper: Buffer.from("zs") },
-};
-
-/** Makes one pass over all raw keys and returns the number of values removed. */
-export async function removeExpired(
-  deps: ExpiredDeps,
-  apiVersion: ApiVersion,
-  signal: AbortSignal,
-): Promise<number> {
-  const { families, lower, upper } = spaces[apiVersion];
-  let removed = 0;
-  try {
-    for (const family of families) {
-      let from: Buffer | null = lower;
-      while (from !== null && !signal.aborted) {
-        const slice: Slice = await removeSlice(deps, family, [from, upper]);
-        removed += slice.removed;
-        from = slice.next;
-        await deps.clock.sleep(slicePauseMs);
+  constructor(clock: Clock, disk: Engine, version: ApiVersion) {
+    this.#clock = clock;
+    this.#version = version;
+    if (version === "v2") this.#indexes.set("default", new GarbageIndex("zr", "zs"));
+    if (version === "v1ttl") {
+      for (const family of ["default", "lock", "write"] as const) {
+        this.#indexes.set(family, new GarbageIndex());
       }
     }
-  } finally {
-    deps.rows.notePuts(false);
+    const write: Engine["write"] = (batch, options) => {
+      this.#note(batch);
+      return disk.write(batch, options);
+    };
+    this.engine = version === "v1" ? disk : withWrites(disk, write);
   }
-  return removed;
-}
 
-interface Slice {
-  readonly removed: number;
-  /** The start of the next slice, or null after the last one. */
-  readonly next: Buffer | null;
-}
-
-async function removeSlice(
-  { engine, rows }: ExpiredDeps,
-  family: Family,
-  [lower, upper]: readonly [Buffer, Buffer],
-): Promise<Slice> {
-  rows.notePuts(true);
-  // A write barrier: it completes after all earlier writes, so the scan below sees them.
-  const nothing = createWriteBatch();
-  nothing.delete("raft", Buffer.of(0));
-  await engine.write(nothing, { sync: false });
-  const expired: Buffer[] = [];
-  let next: Buffer | null = null;
-  const iterator = engine.iterate(family, { lower, upper, reverse: false, snapshot: null });
-  try {
-    for (let count = 1; ; count += 1) {
-      const more = iterator.next();
-      if (!(more instanceof Promise ? await more : more)) break;
-      if (rows.isExpired(iterator.value)) expired.push(Buffer.from(iterator.key));
-      if (count < sliceRows) continue;
-      next = Buffer.concat([iterator.key, Buffer.of(0)]);
-      break;
+  /** Returns the number of values removed. `engine` must write through `this.engine`. */
+  async remove(engine: Engine, signal: AbortSignal): Promise<number> {
+    const now = BigInt(Math.floor(this.#clock.now() / 1000));
+    let total = 0;
+    for (const [family, index] of this.#indexes) {
+      await index.sweep({ engine, now, signal }, async (range, rowsMax) => {
+        const swept = await this.#sweep(engine, { family, range, rowsMax, now });
+        total += swept.removed;
+        await this.#clock.sleep(pauseMs);
+        return swept;
+      });
     }
-  } finally {
-    iterator.close();
+    return total;
   }
-  const batch = createWriteBatch();
-  for (const key of expired) if (!rows.wasPut(family, key)) batch.delete(family, key);
-  if (batch.count > 0) await engine.write(batch, { sync: false });
-  return { removed: batch.count, next };
+
+  // hot path
+  #note(batch: WriteBatch): void {
+    for (const change of decodeWriteBatch(batch.encoded())) {
+      if (change.type !== "put") continue;
+      const { family, key, value } = change;
+      const index = this.#indexes.get(family);
+      if (index === undefined || (this.#version === "v2" && key[1] !== rawStart)) continue;
+      if (this.#puts?.family === family) this.#puts.keys.add(key.toString("latin1"));
+      const { expiry } = decodeRawValue(this.#version, value);
+      if (expiry !== 0) index.note(key, BigInt(expiry));
+    }
+  }
+
+  async #sweep(
+    engine: Engine,
+    segment: { family: Family; range: DataRange; rowsMax: number; now: bigint },
+  ): Promise<Swept & { readonly removed: number }> {
+    const { family, range, rowsMax, now } = segment;
+    const puts = new Set<string>();
+    this.#puts = { family, keys: puts };
+    try {
+      await awaitEarlierWrites(engine);
+      const expired: Buffer[] = [];
+      let due = never;
+      let rest: Buffer | null = null;
+      let rows = 0;
+      const bounds = { ...range, family, reverse: false, snapshot: null };
+      await walkRows({ engine, clock: this.#clock }, bounds, ({ key, value }) => {
+        if (rows >= rowsMax) {
+          rest = Buffer.from(key);
+          return false;
+        }
+        rows += 1;
+        const { expiry } = decodeRawValue(this.#version, value);
+        if (expiry === 0) return true;
+        if (expiry <= now) expired.push(Buffer.from(key));
+        else if (expiry < due) due = BigInt(expiry);
+        return true;
+      });
+      const batch = createWriteBatch();
+      for (const key of expired) if (!puts.has(key.toString("latin1"))) batch.delete(family, key);
+      const removed = batch.count;
+      if (removed > 0) await engine.write(batch, { sync: false });
+      return { due, rest, removed, isEmpty: rows === removed };
+    } finally {
+      this.#puts = null;
+    }
+  }
 }

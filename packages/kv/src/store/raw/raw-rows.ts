@@ -27,7 +27,6 @@ export class RawRows {
   readonly #engine: EngineReader;
   readonly #version: ApiVersion;
   readonly #coding: KeyCoding;
-  #putKeys: Set<string> | null = null;
 
   constructor(clock: Clock, engine: EngineReader, version: ApiVersion) {
     this.#clock = clock;
@@ -83,24 +82,7 @@ export class RawRows {
     const { key, value, ttlSeconds } = row;
     const expiry =
       ttlSeconds === 0n ? 0 : Math.min(this.#nowSeconds() + Number(ttlSeconds), expiryMax);
-    const rowKey = this.#rowKey(key);
-    this.#putKeys?.add(nameOf(family, rowKey));
-    batch.put(family, rowKey, encodeRawValue(this.#version, value, expiry));
-  }
-
-  /** Starts tracking put keys with an empty set, or stops if `wanted` is false. */
-  notePuts(wanted: boolean): void {
-    this.#putKeys = wanted ? new Set() : null;
-  }
-
-  /** Returns whether the row was put since `notePuts`. Without tracking it returns true. */
-  wasPut(family: Family, rowKey: Buffer): boolean {
-    return this.#putKeys?.has(nameOf(family, rowKey)) ?? true;
-  }
-
-  /** `bytes` is a value as the engine stores it. */
-  isExpired(bytes: Buffer): boolean {
-    return this.#alive(bytes) === null;
+    batch.put(family, this.#rowKey(key), encodeRawValue(this.#version, value, expiry));
   }
 
   delete(batch: WriteBatch, family: Family, key: Uint8Array): void {
@@ -147,8 +129,4 @@ export class RawRows {
     assert(key.ok, "a raw key in the engine is malformed");
     return Buffer.from(key.value);
   }
-}
-
-function nameOf(family: Family, rowKey: Buffer): string {
-  return `${family} ${rowKey.toString("latin1")}`;
 }

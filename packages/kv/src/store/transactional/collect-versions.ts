@@ -31,6 +31,16 @@ export interface Collecting extends LocalRows {
   readonly pauseMs: number;
 }
 
+export interface CollectOptions {
+  readonly safePoint: Timestamp;
+  readonly signal: AbortSignal | null;
+  /**
+   * Called with the key of each write record before it is examined, possibly more than once. If it
+   * returns false, which it may only for a key's newest record, collection ends there.
+   */
+  readonly accept?: (recordKey: Buffer) => boolean;
+}
+
 /**
  * Returns the number of rows deleted. The caller guarantees that no read and no lock is older than
  * the safe point. If a record is malformed, the older versions of its key are retained, and the
@@ -39,7 +49,7 @@ export interface Collecting extends LocalRows {
 export async function collectVersions(
   { env, engine, ingested = () => 0, pauseMs }: Collecting,
   { lower, upper }: DataRange,
-  { safePoint, signal }: { readonly safePoint: Timestamp; readonly signal: AbortSignal | null },
+  { safePoint, signal, accept }: CollectOptions,
 ): Promise<number> {
   let scan = new GcScan(safePoint);
   let ingestedBefore = ingested();
@@ -52,6 +62,7 @@ export async function collectVersions(
     from = null;
     let rows = 0;
     await walkRows({ engine, clock }, { ...bounds, family: "write" }, ({ key, value }) => {
+      if (accept?.(key) === false) return false;
       if (scan.step(key, value) === "malformed") {
         malformed += 1;
         if (malformed === 1) env.log.warn(malformedWarning, { key: key.toString("hex") });

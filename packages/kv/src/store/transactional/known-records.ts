@@ -6,6 +6,7 @@ import type { Timestamp } from "../../core/index.ts";
 import type { Engine, WriteBatch } from "../../engine/engine.ts";
 import { withWrites } from "../../engine/with-writes.ts";
 import { eachKey, type KeyChange } from "../../engine/write-batch.ts";
+import { GarbageIndex } from "../garbage-index.ts";
 import { CommitBound } from "./commit-bound.ts";
 import { HeldLocks } from "./held-locks.ts";
 import { NewestWrites } from "./newest-writes.ts";
@@ -15,6 +16,8 @@ export class KnownRecords {
   readonly engine: Engine;
   readonly locks = new HeldLocks();
   readonly newest = new NewestWrites();
+  /** Where the write CF has versions that GC has yet to examine, by commit timestamp. */
+  readonly versions = new GarbageIndex();
   readonly #disk: Engine;
   readonly #bound = new CommitBound();
   #opened: Promise<void> | null = null;
@@ -49,6 +52,7 @@ export class KnownRecords {
         lockChanges.push({ ...change, key: Buffer.from(key) });
       } else if (family === "write" && type === "put") {
         const timestamp = newest.note(key);
+        this.versions.note(key, timestamp);
         if (timestamp > last) last = timestamp;
       }
     });

@@ -1,0 +1,97 @@
+// Records where garbage will appear, so that a sweep reads only those rows. The key space is divided
+// into segments, each with the earliest time at which one of its rows may become garbage: a commit
+// timestamp for MVCC versions, or an expiry for raw values. The index is in memory, so the first
+// sweep after a start reads everything.
+
+import { type DataRange, timestampMax } from "../core/index.ts";
+import type { Engine } from "../engine/engine.ts";
+import { createWriteBatch } from "../engine/write-batch.ts";
+
+/** The time of a segment in which no row will become garbage. */
+export const never = timestampMax;
+/** A sweep divides a segment after this many rows. */
+const segmentRows = 4096;
+/** At this limit, segments are no longer divided. */
+const segmentsMax = 65_536;
+
+interface Segment {
+  /** The first key, in latin1, so that comparisons need no native call. */
+  readonly start: string;
+  due: bigint;
+}
+
+export interface Swept {
+  /** The earliest time at which a row that was read and retained may become garbage. */
+  readonly due: bigint;
+  /** The first key that was not read, or null if the whole range was. */
+  readonly rest: Buffer | null;
+  readonly isEmpty: boolean;
+}
+
+/** Removes the garbage in a range. It should stop after about `rowsMax` rows. */
+export type SweepSegment = (range: DataRange, rowsMax: number) => Promise<Swept>;
+
+export class GarbageIndex {
+  readonly #segments: Segment[];
+  readonly #end: string;
+
+  /** The index covers the keys [start, end), by default all data keys. */
+  constructor(start = "z", end = "{") {
+    this.#segments = [{ start, due: 0n }];
+    this.#end = end;
+  }
+
+  /** Records a row. Call it in the tick in which its write is submitted to the engine. */
+  // hot path
+  note(key: Buffer, due: bigint): void {
+    const segments = this.#segments;
+    const name = key.toString("latin1");
+    let low = 0;
+    for (let high = segments.length - 1; low < high; ) {
+      const middle = (low + high + 1) >> 1;
+      if ((segments[middle]?.start ?? "") <= name) low = middle;
+      else high = middle - 1;
+    }
+    const segment = segments[low];
+    if (segment !== undefined && due < segment.due) segment.due = due;
+  }
+
+  /** Sweeps the segments that are due at `now`. Only one sweep may run at a time. */
+  async sweep(
+    { engine, now, signal }: { engine: Engine; now: bigint; signal: AbortSignal },
+    sweepSegment: SweepSegment,
+  ): Promise<void> {
+    const segments = this.#segments;
+    for (let at = 0; at < segments.length && !signal.aborted; at++) {
+      const segment = segments[at];
+      if (segment === undefined || segment.due > now) continue;
+      const lower = Buffer.from(segment.start, "latin1");
+      const upper = Buffer.from(segments[at + 1]?.start ?? this.#end, "latin1");
+      const rowsMax = segments.length < segmentsMax ? segmentRows : Number.POSITIVE_INFINITY;
+      // Writes from here on lower it again, and the sweep sees all earlier ones.
+      segment.due = never;
+      let swept: Swept;
+      try {
+        await awaitEarlierWrites(engine);
+        swept = await sweepSegment({ lower, upper }, rowsMax);
+      } catch (error) {
+        segment.due = 0n;
+        throw error;
+      }
+      if (swept.due < segment.due) segment.due = swept.due;
+      if (swept.rest !== null) {
+        segments.splice(at + 1, 0, { start: swept.rest.toString("latin1"), due: 0n });
+      } else if (swept.isEmpty && segment.due === never && at > 0) {
+        segments.splice(at, 1);
+        at -= 1;
+      }
+    }
+  }
+}
+
+/** The engine applies batches in order, so a write that changes nothing completes after the rest. */
+export function awaitEarlierWrites(engine: Engine): Promise<void> {
+  const nothing = createWriteBatch();
+  nothing.delete("lock", Buffer.of(0));
+  return engine.write(nothing, { sync: false });
+}
