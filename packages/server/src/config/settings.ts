@@ -192,6 +192,13 @@ export const settings = {
     default: "10s",
     description: "How long to wait at startup for the database or cluster to respond.",
   }),
+  storeGcLifeTime: setting(orOff(duration({ min: "11m", max: "365d" })), {
+    default: "11m",
+    description:
+      "How long a `tikv://` cluster retains old versions. This applies to the keys of every " +
+      "program on the cluster. Use `off` if another program, such as TiDB or JuiceFS, runs the " +
+      "cluster's garbage collection.",
+  }),
   storePassword: optional(secret({ min: 1, max: 4_096 }), {
     absent: "the password in the URL, or `PGPASSWORD`",
     description: "Password of the PostgreSQL user.",

@@ -36,6 +36,10 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
     ),
     ...unused(config.store === null ? [] : ["cacheSize"], "the metadata is in a shared store"),
     ...unused(
+      config.store !== null && "endpoints" in config.store ? [] : ["storeGcLifeTime"],
+      "the metadata is not in a cluster",
+    ),
+    ...unused(
       config.advisoryFeed === null ? ["advisoryUpdateInterval"] : [],
       "advisoryFeed is off",
     ),

@@ -58,7 +58,7 @@ export async function openClusterRecords(
     });
     return ok({
       directory: directory.value,
-      store: asRecordStore(store),
+      store: asRecordStore(store, config.storeGcLifeTime),
       instance,
       sharedBy: `tikv ${cluster}`,
       checkpoint: null,
@@ -127,14 +127,14 @@ async function readPemBytes(path: string): Promise<Buffer> {
   return Buffer.from(pem.value);
 }
 
-function asRecordStore(store: ClusterStore): RecordStore {
+function asRecordStore(store: ClusterStore, gcLifeTimeMs: number | null): RecordStore {
   return {
     transact: (fn) => store.transact(fn),
     snapshot: (at) => store.snapshot(at),
     longSnapshot: () => store.longSnapshot(),
     outlive: () => store.outlive(),
     close: () => store.close(),
-    run: (signal) => store.run(signal),
+    run: (signal) => store.run(signal, { gcLifeTimeMs }),
     // The cluster recovers from its own disk failures, so they never require a registry restart.
     stats: () => ({ ...store.stats(), commitsPending: 0, hasFailed: false }),
   };

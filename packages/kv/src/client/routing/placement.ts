@@ -2,6 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 import { type Env, errorMessage, IoError, type Timer } from "@sampan/env";
+import { KV } from "../../proto/etcdserverpb.ts";
 import { Keyspace } from "../../proto/keyspacepb.ts";
 import type { HeaderError } from "../../proto/pdpb/header.ts";
 import { ErrorType } from "../../proto/pdpb/header.ts";
@@ -16,6 +17,8 @@ export interface Leader {
   readonly address: string;
   readonly pd: Client<typeof PD.methods>;
   readonly keyspaces: Client<typeof Keyspace.methods>;
+  /** The etcd API that PD serves on the same port. */
+  readonly etcd: Client<typeof KV.methods>;
   /** The header to send with every request. */
   readonly header: { readonly clusterId: bigint };
   /** Aborted when a call to this leader fails. Its streams may then hang and should be closed. */
@@ -241,9 +244,13 @@ export class Placement {
     return leader;
   }
 
-  #clientsOf(address: string): Pick<Leader, "pd" | "keyspaces"> {
+  #clientsOf(address: string): Pick<Leader, "pd" | "keyspaces" | "etcd"> {
     const connection = this.#connections.to(address);
-    return { pd: connection.client(PD), keyspaces: connection.client(Keyspace) };
+    return {
+      pd: connection.client(PD),
+      keyspaces: connection.client(Keyspace),
+      etcd: connection.client(KV),
+    };
   }
 }
 

@@ -4,6 +4,7 @@ import type { Env } from "@sampan/env";
 import type { ApiVersion } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { createPlacementDriver } from "../../pd/pd.ts";
+import { KV } from "../../proto/etcdserverpb.ts";
 import { Health } from "../../proto/health.ts";
 import { Keyspace } from "../../proto/keyspacepb.ts";
 import { PD } from "../../proto/pdpb.ts";
@@ -30,7 +31,11 @@ export async function openNode(
   const store = await createStore(env, { engine, placement }, { apiVersion });
   const { handlers } = placement;
   return {
-    pd: [...routes(PD, handlers.PD), ...routes(Keyspace, handlers.Keyspace)],
+    pd: [
+      ...routes(PD, handlers.PD),
+      ...routes(Keyspace, handlers.Keyspace),
+      ...routes(KV, handlers.KV),
+    ],
     store: [...routes(Tikv, store.tikv), ...routes(Health, store.health)],
     listenAt: async (pdAddress, address) => {
       clientUrls.push(`http://${pdAddress}`);

@@ -27,7 +27,7 @@ import type { TransactionDeps } from "../txn/transaction.ts";
 import { TransactionError } from "../txn/transaction-error.ts";
 import { View } from "../txn/view.ts";
 import { ClusterTransaction } from "./cluster-transaction.ts";
-import { runCollection } from "./collection.ts";
+import { type CollectionOptions, runCollection } from "./collection.ts";
 import { readSafePoint } from "./safe-point.ts";
 import { keepServiceSafePoint, type ServiceSafePoint } from "./service-safe-point.ts";
 
@@ -148,8 +148,8 @@ export class ClusterStore implements Store, LongSnapshots {
   }
 
   /** Runs MVCC garbage collection until the signal is aborted. */
-  run(signal: AbortSignal): Promise<void> {
-    return runCollection(this.#env, this.#deps, signal);
+  run(signal: AbortSignal, options: CollectionOptions = {}): Promise<void> {
+    return runCollection(this.#env, this.#deps, { ...options, signal });
   }
 
   stats(): ClusterStoreStats {

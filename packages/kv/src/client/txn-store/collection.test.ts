@@ -26,7 +26,7 @@ test("any client advances the safe point, resolving the locks of dead clients", 
     await Promise.all(running);
     await assert.rejects(store.snapshot(first.commitTs), { code: "snapshot-too-old" });
     const ageMs = physicalMs(await client.timestamp()) - physicalMs(await client.safePoint());
-    assert.ok(ageMs > 11 * 60_000 && ageMs < 14 * 60_000, `${ageMs} ms`);
+    assert.ok(ageMs > 11 * 60_000 && ageMs <= 14 * 60_000, `${ageMs} ms`);
     assert.deepEqual(
       world.lines.filter(({ level }) => level === "warn"),
       [],

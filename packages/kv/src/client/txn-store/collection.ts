@@ -1,109 +1,105 @@
 // Drives MVCC garbage collection by advancing the cluster's safe points, which apply to all keys.
-// First it forbids reads below the new safe point. Then it resolves older locks, whose outcome may
-// be recorded only in old versions. Only then does it allow the stores to delete versions.
+// The steps are those of TiDB's GC worker. First it forbids reads below the new safe point. Then it
+// resolves older locks, whose outcome may be recorded only in old versions, and waits until every
+// client has noticed. Only then does it allow the stores to delete versions.
 //
-// Any number of clients may run this, as TiDB does. A client skips the round if another ran
-// recently.
+// Any number of clients may run this. Each also registers a service safe point for its own life
+// time, so the longest one wins. A client skips the round if another ran recently.
 
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import { composeTimestamp, physicalMs, type Timestamp } from "../../core/index.ts";
-import type { ResponseHeader } from "../../proto/pdpb.ts";
+import { composeTimestamp, latest, physicalMs, type Timestamp } from "../../core/index.ts";
 import { snapshotAgeMsMax } from "../../txn/txn.ts";
 import { keyAfter } from "../keys.ts";
 import { Backoffer } from "../routing/backoffer.ts";
 import { walkRegions } from "../routing/by-region.ts";
-import type { Leader, Placement } from "../routing/placement.ts";
+import type { Placement } from "../routing/placement.ts";
 import { statusOf, unimplemented } from "../transport.ts";
 import { failureOf } from "../txn/key-errors.ts";
 import type { TransactionDeps } from "../txn/transaction.ts";
-import { readSafePoint, wholeCluster } from "./safe-point.ts";
+import { readSafePoint } from "./safe-point.ts";
+import {
+  createLegacySafePointApi,
+  createSafePointApi,
+  type SafePointApi,
+} from "./safe-point-api.ts";
 
 export interface CollectionDeps extends TransactionDeps {
   readonly placement: Placement;
 }
 
+export interface CollectionOptions {
+  /**
+   * How long old versions are retained, at least 11 minutes, which is the default. Null
+   * leaves garbage collection to another program.
+   */
+  readonly gcLifeTimeMs?: number | null;
+}
+
 /** The maximum snapshot age, plus a minute for clock skew and pauses. */
-const retentionMs = snapshotAgeMsMax + 60_000;
+const gcLifeTimeMsMin = snapshotAgeMsMax + 60_000;
 const intervalMs = 60_000;
+/** How long client-go trusts its cached safe point (GcStateCacheInterval). */
+const clientCacheMs = 100_000;
+/** The service safe point outlasts a round and a restart. */
+const serviceTimeToLiveS = 900n;
 const locksMax = 1_024;
 
 /** Runs garbage collection periodically until the signal is aborted. */
 export async function runCollection(
   env: Env,
   deps: CollectionDeps,
-  signal: AbortSignal,
+  { gcLifeTimeMs = gcLifeTimeMsMin, signal }: CollectionOptions & { readonly signal: AbortSignal },
 ): Promise<void> {
+  const lifeTimeMs = Math.max(gcLifeTimeMs ?? 0, gcLifeTimeMsMin);
   while (!signal.aborted) {
     // Jitter, so that processes that started together do not duplicate the work.
     const pauseMs = intervalMs * (0.5 + env.random.fraction());
     if (!(await sleepUnlessAborted(env.clock, pauseMs, signal))) return;
     try {
-      await collect(env, deps);
+      const targetMs = Math.max(0, physicalMs(await deps.timestamps.next()) - lifeTimeMs);
+      const target = composeTimestamp(targetMs, 0);
+      const current = await readSafePoint(env, deps);
+      // PD ignores a service safe point below the current one.
+      await retain(env, deps, { lifeTimeMs, safePoint: latest(target, current) });
+      const isDue = gcLifeTimeMs !== null && targetMs - physicalMs(current) >= intervalMs;
+      if (isDue) await collect(env, deps, { target, signal });
     } catch (error) {
       env.log.warn("garbage collection failed; it will be retried", { why: errorMessage(error) });
     }
   }
 }
 
-/** Runs one round. Returns the new GC safe point, or null if it was not advanced. */
-export async function collect(env: Env, deps: CollectionDeps): Promise<Timestamp | null> {
-  const nowMs = physicalMs(await deps.timestamps.next());
-  const targetMs = nowMs - retentionMs;
-  if (targetMs - physicalMs(await readSafePoint(env, deps)) < intervalMs) return null;
-  const safePoint = await forbidReads(env, deps, composeTimestamp(targetMs, 0));
-  if (!(await resolveLocks(env, deps, safePoint))) return null;
-  await ask(
-    env,
-    deps,
-    async ({ pd, header }, signal) => {
-      const request = { header, keyspaceScope: wholeCluster, target: safePoint };
-      return { header: (await pd.AdvanceGCSafePoint(request, { signal })).header };
-    },
-    async ({ pd, header }, signal) => {
-      return { header: (await pd.UpdateGCSafePoint({ header, safePoint }, { signal })).header };
-    },
-  );
-  return safePoint;
-}
-
-/** Advances the txn safe point and returns it. A barrier may hold it below the target. */
-async function forbidReads(env: Env, deps: CollectionDeps, target: Timestamp): Promise<Timestamp> {
-  const answer = await ask(
-    env,
-    deps,
-    async ({ pd, header }, signal) => {
-      const scope = { header, keyspaceScope: wholeCluster, target };
-      const { header: answered, newTxnSafePoint } = await pd.AdvanceTxnSafePoint(scope, { signal });
-      return { header: answered, safePoint: newTxnSafePoint };
-    },
-    async ({ pd, header }, signal) => {
-      const service = { serviceId: Buffer.from("gc_worker"), ttl: 2n ** 63n - 1n };
-      const request = { header, ...service, safePoint: target };
-      const { header: answered, minSafePoint } = await pd.UpdateServiceGCSafePoint(request, {
-        signal,
-      });
-      return { header: answered, safePoint: minSafePoint };
-    },
-  );
-  return answer.safePoint < target ? answer.safePoint : target;
-}
-
-type PdCall<Response> = (leader: Leader, signal: AbortSignal) => Promise<Response>;
-
-/** Calls `newer`, and falls back to `older` if PD does not implement it (before PD 9). */
-async function ask<Response extends { readonly header: ResponseHeader | null }>(
+/** Stops other collectors at the safe point. Clients with the same life time share a service ID. */
+async function retain(
   env: Env,
   { placement, retryTimeoutMs }: CollectionDeps,
-  newer: PdCall<Response>,
-  older: PdCall<Response>,
-): Promise<Response> {
-  const backoffer = new Backoffer(env, { forMs: retryTimeoutMs });
-  try {
-    return await placement.ask(backoffer, newer);
-  } catch (error) {
+  { lifeTimeMs, safePoint }: { readonly lifeTimeMs: number; readonly safePoint: Timestamp },
+): Promise<void> {
+  const serviceId = Buffer.from(`sampan-gc-${Math.ceil(lifeTimeMs / 1000)}s`);
+  const service = { serviceId, ttl: serviceTimeToLiveS, safePoint };
+  await placement.ask(new Backoffer(env, { forMs: retryTimeoutMs }), ({ pd, header }, signal) =>
+    pd.UpdateServiceGCSafePoint({ header, ...service }, { signal }),
+  );
+}
+
+async function collect(
+  env: Env,
+  deps: CollectionDeps,
+  { target, signal }: { readonly target: Timestamp; readonly signal: AbortSignal },
+): Promise<void> {
+  let safePoints: SafePointApi = createSafePointApi(env, deps);
+  const { safePoint, blocker } = await safePoints.advanceTxn(target).catch((error: unknown) => {
     if (statusOf(error) !== unimplemented) throw error;
-    return await placement.ask(backoffer, older);
+    safePoints = createLegacySafePointApi(env, deps);
+    return safePoints.advanceTxn(target);
+  });
+  if (physicalMs(target) - physicalMs(safePoint) > gcLifeTimeMsMin) {
+    env.log.info("garbage collection is held back by another service", { blocker });
+  }
+  if (!(await resolveLocks(env, deps, safePoint))) return;
+  if (await sleepUnlessAborted(env.clock, clientCacheMs, signal)) {
+    await safePoints.advanceGc(safePoint);
   }
 }
 
