@@ -117,7 +117,10 @@ export function addKeep(command: Command): Command {
   );
 }
 
-export function addAccess(command: Command, { withPassphrase }: { withPassphrase: boolean }): Command {
+export function addAccess(
+  command: Command,
+  { withPassphrase }: { withPassphrase: boolean },
+): Command {
   if (!withPassphrase) return addSettings(command, backupS3SettingNames);
   const instead = "in SAMPAN_BACKUP_PASSPHRASE, or in a file with --backup-passphrase-file";
   rejectSecretFlag(command, "--passphrase", instead);

@@ -170,17 +170,17 @@ function createPdAdmin(
   options: ClusterOptions,
   warn: (text: string) => void,
 ): PdAdmin {
-  async function post(what: string, version: 1 | 2, path: string, body: object): Promise<void> {
-    const request = { method: "POST", version, path, body: JSON.stringify(body) } as const;
+  async function post(what: string, api: "v1" | "v2", path: string, body: object): Promise<void> {
+    const request = { method: "POST", api, path, body: JSON.stringify(body) } as const;
     const { status, text } = await callPd(terminal, options, request);
     if (status !== 200) throw new CommandFailure(`cannot ${what}: PD responded ${text.trim()}`);
   }
   return {
     createKeyspace: ({ name, config }) =>
-      post(`create keyspace ${name}`, 2, "keyspaces", { name, config }),
+      post(`create keyspace ${name}`, "v2", "keyspaces", { name, config }),
     async advanceTimestamps(timestamp) {
       const body = { tso: `${timestamp}`, "force-use-larger": true };
-      await post("move the cluster's timestamps past the backup's", 1, "admin/reset-ts", body);
+      await post("move the cluster's timestamps past the backup's", "v1", "admin/reset-ts", body);
       warn("the cluster's clock is behind the backup, so its timestamps were moved forward");
     },
   };

@@ -94,7 +94,8 @@ export async function restoreCluster(
 
   // Applications may have stored timestamps in their values, and expect new ones to be greater.
   const backupTs = BigInt(origin.timestamp);
-  if ((await access.txn.timestamps.next()) <= backupTs) await deps.admin.advanceTimestamps(backupTs);
+  if ((await access.txn.timestamps.next()) <= backupTs)
+    await deps.admin.advanceTimestamps(backupTs);
   const mapKey = await restoreKeyspaces(deps, plan);
   const resumedKeys = resumeAt ?? 0;
   if (resumedKeys === 0) await splitRegions(env, access, { plan, mapKey, onProgress }, signal);

@@ -244,3 +244,20 @@ test("a run is within one millisecond, after all earlier timestamps", async () =
     assert.equal(oracle.nextRun(2), composeTimestamp(physicalMs(first) + 2, 1));
   });
 });
+
+test("timestamps that were moved forward stay ahead after a crash", async () => {
+  const bench = newBench();
+  const run = async (): Promise<void> => {
+    const oracle = await open(bench);
+    const target = composeTimestamp(physicalMs(oracle.next()) + 86_400_000, 7);
+    bench.persistMs = null;
+    await assert.rejects(oracle.advancePast(target), { code: "io" });
+    assert.ok(oracle.next() < target);
+    bench.persistMs = 10;
+    await oracle.advancePast(target);
+    const issued = oracle.next();
+    assert.ok(issued > target);
+    assert.ok((await open(bench)).next() > issued);
+  };
+  await bench.world.drive(run());
+});
