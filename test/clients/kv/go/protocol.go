@@ -19,7 +19,7 @@ import (
 var protocolChecks = []check{
 	{"scans with the largest limit", withTransactions(scanAll)},
 	{"finds no microservices in the meta storage", withTransactions(findNoServices)},
-	{"is told at once that a feature is unsupported", withTransactions(unsupported)},
+	{"is told at once that a feature is unsupported", unsupported},
 	{"has separate keys in each keyspace", separateKeyspaces},
 }
 
@@ -64,7 +64,12 @@ func findNoServices(ctx context.Context, client *txnkv.Client) error {
 }
 
 // A request that the library retries ends with a timeout, which does not name the feature.
-func unsupported(ctx context.Context, client *txnkv.Client) error {
+func unsupported(ctx context.Context, store cluster) error {
+	// The client is not closed, because that waits five seconds after any pipelined transaction.
+	client, err := store.transactionClient()
+	if err != nil {
+		return err
+	}
 	key := []byte("unsupported")
 	pipelined, err := client.Begin(tikv.WithPipelinedMemDB())
 	if err != nil {
