@@ -22,6 +22,7 @@ import { Cluster } from "./routing/cluster.ts";
 import { KeyCommands } from "./routing/key-commands.ts";
 import { Placement } from "./routing/placement.ts";
 import type { ReplicaRead } from "./routing/replica-selector.ts";
+import { type StaleOptions, type StaleSnapshot, StaleSnapshots } from "./stale/stale-snapshot.ts";
 import type { Transport } from "./transport.ts";
 import { BackgroundTasks } from "./txn/background-tasks.ts";
 import { type KeyHistory, readKeyHistory } from "./txn/key-history.ts";
@@ -47,6 +48,11 @@ export interface ClientOptions {
   readonly openMs?: number;
   /** Which peers serve gets and scans; the default is `leader`. Consistency is the same for all. */
   readonly replicaRead?: ReplicaRead;
+  /**
+   * Where the client runs, such as `{ zone: "eu" }`. Stale reads prefer the stores that have these
+   * labels, and otherwise those with the lowest measured latency.
+   */
+  readonly labels?: Readonly<Record<string, string>>;
 }
 
 const retryTimeoutMsDefault = 20_000;
@@ -69,7 +75,7 @@ export async function openClient(
         : await loadKeyspace(placement, options.keyspace, backoffer);
     const { clusterId } = header;
     const parts = { transport, placement, clusterId, keyspace, retryTimeoutMs, replicaRead };
-    return new KvClient(env, parts);
+    return new KvClient(env, { ...parts, labels: options.labels ?? {} });
   } catch (error) {
     placement.close();
     throw error;
@@ -83,6 +89,7 @@ interface ClientDeps {
   readonly keyspace: KeyspaceId | null;
   readonly retryTimeoutMs: number;
   readonly replicaRead: ReplicaRead;
+  readonly labels?: Readonly<Record<string, string>>;
 }
 
 export class KvClient {
@@ -96,6 +103,7 @@ export class KvClient {
   readonly #cluster: Cluster;
   readonly #rawScope: KeyScope;
   readonly #parts: TransactionDeps;
+  readonly #stale: StaleSnapshots;
 
   constructor(env: Env, parts: ClientDeps) {
     const { transport, placement, keyspace, retryTimeoutMs } = parts;
@@ -112,6 +120,14 @@ export class KvClient {
     const background = new BackgroundTasks(env.log);
     const locks = new LockResolver(env, { commands, timestamps, background });
     this.#parts = { commands, timestamps, background, locks, retryTimeoutMs };
+    this.#stale = new StaleSnapshots(env, {
+      ...this.#parts,
+      cluster,
+      transport,
+      placement,
+      labels: parts.labels ?? {},
+      safePoint: (forMs) => readSafePoint(env, { placement, retryTimeoutMs: forMs }),
+    });
   }
 
   /** Returns a new timestamp from PD. */
@@ -130,6 +146,14 @@ export class KvClient {
     const startTs = await this.timestamp();
     const safePoint = () => this.safePoint();
     return new KvTransaction(this.#env, this.#parts, { startTs, options, safePoint });
+  }
+
+  /**
+   * Returns a consistent snapshot of the recent past that the nearest replicas serve, also while
+   * they are cut off from the rest of the cluster. It holds no resources.
+   */
+  staleSnapshot(options: StaleOptions = {}): Promise<StaleSnapshot> {
+    return this.#stale.open(options);
   }
 
   /**
@@ -170,6 +194,7 @@ export class KvClient {
   async close(): Promise<void> {
     await this.#parts.background.end();
     this.#parts.timestamps.close();
+    this.#stale.close();
     this.#cluster.close();
     this.#placement.close();
   }

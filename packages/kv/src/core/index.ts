@@ -183,6 +183,12 @@ export { RegionReports, type ReportOutcome } from "./region/region-reports.ts";
 export { type SplitError, type SplitIds, splitRegion } from "./region/split.ts";
 export { SplitCheck, type SplitLimits } from "./region/split-check.ts";
 export {
+  collectedMessage,
+  type ResolvedTs,
+  resolvedBelow,
+  SafeTimestamps,
+} from "./safe-timestamps.ts";
+export {
   composeTimestamp,
   encodeTimestamp,
   latest,

@@ -6,8 +6,13 @@ import type { Backoffer } from "./backoffer.ts";
 import type { Cluster } from "./cluster.ts";
 import type { KnownRegion } from "./region-cache.ts";
 
+/** The cluster, or the router of stale reads, which has its own region cache. */
+export interface Router extends Pick<Cluster, "call" | "command" | "scans"> {
+  readonly regions: Pick<Cluster["regions"], "before" | "replace" | "withKey">;
+}
+
 export interface KeyScope {
-  readonly cluster: Cluster;
+  readonly cluster: Router;
   readonly space: KeySpace;
 }
 

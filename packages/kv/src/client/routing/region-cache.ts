@@ -40,6 +40,10 @@ export class RegionCache {
     return this.#regions.length;
   }
 
+  get all(): readonly KnownRegion[] {
+    return this.#regions;
+  }
+
   find(key: Uint8Array): KnownRegion | null {
     const region = this.#regions[this.#indexAfter(key) - 1];
     return region !== undefined && isWithin(key, region) ? region : null;
