@@ -37,6 +37,8 @@ export interface Envelope {
   readonly rests?: boolean;
   /** Marks the request and response of a follower read, which the store handles instead of Raft. */
   readonly read?: wire.ReadScope;
+  /** A message about the safe timestamps of many regions. `message.from` is then a store ID. */
+  readonly safeTs?: wire.SafeTsMessage;
   /** The features that the sender supports. Only PD members send them. */
   readonly features?: readonly string[];
 }
@@ -48,6 +50,7 @@ export function messageToWire({
   message,
   read,
   rests = false,
+  safeTs,
 }: Envelope): Draft<wire.GroupMessage> {
   const { entries, snapshot } = message;
   // The fields are listed explicitly because V8 is slow to spread large objects.
@@ -67,6 +70,7 @@ export function messageToWire({
     features,
     rests,
     read: read ?? null,
+    safeTs: safeTs ?? null,
     entries: entries.map(entryToWire),
     snapshot: snapshot === null ? null : snapshotToWire(snapshot),
   };
@@ -99,6 +103,7 @@ export function messageFromWire(message: wire.GroupMessage): Envelope | null {
     },
   };
   if (message.features.length > 0) return { ...envelope, features: message.features };
+  if (message.safeTs !== null) return { ...envelope, safeTs: message.safeTs };
   return message.read === null ? envelope : { ...envelope, read: message.read };
 }
 

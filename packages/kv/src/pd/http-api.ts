@@ -7,6 +7,7 @@ import * as metapb from "../proto/metapb.ts";
 import type { Member } from "../proto/pdpb.ts";
 import { type EvictionRequest, evictLeader, parseEvictionRequest } from "./eviction-request.ts";
 import type { Features } from "./features.ts";
+import type { MinResolvedTs } from "./min-resolved-ts.ts";
 import type { PdMembers } from "./pd-members.ts";
 import type { Regions } from "./regions.ts";
 import { handleRulesApi, type RulesApiDeps } from "./rules/rules-api.ts";
@@ -19,6 +20,7 @@ export interface HttpApiDeps extends RulesApiDeps {
   readonly stores: Stores;
   readonly features: Features;
   readonly regions: Regions;
+  readonly resolved: MinResolvedTs;
   readonly scheduler: Pick<Scheduler, "silenceMs" | "survey">;
   readonly replicas: number;
   readonly storeDownMs: number;
@@ -60,8 +62,10 @@ const pages: Readonly<Record<string, Page>> = {
     const header = { cluster_id: clusterId };
     return { header, members: now.all.map(memberPage), leader, etcd_leader: leader };
   },
-  // This is for stale reads, which are not supported.
-  "min-resolved-ts": () => ({ min_resolved_ts: 0, is_real_time: false }),
+  "min-resolved-ts": ({ resolved }) => resolved.page(),
+  "min-resolved-ts/{}": ({ resolved }, id) => {
+    return { min_resolved_ts: resolved.of(Number(id)), is_real_time: true };
+  },
   operators: () => [],
   ping: () => ({}),
   "region/id/{}": ({ regions }, id) => {

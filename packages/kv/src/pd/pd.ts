@@ -31,6 +31,7 @@ import { openIds } from "./ids.ts";
 import { handleKeyspaceApi } from "./keyspace-api.ts";
 import { keyspaceHandlers } from "./keyspace-handlers.ts";
 import { openKeyspaces } from "./keyspaces.ts";
+import { MinResolvedTs } from "./min-resolved-ts.ts";
 import { type PdMembers, standaloneMembers } from "./pd-members.ts";
 import { readNumber, timeBoundKey, writeNumber } from "./records.ts";
 import { regionHandlers } from "./region-handlers.ts";
@@ -73,6 +74,7 @@ export interface LocalPlacementDriver {
   allocateIds(count: number): Promise<readonly number[]>;
   safePoint(): Promise<Timestamp>;
   report(regions: readonly Region[], leader: StoreId, leading?: Leading): Promise<void>;
+  reportSafeTs(storeId: StoreId, safeTs: Timestamp): Promise<void>;
   begin(region: Region, storeId: StoreId): Promise<boolean>;
   region(id: RegionId): Promise<Region | null>;
   firstLeader(): Promise<StoreId | null>;
@@ -155,7 +157,18 @@ export async function createPlacementDriver(
   };
   const headers = new Headers(clusterId);
   const etcd = { clusterId, members };
-  const pages = { ...etcd, rules, features, isStandalone, stores, regions, scheduler, ...options };
+  const resolved = new MinResolvedTs(env.clock, stores);
+  const pages = {
+    ...etcd,
+    resolved,
+    rules,
+    features,
+    isStandalone,
+    stores,
+    regions,
+    scheduler,
+    ...options,
+  };
   return {
     clusterId,
     timestamp: async () => {
@@ -165,6 +178,7 @@ export async function createPlacementDriver(
     allocateIds: (count) => ids.allocate(count),
     safePoint: async () => safePoints.gc,
     report: (reported, leader, leading) => regions.report(reported, leader, leading),
+    reportSafeTs: async (storeId, safeTs) => resolved.report(storeId, safeTs),
     begin: (region, storeId) => regions.begin(region, storeId),
     region: async (id) => regions.byId(id),
     firstLeader: async () => regions.leaderOf(regions.byKey(Buffer.alloc(0)))?.storeId ?? null,
@@ -186,6 +200,10 @@ export async function createPlacementDriver(
         ...clusterHandlers({ headers, stores, oracle, members, heardAtMs }),
         ...regionHandlers({ headers, regions, split }),
         ...gcHandlers({ headers, safePoints, nowMs }),
+        ReportMinResolvedTS: headers.checked(({ minResolvedTs, storeId }) => {
+          resolved.report(Number(storeId), minResolvedTs);
+          return {};
+        }),
         ...storeHandlers(env, {
           headers,
           ids,

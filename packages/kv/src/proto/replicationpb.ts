@@ -56,6 +56,23 @@ const readScope = {
 export interface ReadScope extends Values<typeof readScope> {}
 export const ReadScope = message<ReadScope>("sampan.ReadScope", readScope);
 
+export const SafeTsMessageType = { check: 0, ack: 1, advance: 2 } as const;
+
+/** See store/stale/check-leader.ts. The lists that a type uses have one item per region. */
+const safeTsMessage = {
+  type: enumeration(1),
+  /** The round's timestamp. */
+  round: uint64(2),
+  regions: repeated(uint64(3)),
+  terms: repeated(uint64(4)),
+  versions: repeated(uint64(5)),
+  indexes: repeated(uint64(6)),
+  /** How far each resolved timestamp is below the round's. */
+  lags: repeated(uint64(7)),
+};
+export interface SafeTsMessage extends Values<typeof safeTsMessage> {}
+export const SafeTsMessage = message<SafeTsMessage>("sampan.SafeTsMessage", safeTsMessage);
+
 const groupMessage = {
   group: uint64(1),
   type: enumeration(2),
@@ -77,6 +94,7 @@ const groupMessage = {
   /** Marks a leader's last heartbeat before hibernation. Silence after it is not a failure. */
   rests: bool(15),
   read: one(20, ReadScope),
+  safeTs: one(21, SafeTsMessage),
   /** The features that a PD member supports. They are sent along with `about`. */
   features: repeated(string(30)),
 };

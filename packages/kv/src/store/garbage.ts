@@ -27,7 +27,7 @@ const expiryPauseMsMax = 3_600_000;
 const pauseMs = 10;
 
 export interface GarbageDeps extends LocalRows {
-  readonly placement: PlacementDriver;
+  readonly placement: Pick<PlacementDriver, "safePoint">;
   readonly versions: GarbageIndex;
   readonly expiry: ExpiredRows;
   readonly apiVersion: ApiVersion;

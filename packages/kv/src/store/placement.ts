@@ -16,6 +16,8 @@ export interface PlacementDriver {
   safePoint(): Promise<Timestamp>;
   /** Reports new or changed regions, or a new leader, so that PD routes clients to them. */
   report(regions: readonly Region[], leader: StoreId, leading?: Leading): Promise<void>;
+  /** Reports the least safe timestamp of the store's replicas. */
+  reportSafeTs?(storeId: StoreId, safeTs: Timestamp): Promise<void>;
 }
 
 /** The additional PD calls that a replicated store needs. */

@@ -228,6 +228,11 @@ function pdCalls<Leader extends PdLeaderConnection>(
       });
       return answer.safePoint;
     },
+    async reportSafeTs(id, minResolvedTs) {
+      await reach(({ header, pd }, signal) => {
+        return pd.ReportMinResolvedTS({ header, storeId: BigInt(id), minResolvedTs }, { signal });
+      });
+    },
     async allocateIds(count) {
       const ids: number[] = [];
       while (ids.length < count) {

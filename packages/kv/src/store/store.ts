@@ -21,6 +21,7 @@ import type { Handlers } from "../rpc/handlers.ts";
 import { Admission } from "./admission.ts";
 import { createBatchCommands } from "./batch-commands.ts";
 import { countCommands } from "./command-counts.ts";
+import type { Commands } from "./commands.ts";
 import { collectGarbage } from "./garbage.ts";
 import { createHealthFeedback } from "./health-feedback.ts";
 import { Latches } from "./latches.ts";
@@ -42,6 +43,8 @@ import { RegionChanges } from "./regions/region-changes.ts";
 import { splitRegions } from "./regions/region-splitter.ts";
 import type { WaitRequest } from "./replicas/cluster-waits.ts";
 import { type ResponseLimits, responseLimitsDefault } from "./response-limits.ts";
+import type { ResolveLocks } from "./stale/abandoned-locks.ts";
+import { StaleReads } from "./stale/stale-reads.ts";
 import { claimCluster, firstBatch, readStoreRecord, type StoreRecord } from "./store-records.ts";
 import { StoreRegions } from "./store-regions.ts";
 import { KeyWriter } from "./transactional/key-writer.ts";
@@ -95,8 +98,9 @@ export interface Store {
   readonly id: StoreId;
   /**
    * Runs the background work until the signal is aborted. May fail with the `IoError` `stale-disk`.
+   * Without `resolveLocks`, an abandoned lock holds the safe timestamp back until a client meets it.
    */
-  run(signal: AbortSignal): Promise<void>;
+  run(signal: AbortSignal, resolveLocks?: ResolveLocks): Promise<void>;
   /** Returns true if a write has failed. The engine then rejects writes until a restart. */
   hasFailed(): boolean;
   /**
@@ -156,25 +160,28 @@ export async function createStore(
   const raw = { propose: backend.propose, rows, requests, latches: new Latches() };
   const writer = new KeyWriter(env, { ...backend, engine, known, placement, regions });
   const leaderOnly = backend.lead({ syncMaxTs: () => writer.resyncMaxTs(), times: writer.times });
-  const counted = countCommands(
-    env,
-    leaderOnly({
-      ...unsupportedCommands,
-      ...admitTransactional(createTransactionalCommands(writer, responseLimits), admission),
-      ...createRawReads(rows, requests, responseLimits),
-      ...createRawWrites(raw, apiVersion),
-      getHealthFeedback: createHealthFeedback(env.clock, record.id),
-      empty: ({ testId }) => ({ testId }),
-    }),
+  const stale = new StaleReads(env, { storeId: record.id, backend, placement, writer });
+  const transactional = admitTransactional(
+    createTransactionalCommands(writer, responseLimits),
+    admission,
   );
+  const commands = leaderOnly<Commands>({
+    ...unsupportedCommands,
+    ...transactional,
+    ...createRawReads(rows, requests, responseLimits),
+    ...createRawWrites(raw, apiVersion),
+    getHealthFeedback: createHealthFeedback(env.clock, record.id),
+    empty: ({ testId }) => ({ testId }),
+  });
+  const counted = countCommands(env, { ...commands, ...stale.serve(commands, transactional) });
   const gauges = stateGauges(env, { regions, writer });
   return {
     id: record.id,
-    run: async (signal) => {
+    run: async (signal, resolveLocks) => {
       const mode = () => admission.mode;
       const garbage = {
         ...writer.local,
-        placement,
+        placement: { safePoint: () => stale.gcSafePoint() },
         versions: known.versions,
         expiry,
         apiVersion,
@@ -184,7 +191,12 @@ export async function createStore(
         limits === undefined
           ? null
           : splitRegions(env, { engine, regions, changes, kind }, { limits, signal });
-      await Promise.all([collectGarbage(env, garbage, signal), splits, backend.run(signal)]);
+      await Promise.all([
+        collectGarbage(env, garbage, signal),
+        splits,
+        backend.run(signal),
+        stale.run(signal, resolveLocks ?? null),
+      ]);
     },
     place: backend.place,
     split: (region, keys) => splitAt(env, { changes, held, admission }, { region, keys }),
@@ -203,8 +215,7 @@ export async function createStore(
       ...leaderOnly(createRawCalls(raw, apiVersion)),
       ...leaderOnly(createRangeCalls({ engine, regions, changes, admission })),
       MvccGetByKey: createMvccCall({ engine, clock: env.clock, regions, admission }),
-      // Stale reads are not supported: no timestamp is safe to read without the leader.
-      GetStoreSafeTS: () => ({ safeTs: 0n }),
+      GetStoreSafeTS: async ({ keyRange }) => ({ safeTs: await stale.storeSafeTs(keyRange) }),
     },
     health: { Check: () => ({ status: ServingStatus.serving }) },
   };

@@ -2,9 +2,14 @@
 
 import { type Env, IoError } from "@sampan/env";
 import { parseAddress } from "@sampan/env/parse";
-import { createGrpcTransport, openPdClient } from "@sampan/kv/client";
+import { createGrpcTransport, createLockCleaner, openPdClient } from "@sampan/kv/client";
 import { connectRpc, type RpcConnection, type TlsIdentity } from "@sampan/kv/rpc/client";
-import { type ClusterPlacement, connectPlacement, type RemotePlacement } from "@sampan/kv/store";
+import {
+  type ApiVersion,
+  type ClusterPlacement,
+  connectPlacement,
+  type RemotePlacement,
+} from "@sampan/kv/store";
 import type { Closers } from "../closers.ts";
 import { type Address, formatAddress } from "../config/config.ts";
 import type { KvIdentity } from "./identity.ts";
@@ -38,6 +43,20 @@ export async function connectStore(
   const parsed = parseAddress((await placement.addressOf(store)) ?? "");
   if (!parsed.ok) throw new IoError("unknown-store", `PD has no address for store ${store}`);
   return connectRpc(parsed.value, identity === null ? {} : { tls: tlsOf(identity) });
+}
+
+/** Returns the client with which the store resolves abandoned locks. `pd` is a list of addresses. */
+export function lockCleanerOf(
+  env: Env,
+  node: Pick<RemotePdDeps, "identity"> & { readonly pd: string; readonly apiVersion: ApiVersion },
+): ReturnType<typeof createLockCleaner> {
+  const { apiVersion, identity, pd } = node;
+  return (locks, signal) => {
+    // The certificate may have been renewed since the last call.
+    const transport = createGrpcTransport(identity === null ? {} : { tls: tlsOf(identity) });
+    const options = { endpoints: pd.split(","), apiVersion };
+    return createLockCleaner(env, transport, options)(locks, signal);
+  };
 }
 
 /** Returns the client side of mutual TLS, which uses the same certificate as the server side. */

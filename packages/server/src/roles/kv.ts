@@ -33,7 +33,7 @@ import { openMember } from "../kv/open-member.ts";
 import { openPlacement, type PdDeps } from "../kv/open-placement.ts";
 import { openStore, type ReplicationDeps } from "../kv/open-store.ts";
 import { openPdStatusPort } from "../kv/pd-status.ts";
-import { connectStore, openRemotePd } from "../kv/remote-pd.ts";
+import { connectStore, lockCleanerOf, openRemotePd } from "../kv/remote-pd.ts";
 import { type Background, createBackground, createLife, type Life, untilAborted } from "./life.ts";
 
 export interface KvRole {
@@ -177,8 +177,9 @@ async function openNode(
   const background = createBackground(env, life);
   closers.add("background tasks", () => background.stop());
   const pd = await openedPd.join({ store, address, statusAddress }, background);
+  const resolveLocks = lockCleanerOf(env, { pd, identity, apiVersion: config.apiVersion });
   background.start("store maintenance", (until) =>
-    store.run(until).catch((error: unknown) => {
+    store.run(until, resolveLocks).catch((error: unknown) => {
       if (errorCode(error) !== "stale-disk") throw error;
       fatal.abort(error);
     }),

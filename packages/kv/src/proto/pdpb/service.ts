@@ -32,6 +32,7 @@ import {
   UpdateServiceGCSafePointResponse,
 } from "./gc.ts";
 import { GetMinTSRequest, GetMinTSResponse, TsoRequest, TsoResponse } from "./header.ts";
+import { ReportMinResolvedTsRequest, ReportMinResolvedTsResponse } from "./min-resolved-ts.ts";
 import {
   BatchScanRegionsRequest,
   BatchScanRegionsResponse,
@@ -103,6 +104,7 @@ export const PD = service("pdpb.PD", {
   PutStore: unary(PutStoreRequest, PutStoreResponse),
   StoreHeartbeat: unary(StoreHeartbeatRequest, StoreHeartbeatResponse),
   RegionHeartbeat: stream(RegionHeartbeatRequest, RegionHeartbeatResponse),
+  ReportMinResolvedTS: unary(ReportMinResolvedTsRequest, ReportMinResolvedTsResponse),
   // A Sampan extension between its stores and its PD. TiKV's PD has no such call.
   RaiseGeneration: unary(GenerationRequest, GenerationResponse),
 });

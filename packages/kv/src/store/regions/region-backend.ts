@@ -29,6 +29,8 @@ import { type LeaderTimes, ReadIndex } from "../replicas/read-index.ts";
 import { putFirstRegion, Replicas } from "../replicas/replicas.ts";
 import { reportLeaders } from "../replicas/report-leaders.ts";
 import { StrandedRequests } from "../replicas/stranded-requests.ts";
+import { CheckLeader } from "../stale/check-leader.ts";
+import { createStandalonePeers, type SafeTsPeers } from "../stale/safe-ts-peers.ts";
 import {
   putCommitBound,
   putStoreRecord,
@@ -48,6 +50,7 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   /** Like `RegionGuard.watch`, by region ID. */
   watch(id: RegionId): () => Draft<RegionError> | null;
   readonly propose: Propose;
+  readonly safeTsPeers: SafeTsPeers;
   /** Splits a region into `parts`, from core's `splitRegion`. Resolves once requests use them. */
   divide(region: Region, parts: readonly Region[]): Promise<void>;
   /** Applies a PD operator to a region that the store leads. It is null in a standalone store. */
@@ -100,6 +103,7 @@ export async function openStandaloneBackend(
     },
     place: null,
     waits: null,
+    safeTsPeers: createStandalonePeers(held),
     watch: () => neverInterrupted,
     lead: () => (handlers) => handlers,
     isEnabled: () => true,
@@ -161,10 +165,12 @@ export async function openReplicatedBackend(
     const peer = region?.peers.find(({ id }) => id === leader);
     return peer === undefined ? placement.firstLeader() : Promise.resolve(peer.storeId);
   };
+  const checkLeader = new CheckLeader(replicas, send);
   const stranded = new StrandedRequests(replicas);
   return {
     waits: new ClusterWaits({ clock: env.clock, storeId, detector, ask }),
     isReplicated: true,
+    safeTsPeers: checkLeader,
     ingested: () => replicas.ingested,
     held: replicas.held,
     propose: (id, batch) => {
@@ -198,7 +204,9 @@ export async function openReplicatedBackend(
       ]);
     },
     receive: (envelope) => {
-      if (envelope.read === undefined) replicas.receive(envelope);
+      if (envelope.safeTs !== undefined)
+        checkLeader.receive(envelope.message.from, envelope.safeTs);
+      else if (envelope.read === undefined) replicas.receive(envelope);
       else reads?.receive(envelope, envelope.read);
     },
     lost: (envelope) => replicas.lost(envelope),

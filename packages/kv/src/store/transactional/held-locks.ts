@@ -41,6 +41,12 @@ export class HeldLocks {
     return this.#names !== null && this.#names.size === 0;
   }
 
+  /** Returns the data keys that may be locked, or null if there are more than `countMax`. */
+  list(countMax: number): Buffer[] | null {
+    if (this.#names === null || this.#names.size > countMax) return null;
+    return Array.from(this.#names, (name) => Buffer.from(name, "latin1"));
+  }
+
   /** Returns false only if the key has no lock now. `dataKey` is the key in the engine. */
   mayHave(dataKey: Buffer): boolean {
     if (this.#names === null) return true;

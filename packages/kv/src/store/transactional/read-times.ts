@@ -58,6 +58,11 @@ export class ReadTimes {
     });
   }
 
+  /** Returns the locks of the async and one-phase commits that the engine may not show yet. */
+  inFlight(): readonly KeyLock[] {
+    return [...this.#writing].flatMap(({ locks }) => locks);
+  }
+
   /**
    * Starts a read. Returns null if the engine has everything that the read must see, or else a
    * promise that resolves when it does. That fails with an `IoError` if a write's outcome is

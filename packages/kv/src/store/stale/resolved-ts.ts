@@ -1,0 +1,107 @@
+// Advances the resolved timestamps of the regions that this store leads (TiKV's resolved_ts). A
+// round takes a timestamp from PD, raises max_ts to it, and then lowers it below each region's locks.
+//
+// A transaction that has no lock yet commits later: a two-phase commit gets its timestamp from PD
+// after its prewrites, and an async or one-phase commit computes it from max_ts. One that computed
+// it before the round is either in the engine or among the in-memory locks.
+
+import {
+  dataRange,
+  decodeDataKey,
+  encodeRegionKey,
+  HeldRegions,
+  type RegionId,
+  resolvedBelow,
+  type Timestamp,
+} from "../../core/index.ts";
+import type { PlacementDriver } from "../placement.ts";
+import type { KeyWriter } from "../transactional/key-writer.ts";
+import type { KeyLock } from "../transactional/read-times.ts";
+import { malformed, walkLocks } from "../transactional/read-view.ts";
+import { readLock } from "../transactional/record-reader.ts";
+import type { SafeTsPeers } from "./safe-ts-peers.ts";
+
+export interface ResolveDeps {
+  readonly writer: KeyWriter;
+  readonly peers: SafeTsPeers;
+  readonly placement: Pick<PlacementDriver, "timestamp">;
+}
+
+export interface Round {
+  readonly timestamp: Timestamp;
+  /** Some of the stored locks that held a region back. */
+  readonly locks: readonly KeyLock[];
+  /** How long reading the locks took. */
+  readonly scanMs: number;
+}
+
+/**
+ * Up to this many locks are looked up by key. A scan would also step over the tombstones of all
+ * recent transactions.
+ */
+const lookupsMax = 4_096;
+/** The limit of `Round.locks`. */
+const reportedLocksMax = 1_024;
+
+/** Runs one round. Fails with an `IoError` if PD or the engine does. */
+export async function resolveTimestamps({ peers, placement, writer }: ResolveDeps): Promise<Round> {
+  const { clock } = writer.env;
+  const timestamp = await placement.timestamp();
+  const startMs = clock.monotonic();
+  // Everything up to the engine snapshot happens in one tick, so no lock can move between the
+  // in-memory locks and the engine unseen.
+  writer.times.raise(timestamp);
+  const led = peers.led();
+  const lowered = new Map<RegionId, Timestamp>();
+  let regions: HeldRegions | null = null;
+  const lower = ({ key, lock }: KeyLock): boolean => {
+    const below = resolvedBelow(lock);
+    if (below >= timestamp) return false;
+    if (regions === null) {
+      regions = new HeldRegions();
+      regions.put(led.map(({ region }) => region));
+    }
+    const id = regions.byKey(encodeRegionKey("memcomparable", key))?.id;
+    if (id !== undefined && below < (lowered.get(id) ?? timestamp)) lowered.set(id, below);
+    return id !== undefined;
+  };
+  const locks: KeyLock[] = [];
+  if (led.length > 0) {
+    for (const lock of writer.times.inFlight()) lower(lock);
+    await eachStoredLock(writer, (lock) => {
+      if (lower(lock) && locks.length < reportedLocksMax) locks.push(lock);
+    });
+    peers.publish(timestamp, led, (id) => lowered.get(id) ?? timestamp);
+  }
+  return { timestamp, locks, scanMs: clock.monotonic() - startMs };
+}
+
+/** Visits the locks that the engine shows in the caller's tick. */
+async function eachStoredLock(
+  { engine, env, locks }: KeyWriter,
+  visit: (lock: KeyLock) => void,
+): Promise<void> {
+  if (locks.areNone) return;
+  const names = locks.list(lookupsMax);
+  const snapshot = engine.snapshot();
+  try {
+    if (names === null) {
+      const range = { ...dataRange(Buffer.alloc(0), null), reverse: false, snapshot };
+      await walkLocks({ engine, clock: env.clock }, range, (lock) => {
+        visit(lock);
+        return true;
+      });
+      return;
+    }
+    const values = await engine.getMany("lock", names, snapshot);
+    for (const [at, name] of names.entries()) {
+      const lock = readLock(values[at] ?? null);
+      if (lock === null) continue;
+      const key = decodeDataKey(name);
+      if (!key.ok) throw malformed(name);
+      visit({ key: key.value, lock });
+    }
+  } finally {
+    snapshot.release();
+  }
+}

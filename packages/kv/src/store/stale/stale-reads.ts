@@ -1,0 +1,224 @@
+// Stale reads (`Context.stale_read`). Any replica serves a get, batch get or scan at or below its
+// safe timestamp, without asking another node. Above it, the leader serves an ordinary read and the
+// other replicas return DataIsNotReady.
+
+import { type Env, errorMessage, IoError } from "@sampan/env";
+import { runPeriodically } from "@sampan/env/async";
+import {
+  collectedMessage,
+  encodeRegionKey,
+  latest,
+  type Region,
+  type RegionId,
+  SafeTimestamps,
+  type StoreId,
+  type Timestamp,
+} from "../../core/index.ts";
+import { IsolationLevel, type KeyRange } from "../../proto/kvrpcpb.ts";
+import type { Draft } from "../../proto/message.ts";
+import type { Call } from "../../rpc/handlers.ts";
+import type { Command, Commands, RequestOf, ResponseOf } from "../commands.ts";
+import type { PlacementDriver } from "../placement.ts";
+import type { RegionBackend } from "../regions/region-backend.ts";
+import type { KeyWriter } from "../transactional/key-writer.ts";
+import { AbandonedLocks, type ResolveLocks } from "./abandoned-locks.ts";
+import { type Round, resolveTimestamps } from "./resolved-ts.ts";
+
+export interface StaleReadsDeps {
+  readonly storeId: StoreId;
+  readonly backend: RegionBackend;
+  readonly placement: PlacementDriver;
+  readonly writer: KeyWriter;
+}
+
+/** The three reads share the fields that are used here. */
+type Read = Command<"get">;
+type Response = Draft<ResponseOf<"get">>;
+
+const intervalMs = 1_000;
+/** A standalone store also runs a round on request, so its periodic ones only inform PD. */
+const standaloneIntervalMs = 10_000;
+/** After a long scan of locks, the next round waits this many times as long. */
+const scanPauseFactor = 10;
+const scanPauseMsMax = 60_000;
+
+export class StaleReads {
+  readonly #env: Env;
+  readonly #deps: StaleReadsDeps;
+  readonly #safe = new SafeTimestamps();
+  /** The state of the store that `#safe` was last updated with. */
+  #regions: readonly Region[] | null = null;
+  #ingested: number | null = null;
+  /** No version that a read at or above this needs has been collected from this store's data. */
+  #gcSafePoint: Timestamp = 0n;
+  /**
+   * The requests for the GC safe point that have started, and the latest that has succeeded. Data
+   * from a snapshot or from before a restart was collected up to an unknown point, so its replica
+   * serves stale reads only after a request that started later.
+   */
+  readonly #gcRequests = { started: 0, answered: 0 };
+  #round: Promise<Round> | null = null;
+
+  constructor(env: Env, deps: StaleReadsDeps) {
+    this.#env = env;
+    this.#deps = deps;
+    const { safeTsPeers: peers } = deps.backend;
+    peers.onResolved = (resolved) => {
+      this.#current.add(resolved, peers.readable(resolved.regionId)?.shown ?? -1);
+    };
+  }
+
+  /** Asks PD for the GC safe point. Garbage collection must get it from here. */
+  async gcSafePoint(): Promise<Timestamp> {
+    this.#followRegions();
+    this.#gcRequests.started += 1;
+    const request = this.#gcRequests.started;
+    const safePoint = await this.#deps.placement.safePoint();
+    this.#gcSafePoint = latest(this.#gcSafePoint, safePoint);
+    this.#gcRequests.answered = Math.max(this.#gcRequests.answered, request);
+    return safePoint;
+  }
+
+  /** Returns the reads of `onLeader` with stale reads added. `local` has no leader check. */
+  serve(onLeader: Commands, local: Commands): Commands {
+    const reads = (["get", "batchGet", "scan"] as const).map((name) => {
+      const handlers = { onLeader: onLeader[name] as Read, local: local[name] as Read };
+      const read: Read = (request, call) => {
+        if (request.context?.staleRead !== true) return handlers.onLeader(request, call);
+        return this.#read(handlers, request, call);
+      };
+      return [name, read];
+    });
+    return Object.fromEntries(reads);
+  }
+
+  /**
+   * Returns the least safe timestamp of the replicas that overlap the range. As in TiKV, a replica
+   * that has none yet is ignored, and 0 means that none has.
+   */
+  async storeSafeTs(range: KeyRange | null): Promise<Timestamp> {
+    const { backend } = this.#deps;
+    if (!backend.isReplicated) await this.#advance().catch(ignoreIoError);
+    const boundOf = (key: Uint8Array | undefined) => {
+      return key === undefined || key.length === 0 ? null : encodeRegionKey("memcomparable", key);
+    };
+    const start = boundOf(range?.startKey);
+    const end = boundOf(range?.endKey);
+    let least: Timestamp = 0n;
+    for (const { endKey, id, startKey } of backend.held.all) {
+      if (start !== null && endKey !== null && Buffer.compare(endKey, start) <= 0) continue;
+      if (end !== null && Buffer.compare(startKey, end) >= 0) break;
+      const safeTs = this.#safeTs(id);
+      if (safeTs !== 0n && (least === 0n || safeTs < least)) least = safeTs;
+    }
+    return least;
+  }
+
+  /** Advances the timestamps and reports them to PD until the signal is aborted. */
+  async run(signal: AbortSignal, resolveLocks: ResolveLocks | null): Promise<void> {
+    const { backend, placement, storeId } = this.#deps;
+    const { clock, log } = this.#env;
+    const abandoned = resolveLocks === null ? null : new AbandonedLocks(this.#env, resolveLocks);
+    let pausedUntilMs = 0;
+    const run = async (): Promise<void> => {
+      if (!backend.isEnabled("stale-read") || backend.hasFailed()) return;
+      if (clock.monotonic() < pausedUntilMs) return;
+      try {
+        const round = await this.#advance();
+        const pauseMs = Math.min(round.scanMs * scanPauseFactor, scanPauseMsMax);
+        pausedUntilMs = clock.monotonic() + pauseMs;
+        abandoned?.check(round, signal);
+        const least = backend.held.all.reduce((found, { id }) => {
+          const safeTs = this.#safeTs(id);
+          return safeTs < found ? safeTs : found;
+        }, round.timestamp);
+        if (least > 0n) await placement.reportSafeTs?.(storeId, least);
+      } catch (error) {
+        if (signal.aborted) return;
+        ignoreIoError(error);
+        log.debug("cannot advance the safe timestamps", { error: errorMessage(error) });
+      }
+    };
+    const everyMs = backend.isReplicated ? intervalMs : standaloneIntervalMs;
+    await runPeriodically(clock, { intervalMs: everyMs, delayMs: intervalMs, run }, signal);
+    await abandoned?.idle();
+  }
+
+  /** Runs a round, or joins the one in progress. */
+  #advance(): Promise<Round> {
+    const { backend, placement, writer } = this.#deps;
+    const advance = async (): Promise<Round> => {
+      if (backend.held.all.some(({ id }) => !this.#knowsGc(id))) await this.gcSafePoint();
+      return resolveTimestamps({ peers: backend.safeTsPeers, placement, writer });
+    };
+    this.#round ??= advance().finally(() => {
+      this.#round = null;
+    });
+    return this.#round;
+  }
+
+  async #read(
+    handlers: { readonly onLeader: Read; readonly local: Read },
+    request: RequestOf<"get">,
+    call: Call,
+  ): Promise<Response> {
+    const { context, version: readTs } = request;
+    const { held, safeTsPeers: peers } = this.#deps.backend;
+    const id = Number(context?.regionId);
+    const safeTs = this.#safeTs(id);
+    const place = { regionId: BigInt(id), peerId: context?.peer?.id ?? 0n, safeTs };
+    const message = `the replica of region ${id} is not ready for a stale read at ${readTs}`;
+    const notReady = { regionError: { message, dataIsNotReady: place } };
+    let response: Response;
+    if (context !== null && safeTs !== 0n && readTs <= safeTs) {
+      const replica = peers.readable(id);
+      const region = held.byId(id);
+      // Whatever is locked commits above the safe timestamp, so the read ignores locks.
+      const unlocked = { ...context, isolationLevel: IsolationLevel.rc };
+      response = await handlers.local({ ...request, context: unlocked }, call);
+      // Removal of the peer, or a snapshot, may have deleted rows during the read.
+      const isSameRange = held.byId(id)?.epoch.version === region?.epoch.version;
+      if (peers.readable(id) !== replica || !isSameRange || !this.#knowsGc(id)) return notReady;
+    } else {
+      response = await handlers.onLeader(request, call);
+      if (response.regionError?.notLeader != null) return notReady;
+      if (response.regionError != null) return response;
+      if (!this.#knowsGc(id)) await this.gcSafePoint();
+    }
+    // This is checked last, because garbage collection may have started during the read.
+    if (response.regionError != null || readTs >= this.#gcSafePoint) return response;
+    const error = { abort: `${collectedMessage}: ${readTs} is before ${this.#gcSafePoint}` };
+    // Clients look for the error of a batch get or scan in either place.
+    return Object.assign({ error }, { pairs: [{ error }] });
+  }
+
+  /** Returns 0 if the replica cannot serve stale reads. */
+  #safeTs(id: RegionId): Timestamp {
+    const replica = this.#deps.backend.safeTsPeers.readable(id);
+    return replica === null || !this.#knowsGc(id) ? 0n : this.#current.of(id, replica.shown);
+  }
+
+  #knowsGc(id: RegionId): boolean {
+    return this.#current.dataMark(id) < this.#gcRequests.answered;
+  }
+
+  get #current(): SafeTimestamps {
+    this.#followRegions();
+    return this.#safe;
+  }
+
+  #followRegions(): void {
+    const { backend } = this.#deps;
+    if (backend.held.all === this.#regions) return;
+    const ingested = backend.ingested === undefined ? 0 : backend.ingested();
+    const mayBeRestored = ingested === null || ingested !== this.#ingested;
+    this.#regions = backend.held.all;
+    this.#ingested = ingested;
+    this.#safe.setRegions(this.#regions, this.#gcRequests.started, mayBeRestored);
+  }
+}
+
+/** The next round makes up for one that failed. */
+function ignoreIoError(error: unknown): void {
+  if (!(error instanceof IoError)) throw error;
+}
