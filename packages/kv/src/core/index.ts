@@ -190,6 +190,7 @@ export {
 } from "./safe-timestamps.ts";
 export {
   composeTimestamp,
+  earliest,
   encodeTimestamp,
   latest,
   logicalCount,

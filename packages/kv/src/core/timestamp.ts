@@ -43,6 +43,11 @@ export function latest(first: Timestamp, ...others: readonly Timestamp[]): Times
   return found;
 }
 
+export function earliest(first: Timestamp, second: Timestamp): Timestamp {
+  if (second < first) return second;
+  return first;
+}
+
 /** Encodes as eight big-endian bytes, which sort like the timestamps. */
 export function encodeTimestamp(timestamp: Timestamp): Buffer {
   const bytes = Buffer.allocUnsafe(timestampBytes);

@@ -2,7 +2,7 @@
 // it is kept only in memory.
 
 import type { Clock } from "@sampan/env";
-import type { StoreId, Timestamp } from "../core/index.ts";
+import { earliest, type StoreId, type Timestamp } from "../core/index.ts";
 import type { Stores } from "./stores.ts";
 
 /** A store that has not reported for this long does not hold the cluster's minimum back. */
@@ -35,7 +35,7 @@ export class MinResolvedTs {
     const present = [...this.#reports].filter(([id]) => !this.#stores.hasLeft(BigInt(id)));
     const current = present.filter(([, { atMs }]) => atMs >= sinceMs).map(([, r]) => r.safeTs);
     return {
-      min_resolved_ts: current.reduce((a, b) => (a < b ? a : b), current[0] ?? 0n),
+      min_resolved_ts: current.reduce(earliest, current[0] ?? 0n),
       is_real_time: true,
       stores_min_resolved_ts: Object.fromEntries(present.map(([id, r]) => [id, r.safeTs])),
     };

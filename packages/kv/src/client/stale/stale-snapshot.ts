@@ -1,7 +1,7 @@
 // A read-only snapshot of the recent past, which the nearest replicas serve without their leaders.
 
 import { type Env, IoError } from "@sampan/env";
-import { physicalMs, type Timestamp, timestampMax } from "../../core/index.ts";
+import { earliest, physicalMs, type Timestamp, timestampMax } from "../../core/index.ts";
 import type { KeySpace } from "../key-space.ts";
 import { type Bytes, bytesOf, type KeyRange, keyAfter, rangeOf } from "../keys.ts";
 import type { Entry } from "../raw/raw-client.ts";
@@ -109,7 +109,7 @@ export class StaleSnapshots {
       const found = await Promise.all(ids.map((id) => stores.safeTs(id)));
       retries.signal?.throwIfAborted();
       const known = found.filter((safeTs) => safeTs !== null);
-      if (known.length === ids.length) return known.reduce(earlier, known[0] ?? 0n);
+      if (known.length === ids.length) return known.reduce(earliest, known[0] ?? 0n);
       // Other stores are the nearest now. One that fails a second time ends the search.
       this.#nearest = null;
       for (const id of ids.filter((_, at) => found[at] === null)) {
@@ -140,10 +140,6 @@ export class StaleSnapshots {
     this.#nearest = { stores, untilMs: clock.monotonic() + nearestCacheMs };
     return stores;
   }
-}
-
-function earlier(a: Timestamp, b: Timestamp): Timestamp {
-  return a < b ? a : b;
 }
 
 function checkOptions({ maxStalenessMs, timestamp }: StaleOptions): void {

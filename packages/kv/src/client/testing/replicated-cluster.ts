@@ -19,6 +19,8 @@ import {
   type WaitRequest,
 } from "../../store/store.ts";
 import { type ClientOptions, type KvClient, openClient } from "../client.ts";
+import { createLockCleaner } from "../stale/lock-cleaner.ts";
+import type { Transport } from "../transport.ts";
 import { createHandlerTransport } from "./handler-transport.ts";
 
 const storeIds = [1, 2, 3];
@@ -95,18 +97,27 @@ export class ReplicatedCluster {
 
   /** Registers the store's address with PD. */
   async announce({ id }: ReplicatedStore, address = addressOf(id)): Promise<void> {
-    await this.#pd?.register({ id, address, statusAddress: "", labels: {} });
+    await this.#pd?.register({ id, address, statusAddress: "", labels: { host: `${id}` } });
   }
 
-  connect(options: Partial<ClientOptions> = {}): Promise<KvClient> {
+  get pd(): LocalPlacementDriver | null {
+    return this.#pd;
+  }
+
+  connect(options: Partial<ClientOptions> = {}, transport = this.transport()): Promise<KvClient> {
+    return openClient(this.world.env, { transport }, { ...options, endpoints: [pdAddress] });
+  }
+
+  /** Connections to an address fail while `reaches` returns false for it. */
+  transport(reaches: (address: string) => boolean = () => true): Transport {
     const pd = this.#pd;
-    const transport = createHandlerTransport((address) => {
+    return createHandlerTransport((address) => {
+      if (!reaches(address)) return null;
       if (address === pdAddress && pd !== null) return this.#pdRoutes;
       if (address === silentAddress) return silentRoutes;
       const store = this.stores.find(({ id }) => addressOf(id) === address);
       return store?.running?.routes ?? null;
     });
-    return openClient(this.world.env, { transport }, { ...options, endpoints: [pdAddress] });
   }
 
   /** Returns the store that PD reports as the first region's leader, or null if it is down. */
@@ -152,7 +163,9 @@ export class ReplicatedCluster {
     const opened = await createStore(life.env, parts, { apiVersion: this.#apiVersion });
     placement.attach(store.id, opened);
     const all = [...routes(Tikv, opened.tikv), ...routes(Health, opened.health)];
-    const ended = opened.run(new AbortController().signal);
+    const options = { endpoints: [pdAddress], apiVersion: "v1" } as const;
+    const resolveLocks = createLockCleaner(life.env, this.transport(), options);
+    const ended = opened.run(new AbortController().signal, resolveLocks);
     store.running = { store: opened, routes: all, ended };
   }
 }

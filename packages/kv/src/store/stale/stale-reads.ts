@@ -6,6 +6,7 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import {
   collectedMessage,
+  earliest,
   encodeRegionKey,
   latest,
   type Region,
@@ -79,7 +80,7 @@ export class StaleReads {
     return safePoint;
   }
 
-  /** Returns the reads of `onLeader` with stale reads added. `local` has no leader check. */
+  /** Returns the commands of `onLeader` that stale reads change. `local` has no leader check. */
   serve(onLeader: Commands, local: Commands): Commands {
     const reads = (["get", "batchGet", "scan"] as const).map((name) => {
       const handlers = { onLeader: onLeader[name] as Read, local: local[name] as Read };
@@ -89,7 +90,11 @@ export class StaleReads {
       };
       return [name, read];
     });
-    return Object.fromEntries(reads);
+    const gc: Command<"gc"> = (request, call) => {
+      this.#gcSafePoint = latest(this.#gcSafePoint, request.safePoint);
+      return (onLeader.gc as Command<"gc">)(request, call);
+    };
+    return { ...Object.fromEntries(reads), gc };
   }
 
   /**
@@ -128,10 +133,8 @@ export class StaleReads {
         const pauseMs = Math.min(round.scanMs * scanPauseFactor, scanPauseMsMax);
         pausedUntilMs = clock.monotonic() + pauseMs;
         abandoned?.check(round, signal);
-        const least = backend.held.all.reduce((found, { id }) => {
-          const safeTs = this.#safeTs(id);
-          return safeTs < found ? safeTs : found;
-        }, round.timestamp);
+        let least = round.timestamp;
+        for (const { id } of backend.held.all) least = earliest(least, this.#safeTs(id));
         if (least > 0n) await placement.reportSafeTs?.(storeId, least);
       } catch (error) {
         if (signal.aborted) return;
