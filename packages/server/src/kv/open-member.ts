@@ -41,7 +41,7 @@ export async function openMember(
     identity,
     answers: memberRoutes(() => member, { isNew }),
     ask: async (question: Parameters<typeof callMemberApi>[1]) => {
-      return await callMemberApi(member, question, connect);
+      return await callMemberApi(member, question, connect, env.clock);
     },
   };
   const { address: pd, url } = await listenForPlacement(env, port, closers);

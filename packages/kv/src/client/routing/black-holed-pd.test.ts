@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { callMemberApi } from "../../pd/members/index.ts";
 import { openClient } from "../client.ts";
 import { openPdClient } from "../pd-client.ts";
 import { type PdCluster, withPdCluster } from "../testing/pd-cluster.ts";
@@ -93,4 +94,27 @@ test("a silent first endpoint does not delay a new client by a timeout", () =>
     link.close();
     assert.equal(address, cluster.addressOf(cluster.leader?.name ?? ""));
     assert.ok(clock.monotonic() - startMs < delayMsMax);
+  }));
+
+test("a member stops forwarding an HTTP request to a leader that it cannot connect to", () =>
+  withPdCluster(1, async (cluster) => {
+    const { clock } = cluster.world.env;
+    await cluster.start(names);
+    await clock.sleep(5_000);
+    const old = cluster.leader;
+    const follower = cluster.members.find((each) => each !== old)?.member ?? null;
+    cluster.cutOff = old?.name ?? null;
+    const connect = (url: string) => {
+      return {
+        ...blackHoled(cluster).connect(url.replace("http://", "")),
+        isConnecting: () => true,
+      };
+    };
+    const request = { method: "GET", path: "/pd/api/v1/leader" };
+    const response = await Promise.race([
+      callMemberApi(follower, request, connect, clock),
+      clock.sleep(10_000),
+    ]);
+    assert.equal(response?.status, 503);
+    assert.match(response.body, /no longer the leader/);
   }));

@@ -1,6 +1,7 @@
 // PD's HTTP API on any member. The leader handles requests; the other members forward to it.
 
-import { errorCode, errorMessage } from "@sampan/env";
+import { type Clock, errorCode, errorMessage } from "@sampan/env";
+import { runPeriodically } from "@sampan/env/async";
 import { Driver } from "../../proto/driverpb.ts";
 import type { RpcConnection } from "../../rpc/client.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
@@ -12,11 +13,17 @@ import {
 } from "../http-api.ts";
 import type { PdMember } from "./pd-member.ts";
 
-/** Handles or forwards a request. `member` is null while the member is starting. */
+const leaderCheckMs = 250;
+
+/**
+ * Handles or forwards a request. `member` is null while the member is starting. With a `clock`, it
+ * stops waiting for a connection to a leader that has been replaced.
+ */
 export async function callMemberApi(
   member: PdMember | null,
   question: HttpApiRequest,
   connect: (url: string) => RpcConnection,
+  clock?: Clock,
 ): Promise<HttpApiResponse> {
   if (member?.isLeading) {
     return await handleMemberApi(member, question).catch((error: unknown) => {
@@ -27,12 +34,22 @@ export async function callMemberApi(
   const leader = member?.leader ?? null;
   if (leader === null) return errorResponse(503, "the placement driver has no leader");
   const connection = connect(leader.url);
+  const ender = new AbortController();
+  const { signal } = ender;
+  const run = (): undefined => {
+    if (connection.isConnecting?.() && member?.leader?.name !== leader.name) ender.abort();
+  };
+  if (clock !== undefined) void runPeriodically(clock, { intervalMs: leaderCheckMs, run }, signal);
   try {
-    const { body, status } = await connection.client(Driver).Page(question);
+    const { body, status } = await connection.client(Driver).Page(question, { signal });
     return { status, body: Buffer.from(body).toString() };
   } catch (error) {
-    return errorResponse(503, `cannot reach the leader ${leader.name}: ${errorMessage(error)}`);
+    const cause = signal.aborted
+      ? "it is no longer the leader; retry the request"
+      : errorMessage(error);
+    return errorResponse(503, `cannot reach the leader ${leader.name}: ${cause}`);
   } finally {
+    ender.abort();
     connection.close();
   }
 }
