@@ -36,6 +36,7 @@ import { type PdMembers, standaloneMembers } from "./pd-members.ts";
 import { readNumber, timeBoundKey, writeNumber } from "./records.ts";
 import { regionHandlers } from "./region-handlers.ts";
 import { openRegions } from "./regions.ts";
+import { handleResetTimestamp } from "./reset-timestamp.ts";
 import { openRules } from "./rules/rules.ts";
 import { openSafePoints } from "./safe-points.ts";
 import { Scheduler, type SchedulerOptions, type StoreCommands } from "./scheduler.ts";
@@ -222,7 +223,9 @@ export async function createPlacementDriver(
       Health: { Check: () => ({ status: ServingStatus.serving }) },
     },
     page: async (question) =>
-      (await handleKeyspaceApi({ keyspaces, nowMs }, question)) ?? handleHttpApi(pages, question),
+      (await handleKeyspaceApi({ keyspaces, nowMs }, question)) ??
+      (await handleResetTimestamp(oracle, question)) ??
+      handleHttpApi(pages, question),
     close: () => oracle.close(),
   };
 }

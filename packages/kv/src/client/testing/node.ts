@@ -3,7 +3,7 @@
 import type { Env } from "@sampan/env";
 import type { ApiVersion } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { createPlacementDriver } from "../../pd/pd.ts";
+import { createPlacementDriver, type HttpApiRequest, type HttpApiResponse } from "../../pd/pd.ts";
 import { KV } from "../../proto/etcdserverpb.ts";
 import { Health } from "../../proto/health.ts";
 import { Keyspace } from "../../proto/keyspacepb.ts";
@@ -15,6 +15,8 @@ import { createStore } from "../../store/store.ts";
 export interface TestNode {
   readonly pd: readonly Route[];
   readonly store: readonly Route[];
+  /** Handles a request to PD's HTTP API. */
+  page(request: HttpApiRequest): Promise<HttpApiResponse>;
   /** Advertises both addresses to clients. */
   listenAt(pdAddress: string, storeAddress: string): Promise<void>;
   close(): Promise<void>;
@@ -37,6 +39,7 @@ export async function openNode(
       ...routes(KV, handlers.KV),
     ],
     store: [...routes(Tikv, store.tikv), ...routes(Health, store.health)],
+    page: (request) => placement.page(request),
     listenAt: async (pdAddress, address) => {
       clientUrls.push(`http://${pdAddress}`);
       await placement.register({ id: store.id, address, statusAddress: "", labels: {} });

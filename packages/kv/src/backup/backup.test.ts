@@ -1,0 +1,341 @@
+// Backups of in-memory clusters, restored into others.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createBackup, openBackup } from "@sampan/backup";
+import { createMemoryDestination, createMemorySource } from "@sampan/backup/testing";
+import type { Env } from "@sampan/env";
+import { createNodeEnv } from "@sampan/env/node";
+import { type KvClient, openClient } from "../client/client.ts";
+import { Backoffer } from "../client/routing/backoffer.ts";
+import { createHandlerTransport } from "../client/testing/handler-transport.ts";
+import { openNode } from "../client/testing/node.ts";
+import { createPassingClock } from "../client/testing/passing-clock.ts";
+import { type ApiVersion, composeTimestamp, physicalMs } from "../core/index.ts";
+import { createMemoryEngine } from "../engine/memory.ts";
+import { Op } from "../proto/kvrpcpb.ts";
+import { openClusterAccess } from "./cluster-access.ts";
+import { readRawRows, writeRawRows } from "./raw-rows.ts";
+import { type RestoreOptions, restoreCluster } from "./restore.ts";
+import { createClusterSource, type SourceOptions } from "./source.ts";
+import { readTransactionalRows, writeTransactionalRows } from "./transactional-rows.ts";
+
+const { signal } = new AbortController();
+type Destination = ReturnType<typeof createMemoryDestination>;
+type TestCluster = Awaited<ReturnType<typeof startCluster>>;
+
+async function startCluster(env: Env, apiVersion: ApiVersion, closers: (() => Promise<void>)[]) {
+  const node = await openNode(env, { engine: createMemoryEngine(env, {}) }, { apiVersion });
+  await node.listenAt("pd.test:1", "store.test:1");
+  const transport = createHandlerTransport((at) => (at === "pd.test:1" ? node.pd : node.store));
+  const endpoints = ["pd.test:1"];
+  const access = await openClusterAccess(env, { transport }, { endpoints });
+  closers.push(node.close, access.close);
+  async function post(path: string, body: object): Promise<void> {
+    const response = await node.page({ method: "POST", path, body: JSON.stringify(body) });
+    assert.equal(response.status, 200, response.body);
+  }
+  const admin = {
+    createKeyspace: ({ name }: { readonly name: string }) => post("/pd/api/v2/keyspaces", { name }),
+    advanceTimestamps: (tso: bigint) =>
+      post("/pd/api/v1/admin/reset-ts", { tso: `${tso}`, "force-use-larger": true }),
+  };
+  return {
+    access,
+    admin,
+    async connect(keyspace?: string): Promise<KvClient> {
+      const options = { endpoints, ...(keyspace !== undefined && { keyspace }) };
+      const client = await openClient(env, { transport }, options);
+      closers.push(() => client.close());
+      return client;
+    },
+    async backUp(options: Partial<SourceOptions> = {}, destination = createMemoryDestination()) {
+      const source = createClusterSource(env, access, { version: "test", ...options });
+      const { backup } = await createBackup(
+        env,
+        { source, destination },
+        { chunkBytes: 1 << 12 },
+        signal,
+      );
+      return { destination, backup };
+    },
+    async restore(destination: Destination, options: RestoreOptions = {}) {
+      const reader = await openBackup(env, destination, {}, signal);
+      return await restoreCluster(env, { reader, access, admin }, options, signal).finally(() =>
+        reader.close(),
+      );
+    },
+    /** Moves the safe point as far as PD allows. */
+    async collect(): Promise<bigint> {
+      const target = await access.txn.timestamps.next();
+      const { newTxnSafePoint } = await access.placement.ask(
+        new Backoffer(env, { forMs: 1_000 }),
+        ({ pd, header }) => pd.AdvanceTxnSafePoint({ header, target }),
+      );
+      return newTxnSafePoint;
+    },
+  };
+}
+
+interface World {
+  readonly env: Env;
+  start(apiVersion?: ApiVersion): Promise<TestCluster>;
+  pass(ms: number): Promise<void>;
+}
+
+/** Backups compress on other threads, which the simulated clock would not wait for. */
+function scenario(name: string, body: (world: World) => Promise<void>): void {
+  test(name, async () => {
+    const real = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
+    const clock = createPassingClock(real.clock);
+    const env = { ...real, clock };
+    const closers: (() => Promise<void>)[] = [];
+    try {
+      const start = (apiVersion: ApiVersion = "v1") => startCluster(env, apiVersion, closers);
+      await body({ env, start, pass: clock.pass });
+    } finally {
+      for (const close of closers.reverse()) await close();
+    }
+  });
+}
+
+async function put(client: KvClient, pairs: Readonly<Record<string, string>>): Promise<void> {
+  const transaction = await client.begin();
+  for (const [key, value] of Object.entries(pairs)) transaction.put(key, value);
+  await transaction.commit();
+}
+
+async function dump(client: KvClient): Promise<Record<string, string>> {
+  const pairs: Record<string, string> = {};
+  for await (const { key, value } of (await client.begin()).scan({})) pairs[`${key}`] = `${value}`;
+  return pairs;
+}
+
+function numbered(count: number): Record<string, string> {
+  return Object.fromEntries(Array.from({ length: count }, (_, n) => [`k${10_000 + n}`, `${n}`]));
+}
+
+scenario(
+  "a backup has the keys of its timestamp, and holds the safe point until it ends",
+  async ({ start }) => {
+    const source = await start();
+    const client = await source.connect();
+    const pairs = numbered(1_000);
+    await put(client, pairs);
+    await client.regions("transactional").split(["k10500"]);
+    const destination = createMemoryDestination();
+    let heldAt = 0n;
+    destination.beforeChange = async (_, path) => {
+      if (heldAt !== 0n || !path.startsWith("sampan-backup")) return;
+      await put(client, { k10000: "later", k10999: "later", new: "later" });
+      heldAt = await source.collect();
+    };
+    const { backup } = await source.backUp({}, destination);
+    assert.equal(`${heldAt}`, backup.origin.timestamp);
+    assert.ok((await source.collect()) > heldAt);
+
+    const target = await start();
+    await target.restore(destination, { regionBytes: 2_000 });
+    const restored = await target.connect();
+    assert.deepEqual(await dump(restored), pairs);
+    assert.equal((await restored.regions("transactional").list()).length, 5);
+    assert.equal((await restored.status()).unfinishedRestore, null);
+  },
+);
+
+scenario(
+  "a backup fails if the safe point passes it after its hold has expired",
+  async ({ env, start }) => {
+    const source = await start();
+    await put(await source.connect(), { a: "1" });
+    const destination = createMemoryDestination();
+    destination.beforeChange = async (_, path) => {
+      if (!path.startsWith("sampan-backup")) return;
+      await source.access.placement.ask(
+        new Backoffer(env, { forMs: 1_000 }),
+        async ({ pd, header }) => {
+          const state = await pd.GetGCState({ header });
+          const barrierId = state.gcState?.gcBarriers[0]?.barrierId ?? "";
+          return await pd.DeleteGCBarrier({ header, barrierId });
+        },
+      );
+      await source.collect();
+    };
+    await assert.rejects(source.backUp({}, destination), /garbage collection has passed/);
+  },
+);
+
+scenario(
+  "a backup resolves the locks of a client that died during its commit",
+  async ({ env, start }) => {
+    const source = await start();
+    const client = await source.connect();
+    await put(client, { a: "old", b: "old", c: "old" });
+    const { commands, timestamps } = source.access.txn;
+    const backoffer = new Backoffer(env, { forMs: 10_000 });
+    async function prewrite(...names: string[]) {
+      const keys = names.map((name) => Buffer.from(name));
+      const primaryLock = keys[0] ?? assert.fail();
+      const mutations = keys.map((key) => ({ op: Op.put, key, value: Buffer.from("new") }));
+      const value = { mutations, primaryLock, startVersion: await timestamps.next(), lockTtl: 1n };
+      await commands.send(primaryLock, { type: "prewrite", value }, backoffer);
+      return value;
+    }
+    const { primaryLock, startVersion } = await prewrite("a", "b");
+    const value = { keys: [primaryLock], startVersion, commitVersion: await timestamps.next() };
+    await commands.send(primaryLock, { type: "commit", value }, backoffer);
+    await prewrite("c");
+
+    const target = await start();
+    await target.restore((await source.backUp()).destination);
+    assert.deepEqual(await dump(await target.connect()), { a: "new", b: "new", c: "old" });
+  },
+);
+
+scenario(
+  "keys and values that exceed the client's own limits are restored",
+  async ({ env, start }) => {
+    const source = await start();
+    const key = Buffer.alloc(8_000, 0xff);
+    const row = {
+      kind: "transactional",
+      key,
+      value: Buffer.alloc(7 << 20, 1),
+      expiresAtS: 0n,
+    } as const;
+    await writeTransactionalRows(env, source.access, [row], signal);
+    const target = await start();
+    await target.restore((await source.backUp()).destination);
+    const now = await target.access.txn.timestamps.next();
+    const [found] =
+      (await readTransactionalRows(env, target.access, now, signal).next()).value ?? [];
+    assert.ok(found !== undefined && key.equals(found.key) && row.value.equals(found.value));
+  },
+);
+
+scenario(
+  "all keyspaces are restored by name, and raw keys keep their expiry time",
+  async ({ start, pass }) => {
+    const source = await start("v2");
+    await source.admin.createKeyspace({ name: "orders" });
+    await source.admin.createKeyspace({ name: "users" });
+    for (const name of ["DEFAULT", "orders", "users"]) {
+      const client = await source.connect(name);
+      await put(client, { k: name });
+      await client.raw.put("forever", name);
+      await client.raw.put("hour", name, { ttlSeconds: 3_600 });
+      await client.raw.put("minutes", name, { ttlSeconds: 300 });
+    }
+    const { destination } = await source.backUp();
+    await pass(600_000);
+
+    const target = await start("v2");
+    // This gives the keyspaces other IDs than in the source.
+    await target.admin.createKeyspace({ name: "users" });
+    const result = await target.restore(destination, { regionBytes: 40 });
+    assert.deepEqual([result.keys, result.expiredKeys], [{ transactional: 3, raw: 9 }, 3]);
+    for (const name of ["DEFAULT", "orders", "users"]) {
+      const client = await target.connect(name);
+      assert.deepEqual(await dump(client), { k: name });
+      assert.equal(`${await client.raw.get("forever")}`, name);
+      assert.equal(await client.raw.getTtl("forever"), 0);
+      const ttl = (await client.raw.getTtl("hour")) ?? 0;
+      assert.ok(ttl > 2_000 && ttl <= 3_002, `a TTL of ${ttl}`);
+      assert.equal(await client.raw.get("minutes"), null);
+    }
+  },
+);
+
+scenario("raw keys of API V1 are restored to their column families", async ({ start }) => {
+  const source = await start();
+  const rowOf = (kind: "default" | "write") => {
+    return { kind, key: Buffer.from("k"), value: Buffer.from(kind), expiresAtS: 0n };
+  };
+  for (const family of ["default", "write"] as const) {
+    await writeRawRows(source.access, { family, rows: [rowOf(family)] }, signal);
+  }
+  await assert.rejects(source.backUp(), /specify --txn or --raw/);
+  const target = await start();
+  await target.restore((await source.backUp({ mode: "raw" })).destination);
+  for (const family of ["default", "write"] as const) {
+    const { value: rows } = await readRawRows(target.access, family, signal).next();
+    assert.deepEqual(rows, [rowOf(family)]);
+  }
+});
+
+scenario(
+  "the target's timestamps are moved past a backup from a cluster that is ahead",
+  async ({ start }) => {
+    const source = await start();
+    const client = await source.connect();
+    const nextYearMs = physicalMs(await client.timestamp()) + 365 * 86_400_000;
+    await source.admin.advanceTimestamps(composeTimestamp(nextYearMs, 0));
+    await put(client, { a: "1" });
+    const { destination, backup } = await source.backUp();
+    assert.ok(backup.origin.timeMs > nextYearMs);
+    const target = await start();
+    await target.restore(destination);
+    const restored = await target.connect();
+    assert.ok((await restored.timestamp()) > BigInt(backup.origin.timestamp));
+    assert.deepEqual(await dump(restored), { a: "1" });
+  },
+);
+
+scenario(
+  "an interrupted restore is visible, blocks other work on the cluster, and resumes",
+  async ({ start }) => {
+    const source = await start();
+    const pairs = numbered(5_000);
+    await put(await source.connect(), pairs);
+    const { destination, backup } = await source.backUp();
+    const target = await start();
+    const interrupting = target.restore(destination, {
+      onProgress: ({ phase }) => assert.notEqual(phase, "writing"),
+    });
+    await assert.rejects(interrupting, { code: "ERR_ASSERTION" });
+
+    const client = await target.connect();
+    assert.equal((await client.status()).unfinishedRestore, backup.id);
+    await assert.rejects(target.backUp(), /restore of backup .* is unfinished/);
+    const other = await (await start()).backUp();
+    await assert.rejects(target.restore(other.destination), /holds a part of backup/);
+    assert.equal((await target.restore(destination)).resumedKeys, 4_096);
+    assert.deepEqual(await dump(client), pairs);
+    assert.equal((await client.status()).unfinishedRestore, null);
+    await assert.rejects(target.restore(destination), /it is not empty/);
+  },
+);
+
+scenario(
+  "a restore that cannot succeed is refused before it changes the target",
+  async ({ env, start }) => {
+    const source = await start("v1ttl");
+    await (await source.connect()).raw.put("k", "v", { ttlSeconds: 3_600 });
+    const { destination } = await source.backUp();
+    const plain = await start();
+    await assert.rejects(plain.restore(destination), /--api-version v1ttl/);
+    await assert.rejects((await start("v2")).restore(destination), /--api-version v1ttl/);
+    await assert.rejects(source.restore(destination), /it is not empty/);
+
+    const transactional = await start();
+    await put(await transactional.connect(), numbered(1_000));
+    const damaged = (await transactional.backUp()).destination;
+    await assert.rejects((await start("v1ttl")).restore(damaged), /--api-version v1$/);
+    const lastChunk = [...damaged.files.keys()].findLast((path) => path.includes("records"));
+    damaged.files.get(lastChunk ?? "")?.fill(0, 20, 30);
+    await assert.rejects(plain.restore(damaged), { code: "corrupt" });
+
+    const ofRegistry = createMemoryDestination();
+    await createBackup(
+      env,
+      { source: createMemorySource({}), destination: ofRegistry },
+      {},
+      signal,
+    );
+    await assert.rejects(plain.restore(ofRegistry), /is of a registry.*sampan backup restore/);
+
+    const client = await plain.connect();
+    assert.deepEqual(await dump(client), {});
+    assert.equal((await client.status()).unfinishedRestore, null);
+  },
+);
