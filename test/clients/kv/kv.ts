@@ -6,6 +6,7 @@ import { ownProgram } from "../built-programs.ts";
 import type { Bench, BuiltNeed, Check, Client, Need } from "../client.ts";
 import { run } from "../command.ts";
 import { rootFolder } from "../registry/registry-under-test.ts";
+import { prepareBackup } from "./backup.ts";
 import { prepareOperator } from "./operator.ts";
 import { killPeriodically, startCluster, startStore, whileLeadersChange } from "./store.ts";
 import { runYcsb, ycsbKinds, ycsbNeed, ycsbWorkloads } from "./ycsb.ts";
@@ -32,6 +33,14 @@ export const kvClients: readonly Client[] = [
     needsRoot: false,
     onlyWay: "http",
     prepare: prepareOperator,
+  },
+  {
+    name: "kv-backup",
+    group: "kv",
+    needs: [],
+    needsRoot: false,
+    onlyWay: "http",
+    prepare: prepareBackup,
   },
   {
     name: "kv-ycsb",
