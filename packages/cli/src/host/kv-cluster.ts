@@ -19,10 +19,12 @@ import { addStores, readVoters, storeIds } from "../kv/stores.ts";
 import { printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { clusterDataPath } from "./data-path.ts";
+import { type TrialSites, trialSites } from "./kv-cluster-sites.ts";
 
 interface UpOptions {
-  readonly nodes: string;
-  readonly drivers: string;
+  readonly nodes?: string;
+  readonly drivers?: string;
+  readonly sites?: string;
   readonly data?: string;
   readonly pdListen: string;
   readonly storePort: string;
@@ -32,8 +34,6 @@ interface UpOptions {
 const restartDelayMs = 10_000;
 const readyMsMax = 30_000;
 const nodesMax = 9;
-/** PD's default number of replicas. */
-const replicas = 3;
 const pollMs = 200;
 
 export function addCluster(kv: Command, terminal: Terminal): void {
@@ -53,8 +53,9 @@ export function addCluster(kv: Command, terminal: Terminal): void {
         "processes, until Ctrl-C. A process that exits is restarted after ten seconds, so you " +
         "can kill one to test failover.",
     )
-    .option("--nodes <N>", "number of stores", "3")
-    .option("--drivers <N>", "number of PD members", "3")
+    .option("--nodes <N>", "number of stores [default: 3, or as --sites needs]")
+    .option("--drivers <N>", "number of PD members [default: 3, or 1 per site]")
+    .option("--sites <NAME,…|N>", "spread five voters over three or more sites")
     .option("--data <DIR>", "data directory [default: data-kv-cluster in a clone]")
     .option(
       "--pd-listen <HOST:PORT>",
@@ -66,16 +67,20 @@ export function addCluster(kv: Command, terminal: Terminal): void {
       "port of the first store; the others use the next ports",
       "20160",
     )
-    .addHelpText("after", "\nExamples:\n  sampan kv cluster up\n  sampan kv cluster up --nodes 5")
+    .addHelpText(
+      "after",
+      "\nExamples:\n  sampan kv cluster up\n  sampan kv cluster up --nodes 5\n  sampan kv cluster up --sites paris,oslo,rome",
+    )
     .action((options: UpOptions) => runCluster(terminal, options));
   addStores(cluster, terminal);
 }
 
 async function runCluster(terminal: Terminal, options: UpOptions): Promise<void> {
   const { path: directory } = clusterDataPath(options.data ?? null, terminal.environment);
-  const drivers = pdProcesses(terminal, directory, options);
+  const sites = trialSites(options.sites);
+  const drivers = pdProcesses(terminal, directory, options, sites);
   const pd = drivers.map(({ address }) => address).join(",");
-  const stores = storeProcesses(terminal, directory, { ...options, pd });
+  const stores = storeProcesses(terminal, directory, { ...options, pd }, sites);
   await mkdir(directory, { recursive: true });
   await expectAllStores(directory, stores.length);
   const signal = terminal.stopSignal();
@@ -90,7 +95,7 @@ async function runCluster(terminal: Terminal, options: UpOptions): Promise<void>
     if (failures.length === stores.length) throw failures[0];
     for (const error of failures) terminal.err(`${errorMessage(error)}\n`);
     await nameStores(terminal, pd, stores);
-    const copies = Math.min(replicas, stores.length - failures.length);
+    const copies = Math.min(sites.replicas, stores.length - failures.length);
     await untilReplicated(terminal, { pd, copies }, signal);
     if (!signal.aborted) terminal.out(welcome(parts, { pdListen: options.pdListen, directory }));
     const running = parts.map((part) => part.supervise(signal));
@@ -107,7 +112,7 @@ async function expectAllStores(directory: string, count: number): Promise<void> 
   if (most <= count) return;
   const way =
     `pass --nodes ${most}, or delete the directories of stores that were removed from the ` +
-    "cluster";
+    "cluster; if it was started with --sites, pass that again";
   throw new CommandFailure(`${directory} contains data for ${most} stores; ${way}`, 2);
 }
 
@@ -115,9 +120,10 @@ function pdProcesses(
   terminal: Terminal,
   directory: string,
   { drivers, pdListen }: UpOptions,
+  sites: TrialSites,
 ): readonly ClusterProcess[] {
   const first = expectParsed(pdListen, parseAddress(pdListen), "HOST:PORT for --pd-listen");
-  const addresses = countUp({ option: "--drivers", count: drivers }, first);
+  const addresses = countUp({ option: "--drivers", count: drivers ?? `${sites.drivers}` }, first);
   const names = addresses.map((_, at) => `pd-${at + 1}`);
   const all = names.map((name, at) => `${name}=${addresses[at]}`).join(",");
   return addresses.map((address, at) => {
@@ -127,7 +133,8 @@ function pdProcesses(
       name: `driver ${name}`,
       folder: name,
       address,
-      words,
+      site: sites.names[at % sites.names.length],
+      words: sites.names.length === 0 ? words : [...words, "--replicas", `${sites.replicas}`],
     });
   });
 }
@@ -136,18 +143,31 @@ function storeProcesses(
   terminal: Terminal,
   directory: string,
   { nodes, pd, storePort }: UpOptions & { readonly pd: string },
+  sites: TrialSites,
 ): readonly ClusterProcess[] {
   const first = { host: "127.0.0.1", port: Number(storePort) };
-  return countUp({ option: "--nodes", count: nodes }, first).map((address, at) => {
-    const words = ["serve", "kv", "--pd", pd, "--store-listen", address, "--status-listen", "off"];
-    const name = `store at ${address}`;
-    return new ClusterProcess(terminal, directory, {
-      name,
-      folder: `store-${at + 1}`,
-      address,
-      words,
-    });
-  });
+  return countUp({ option: "--nodes", count: nodes ?? `${sites.nodes}` }, first).map(
+    (address, at) => {
+      const words = [
+        "serve",
+        "kv",
+        "--pd",
+        pd,
+        "--store-listen",
+        address,
+        "--status-listen",
+        "off",
+      ];
+      const name = `store at ${address}`;
+      return new ClusterProcess(terminal, directory, {
+        name,
+        folder: `store-${at + 1}`,
+        address,
+        site: sites.names[at % sites.names.length],
+        words,
+      });
+    },
+  );
 }
 
 /** Returns `count` addresses with consecutive ports. */
@@ -204,10 +224,15 @@ function welcome(
 ): string {
   const lines: string[] = [];
   const running = parts.filter((part) => part.isRunning);
-  const rows = running.map((part) => [part.name, part.address, `${part.pid}`, part.folder]);
+  const rows = running.map(({ address, folder, name, pid, site = [] }) =>
+    [name, address, `${pid}`, folder, site].flat(),
+  );
+  const lastSite = running.at(-1)?.site;
+  const victims =
+    lastSite === undefined ? running.slice(-1) : running.filter(({ site }) => site === lastSite);
   printTable(
     { out: (text) => void lines.push(text) } as Terminal,
-    ["PART", "ADDRESS", "PID", "DIRECTORY"],
+    ["PART", "ADDRESS", "PID", "DIRECTORY", ...(lastSite === undefined ? [] : ["SITE"])],
     rows,
   );
   const option = pdListen === "127.0.0.1:2379" ? "" : ` --pd ${pdListen}`;
@@ -219,7 +244,7 @@ ${lines.join("")}
 Its logs and data are in ${directory}.
 
   sampan kv put hello world${option}
-  kill -9 ${running.at(-1)?.pid ?? ""}
+  kill -9 ${victims.map(({ pid }) => pid).join(" ")}
   sampan kv get hello${option}
   sampan kv cluster status${option}
 
@@ -237,6 +262,7 @@ interface ClusterProcessOptions {
   /** The process's subdirectory of the cluster directory. */
   readonly folder: string;
   readonly address: string;
+  readonly site: string | undefined;
   /** The arguments to `sampan`. */
   readonly words: readonly string[];
 }
@@ -273,6 +299,10 @@ class ClusterProcess {
     return this.#options.folder;
   }
 
+  get site(): string | undefined {
+    return this.#options.site;
+  }
+
   get isPd(): boolean {
     return this.#options.words[1] === "pd";
   }
@@ -301,11 +331,12 @@ class ClusterProcess {
 
   /** Starts the process and waits until it responds to HTTP requests. */
   async start(signal: AbortSignal): Promise<void> {
-    const { address, folder, words } = this.#options;
+    const { address, folder, site, words } = this.#options;
+    const labels = site === undefined ? [] : ["--labels", `zone=${site}`];
     const data = join(this.#directory, folder);
     const log = createWriteStream(`${data}.log`, { flags: "a" });
     const program = process.argv[1] ?? "";
-    const child = spawn(process.execPath, [program, ...words, "--data", data], {
+    const child = spawn(process.execPath, [program, ...words, ...labels, "--data", data], {
       // The child uses the IPC channel to detect that this process has exited.
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       // Only this process receives Ctrl-C; it then stops the children.

@@ -10,6 +10,7 @@ import { addPodLabels } from "../kubernetes/pod-labels.ts";
 import { addKvBackup } from "../kv/backup.ts";
 import { addKeyspaces } from "../kv/keyspaces.ts";
 import { addMvcc } from "../kv/mvcc.ts";
+import { addRules } from "../kv/rules.ts";
 import { addStatus } from "../kv/status.ts";
 import { addKeyVerbs } from "../kv/verbs.ts";
 import type { Terminal } from "../terminal.ts";
@@ -50,6 +51,7 @@ export function addKv(program: Command, terminal: Terminal): void {
     });
   addUpSettings(up);
   addCluster(kv, terminal);
+  addRules(kv, terminal);
   addAdopt(kv, terminal);
   addPodLabels(kv, terminal);
   addKeyVerbs(kv, terminal);

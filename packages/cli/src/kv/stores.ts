@@ -9,6 +9,7 @@ import type { Terminal } from "../terminal.ts";
 import type { ClusterOptions } from "./cluster.ts";
 import { printPendingFeatures, readFeatures } from "./features.ts";
 import { addPdOptions, callPd, type PdRequest, required } from "./pd-api.ts";
+import { printSites, readSites } from "./sites.ts";
 
 const storeHelp = "the store ID, as shown by `kv cluster status`";
 const memberHelp = "a store ID or PD member name, as shown by `kv cluster status`";
@@ -23,7 +24,7 @@ export function addStores(cluster: Command, terminal: Terminal): void {
     .summary("show the state of each store and PD member")
     .description(
       "Show each store's state, region count and leader count, and the members of the " +
-        "placement driver (PD).",
+        "placement driver (PD). If nodes have zone labels, also show each site and its lag.",
     )
     .addHelpText("after", "\nExamples:\n  sampan kv cluster status")
     .action((options: ClusterOptions) => status(terminal, options));
@@ -102,10 +103,11 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     const address = client_urls.map(addressOf).join(",");
     return { name, address, state: isUp ? "Up" : "Down", leads: name === leader?.name };
   });
+  const sites = await readSites(terminal, options);
   const withoutMajority = await regionsWithoutMajority(terminal, options, { stores });
   const features = await readFeatures(terminal, options);
   if (options.json === true)
-    return printJson(terminal, { stores: found, drivers, features, withoutMajority });
+    return printJson(terminal, { stores: found, drivers, sites, features, withoutMajority });
   const rows = found.map(({ evicted, leads, ...store }) => {
     return [...Object.values(store).map(String), evicted ? `${leads} (evicted)` : `${leads}`];
   });
@@ -115,6 +117,7 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     return [name, address, state, leads ? "yes" : ""];
   });
   printTable(terminal, ["DRIVER", "ADDRESS", "STATE", "LEADS"], driverRows);
+  printSites(terminal, sites);
   printPendingFeatures(terminal, features);
   if (withoutMajority.length === 0) return;
   const regions =
@@ -309,7 +312,12 @@ async function callStoreApi(
   required(answer);
 }
 
-function report(terminal: Terminal, options: ClusterOptions, json: object, text: string): void {
+export function report(
+  terminal: Terminal,
+  options: ClusterOptions,
+  json: object,
+  text: string,
+): void {
   if (options.json === true) printJson(terminal, json);
   else terminal.out(text);
 }

@@ -60,6 +60,14 @@ export class RegionClient {
     return infos;
   }
 
+  /** Encodes a range as region boundaries, which is how placement rules name keys. */
+  regionKeys(range: KeyRange): { readonly start: Buffer; readonly end: Buffer | null } {
+    const { space } = this.#scope;
+    const { start, end } = space.rangeToWire(rangeOf(range));
+    const encode = (key: Uint8Array) => Buffer.from(key.length === 0 ? key : space.regionKey(key));
+    return { start: encode(start), end: end === null ? null : encode(end) };
+  }
+
   /** Splits regions so that each key starts one. */
   async split(keys: readonly Bytes[]): Promise<void> {
     const { cluster, space } = this.#scope;

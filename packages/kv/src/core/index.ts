@@ -118,7 +118,7 @@ export {
   nextRuleOperator,
 } from "./placement/rule-operator.ts";
 export { RuleSet, rulesMax } from "./placement/rule-set.ts";
-export { changePeers, isJoint, type PeerChange } from "./region/change-peers.ts";
+export { changePeers, isJoint, type PeerChange, staysVoter } from "./region/change-peers.ts";
 export {
   checkEpoch,
   checkKey,

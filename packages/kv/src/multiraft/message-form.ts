@@ -41,11 +41,14 @@ export interface Envelope {
   readonly safeTs?: wire.SafeTsMessage;
   /** The features that the sender supports. Only PD members send them. */
   readonly features?: readonly string[];
+  /** The site of the PD member that sends `features`. */
+  readonly zone?: string;
 }
 
 export function messageToWire({
   about,
   features = noFeatures,
+  zone = "",
   group,
   message,
   read,
@@ -68,6 +71,7 @@ export function messageToWire({
     context: BigInt(message.context),
     about,
     features,
+    zone,
     rests,
     read: read ?? null,
     safeTs: safeTs ?? null,
@@ -102,7 +106,9 @@ export function messageFromWire(message: wire.GroupMessage): Envelope | null {
       snapshot: snapshot === null ? null : snapshotFromWire(snapshot),
     },
   };
-  if (message.features.length > 0) return { ...envelope, features: message.features };
+  if (message.features.length > 0) {
+    return { ...envelope, features: message.features, zone: message.zone };
+  }
   if (message.safeTs !== null) return { ...envelope, safeTs: message.safeTs };
   return message.read === null ? envelope : { ...envelope, read: message.read };
 }

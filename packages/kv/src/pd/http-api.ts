@@ -12,9 +12,10 @@ import type { PdMembers } from "./pd-members.ts";
 import type { Regions } from "./regions.ts";
 import { handleRulesApi, type RulesApiDeps } from "./rules/rules-api.ts";
 import { type Scheduler, silentMs } from "./scheduler.ts";
+import { type SiteDeps, siteStatuses } from "./sites.ts";
 import { release, type StoreMessage, type Stores } from "./stores.ts";
 
-export interface HttpApiDeps extends RulesApiDeps {
+export interface HttpApiDeps extends RulesApiDeps, SiteDeps {
   readonly clusterId: bigint;
   readonly members: () => PdMembers;
   readonly stores: Stores;
@@ -81,6 +82,8 @@ const pages: Readonly<Record<string, Page>> = {
     return ranges.length === 0 ? undefined : { "store-id-ranges": Object.fromEntries(ranges) };
   },
   schedulers: ({ stores }) => (stores.evicted().length === 0 ? [] : [evictLeader]),
+  // A Sampan extension.
+  sites: siteStatuses,
   status: () => ({ version: `v${release}` }),
   "store/{}": (deps, id) => {
     const store = deps.stores.all().find((each) => `${each.id}` === id);

@@ -47,6 +47,7 @@ export { readClusterId } from "./cluster-id.ts";
 export type { HttpApiRequest, HttpApiResponse } from "./http-api.ts";
 export type { RuleStatus } from "./rules/rule-status.ts";
 export type { StoreCommands } from "./scheduler.ts";
+export type { SiteStatus } from "./sites.ts";
 export type { StoreAddress } from "./stores.ts";
 
 export interface PlacementDriverOptions {
@@ -168,6 +169,7 @@ export async function createPlacementDriver(
     stores,
     regions,
     scheduler,
+    nowMs,
     ...options,
   };
   return {

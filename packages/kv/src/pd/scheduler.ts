@@ -12,6 +12,7 @@ import {
   type Region,
   type RegionId,
   type ReportedRegion,
+  type RuleSet,
   type StoreId,
 } from "../core/index.ts";
 import type { Ids } from "./ids.ts";
@@ -39,6 +40,13 @@ export interface SchedulerDeps {
   readonly isReserved?: (region: RegionId) => boolean;
 }
 
+interface SplitAttempt {
+  readonly rules: RuleSet;
+  readonly version: number;
+  readonly at: number;
+  readonly waitMs: number;
+}
+
 interface SplitPlan {
   readonly type: "split";
   readonly keys: number;
@@ -60,6 +68,7 @@ const scheduleIntervalMs = 500;
 export const silentMs = 7_000;
 /** An operator that has had no effect is resent after this long. */
 const operatorRetryMs = 3_000;
+const splitRetryMsMax = 60_000;
 /** The limit of peers being added at once. Each needs a snapshot of its region. */
 const addingMax = 8;
 
@@ -71,6 +80,7 @@ export class Scheduler {
   /** The monotonic time of each store's last heartbeat. */
   readonly #heartbeatAt = new Map<StoreId, number>();
   readonly #given = new Map<RegionId, { readonly name: string; readonly at: number }>();
+  readonly #splits = new Map<RegionId, SplitAttempt>();
   readonly #planner: Planner;
   #lastStores: readonly LabeledStore[] = [];
 
@@ -137,6 +147,9 @@ export class Scheduler {
     const reported = all.flatMap((region) => regions.reportedRegion(region) ?? []);
     let stores = this.#storeStates(reported);
     this.#lastStores = stores;
+    for (const sent of [this.#given, this.#splits]) {
+      for (const id of sent.keys()) if (regions.byId(id) === null) sent.delete(id);
+    }
     // A store's peer count is known only after every region has been reported.
     if (reported.length === all.length) await this.#buryEmpty(stores);
     // Balance one operator at a time. Otherwise all would move to the same store, and then back.
@@ -151,11 +164,7 @@ export class Scheduler {
       const { leader, region } = one;
       const store = commands.get(leader);
       if (store?.place == null || !this.#isDue(one) || isReserved?.(region.id)) continue;
-      const keys = this.#splitKeys(region);
-      if (keys.length > 0) {
-        this.#send(one, { type: "split", keys: keys.length }, store.split(region, keys));
-        continue;
-      }
+      if (this.#splitAtRules(one, store)) continue;
       const needed = planner.repair(one, stores);
       const plan = needed ?? (mayBalance ? planner.balance(one, stores) : null);
       if (plan === null || (plan.type === "add" && adding >= addingMax)) continue;
@@ -164,6 +173,26 @@ export class Scheduler {
       if (plan.type === "hand-over") stores = afterLeaderTransfer(stores, one, plan.peer);
       this.#send(one, plan, store.place(region, await this.#operatorFor(plan)));
     }
+  }
+
+  /**
+   * Requests a split at the rule boundaries in the region, and returns whether it did. A store
+   * refuses a boundary inside a key. So retries back off, and in between the region is repaired by
+   * the rules for its first key.
+   */
+  #splitAtRules(one: ReportedRegion, store: StoreCommands): boolean {
+    const { region } = one;
+    const keys = this.#splitKeys(region);
+    if (keys.length === 0) return false;
+    const now = this.#env.clock.monotonic();
+    const { current: rules } = this.#deps.rules;
+    const last = this.#splits.get(region.id);
+    const isRetry = last?.rules === rules && last.version === region.epoch.version;
+    if (isRetry && now < last.at + last.waitMs) return false;
+    const waitMs = isRetry ? Math.min(2 * last.waitMs, splitRetryMsMax) : 2 * operatorRetryMs;
+    this.#splits.set(region.id, { rules, version: region.epoch.version, at: now, waitMs });
+    this.#send(one, { type: "split", keys: keys.length }, store.split(region, keys));
+    return true;
   }
 
   /** Records an operator as sent. Its result arrives in a region heartbeat. */

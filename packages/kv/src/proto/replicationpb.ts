@@ -97,6 +97,8 @@ const groupMessage = {
   safeTs: one(21, SafeTsMessage),
   /** The features that a PD member supports. They are sent along with `about`. */
   features: repeated(string(30)),
+  /** The site of a PD member. It is sent along with `features`. */
+  zone: string(39),
 };
 export interface GroupMessage extends Values<typeof groupMessage> {}
 export const GroupMessage = message<GroupMessage>("sampan.GroupMessage", groupMessage);

@@ -68,7 +68,7 @@ export const kvSettings = {
     default: "none",
     description:
       "Location labels of this store (`zone`, `rack` and `host`). A region's replicas are " +
-      "placed as far apart as possible.",
+      "placed as far apart as possible. The `zone` is the site; a PD member uses only this label.",
   }),
   pdListen: setting(address, {
     default: "127.0.0.1:2379",

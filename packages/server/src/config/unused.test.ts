@@ -52,7 +52,7 @@ test("store and PD settings are reported where that part does not run", () => {
   const both = { replicas: "5", labels: "zone=a" };
   deepEqual(unusedByStore(kvConfig(both)), []);
   deepEqual(names(unusedByStore(kvConfig({ ...both, pd: "localhost:1" }))), ["replicas"]);
-  deepEqual(names(unusedByPd(kvConfig(both))), ["labels"]);
+  deepEqual(names(unusedByPd(kvConfig({ ...both, cacheSize: "1GiB" }))), ["cacheSize"]);
   const joining = kvConfig({ join: "localhost:1", initialCluster: "pd=localhost:2" });
   deepEqual(names(unusedByPd(joining)), ["initialCluster"]);
 });

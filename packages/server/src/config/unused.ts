@@ -108,7 +108,6 @@ export function unusedByPd(config: KvConfig): string[] {
   const storeOnly = unused(
     [
       "pd",
-      "labels",
       "storeListen",
       "storeAddress",
       "statusListen",

@@ -51,7 +51,8 @@ export async function openMember(
   // The member advertises its address from the initial cluster, since the other members use that
   // one.
   const own = initial.find(({ name }) => name === config.name)?.url ?? url;
-  const memberOptions = { name: config.name, url: own, initial };
+  const zone = config.labels.find(({ key }) => key === "zone")?.value ?? "";
+  const memberOptions = { zone, name: config.name, url: own, initial };
   const join = config.join.map((each) => urlOf(formatAddress(each), identity));
   member = await PdMember.open(
     env,

@@ -13,7 +13,8 @@ export interface PdHttpApiOptions {
   readonly loopbackOnly: boolean;
 }
 
-const bodyBytesMax = 16 * 1024;
+/** Enough for a list of all placement rules. */
+const bodyBytesMax = 256 * 1024;
 
 export function createPdHttpApi({ ask, loopbackOnly }: PdHttpApiOptions): Server {
   return createServer((request, response) => {

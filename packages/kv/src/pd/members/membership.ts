@@ -21,6 +21,7 @@ export interface MembershipDeps {
   readonly machine: PdStateMachine;
   /** This member's URL. */
   readonly url: string;
+  readonly zone: string;
   /** The configured member URLs. The records may be outdated if all members have moved. */
   readonly initial: readonly Pick<MemberRecord, "name" | "url">[];
 }
@@ -31,6 +32,7 @@ interface LastSeen {
    */
   readonly url: string | null;
   readonly features: readonly string[];
+  readonly zone?: string;
   /** Monotonic. */
   readonly atMs: number;
 }
@@ -61,7 +63,7 @@ export class Membership {
    * Records a message's sender. Returns false if the message must be dropped, because a member that
    * lacks an enabled feature must not be elected.
    */
-  heard({ about, features = [], message: { from } }: Envelope): boolean {
+  heard({ about, features = [], message: { from }, zone = "" }: Envelope): boolean {
     const atMs = this.#env.clock.monotonic();
     if (about.length === 0) {
       this.#lastSeen.set(from, { url: null, features, ...this.#lastSeen.get(from), atMs });
@@ -70,7 +72,7 @@ export class Membership {
     const missing = missingFeatures(this.#deps.machine.enabledFeatures, features);
     if (missing.length === 0) {
       this.#tooOld.delete(from);
-      this.#lastSeen.set(from, { url: Buffer.from(about).toString(), features, atMs });
+      this.#lastSeen.set(from, { url: Buffer.from(about).toString(), features, zone, atMs });
       return true;
     }
     const name = this.all.find(({ id }) => id === from)?.name;
@@ -86,6 +88,12 @@ export class Membership {
   featuresOf(peer: PeerId): readonly string[] {
     if (peer === this.#deps.group.node.status.id) return supportedFeatures;
     return this.isPresent(peer) ? (this.#lastSeen.get(peer)?.features ?? []) : [];
+  }
+
+  /** Returns the peer's site, or an empty string if it has none or has not reported it. */
+  zoneOf(peer: PeerId): string {
+    const { group, zone } = this.#deps;
+    return peer === group.node.status.id ? zone : (this.#lastSeen.get(peer)?.zone ?? "");
   }
 
   /** Returns true if the peer sent a message recently. Only the leader gets messages from all. */

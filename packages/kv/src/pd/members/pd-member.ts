@@ -34,6 +34,8 @@ export interface PdMemberDeps {
 
 export interface PdMemberOptions extends IdentityOptions {
   readonly placement: PlacementDriverOptions["placement"];
+  /** The site that this member runs in. */
+  readonly zone?: string;
   /** When the Raft log is compacted. The default is at 8 MiB. */
   readonly logLimits?: LogLimits;
 }
@@ -96,8 +98,8 @@ export class PdMember {
     const member = new PdMember(env, deps, { ...options, machine });
     const { group: id, peer } = identity;
     const group = await member.#groups.open({ id, peer, machine, isEmpty: hasJoined(identity) });
-    const { initial, url } = options;
-    const memberRecords = { initial, url };
+    const { initial, url, zone = "" } = options;
+    const memberRecords = { initial, url, zone };
     const membership = new Membership(env, {
       groups: member.#groups,
       group,
@@ -136,6 +138,7 @@ export class PdMember {
       all: this.members.map(memberMessage),
       leader: leader === null ? null : memberMessage(leader),
       absent: new Set(absent.map(({ name }) => name)),
+      zoneOf: (memberId) => membership.zoneOf(Number(memberId)),
       featuresOf: (memberId) => membership.featuresOf(Number(memberId)),
     };
   }
@@ -311,7 +314,11 @@ export class PdMember {
     const sender =
       message.type === "append"
         ? { about: Buffer.alloc(0) }
-        : { about: Buffer.from(this.#options.url), features: supportedFeatures };
+        : {
+            about: Buffer.from(this.#options.url),
+            features: supportedFeatures,
+            zone: this.#options.zone ?? "",
+          };
     this.#links.send(message.to, { group, message, ...sender });
   }
 }
