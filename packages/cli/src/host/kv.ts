@@ -112,6 +112,10 @@ const pdSettings = {
   join,
   replicas,
   storeDownTime,
+  labels: {
+    ...kvSettings.labels,
+    description: "Site of this member, such as `zone=east`, for `sampan kv cluster status`.",
+  },
   tlsCertificate,
   tlsKey,
   tlsCa,

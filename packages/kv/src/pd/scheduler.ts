@@ -82,6 +82,8 @@ export class Scheduler {
   readonly #given = new Map<RegionId, { readonly name: string; readonly at: number }>();
   readonly #splits = new Map<RegionId, SplitAttempt>();
   readonly #planner: Planner;
+  /** Whether a region needed an operator in the last round. */
+  #wasRepairing = false;
   #lastStores: readonly LabeledStore[] = [];
 
   constructor(env: Env, deps: SchedulerDeps, options: SchedulerOptions) {
@@ -155,6 +157,8 @@ export class Scheduler {
     // Balance one operator at a time. Otherwise all would move to the same store, and then back.
     let mayBalance = reported.every((one) => this.#isDue(one));
     let adding = all.filter((region) => this.#isAdding(region, stores)).length;
+    const isQuiet = adding === 0 && !this.#wasRepairing;
+    this.#wasRepairing = false;
     const planner = this.#planner;
     const ruleSet = rules.current;
     planner.begin(stores);
@@ -166,7 +170,8 @@ export class Scheduler {
       if (store?.place == null || !this.#isDue(one) || isReserved?.(region.id)) continue;
       if (this.#splitAtRules(one, store)) continue;
       const needed = planner.repair(one, stores);
-      const plan = needed ?? (mayBalance ? planner.balance(one, stores) : null);
+      if (needed !== null) this.#wasRepairing = true;
+      const plan = needed ?? (mayBalance ? planner.balance(one, stores, isQuiet) : null);
       if (plan === null || (plan.type === "add" && adding >= addingMax)) continue;
       if (needed === null) mayBalance = false;
       if (plan.type === "add") adding += 1;

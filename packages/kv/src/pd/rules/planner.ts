@@ -87,12 +87,18 @@ export class Planner {
     return { operator, fits };
   }
 
-  /** Call this only for a region that needs no repair. */
-  balance(one: ReportedRegion, stores: readonly LabeledStore[]): OperatorPlan | null {
+  /** Call this only for a region that needs no repair. `isQuiet` means that no peer is moving. */
+  balance(
+    one: ReportedRegion,
+    stores: readonly LabeledStore[],
+    isQuiet: boolean,
+  ): OperatorPlan | null {
     const rules = this.#rules.current.rulesAt(one.region.startKey);
     if (this.#rules.isBuiltIn(rules)) {
       return nextOperator(one, stores, { replicas: peerCount(rules), mayBalance: true });
     }
+    // A moving peer counts on both stores. Balancing by those counts would overshoot and be undone.
+    if (!isQuiet) return null;
     const key = this.#keyOf(one);
     if (this.#balanced.has(key) || this.#balanceFits >= balanceFitsMax) return null;
     this.#balanceFits += 1;
