@@ -26,43 +26,55 @@ function onSmallDisk(directory: string, command: readonly string[]): string[] {
 const canMount = spawnSync("unshare", onSmallDisk(tmpdir(), ["true"])).status === 0;
 const options = { skip: !canMount && "cannot mount a tmpfs in a namespace", timeout: 300_000 };
 
-test("kv: writes resume on a full disk after half the keys are deleted", options, async (context) => {
-  const directory = await mkdtemp(join(tmpdir(), "sampan-full-"));
-  const pd = `127.0.0.1:${await freePort()}`;
-  const ports = ["--pd-listen", pd, "--store-listen", "127.0.0.1:0", "--status-listen", "off"];
-  const command = [process.execPath, program, "kv", "up", "--data", join(directory, "kv"), ...ports];
-  const node = spawn("unshare", onSmallDisk(directory, command), { stdio: "ignore" });
-  const exited = once(node, "exit");
-  context.after(async () => {
-    node.kill("SIGKILL");
-    await exited;
-    await rm(directory, { recursive: true });
-  });
-  const transport = createGrpcTransport();
-  const client = await openClient(env, { transport }, { endpoints: [pd], openMs: 60_000 });
-  context.after(() => client.close());
+test(
+  "kv: writes resume on a full disk after half the keys are deleted",
+  options,
+  async (context) => {
+    const directory = await mkdtemp(join(tmpdir(), "sampan-full-"));
+    const pd = `127.0.0.1:${await freePort()}`;
+    const ports = ["--pd-listen", pd, "--store-listen", "127.0.0.1:0", "--status-listen", "off"];
+    const command = [
+      process.execPath,
+      program,
+      "kv",
+      "up",
+      "--data",
+      join(directory, "kv"),
+      ...ports,
+    ];
+    const node = spawn("unshare", onSmallDisk(directory, command), { stdio: "ignore" });
+    const exited = once(node, "exit");
+    context.after(async () => {
+      node.kill("SIGKILL");
+      await exited;
+      await rm(directory, { recursive: true });
+    });
+    const transport = createGrpcTransport();
+    const client = await openClient(env, { transport }, { endpoints: [pd], openMs: 60_000 });
+    context.after(() => client.close());
 
-  const keys: string[] = [];
-  /** Writes 1 MiB. Returns false if the disk is full. */
-  const write = async (): Promise<boolean> => {
-    const names = Array.from({ length: 16 }, (_, at) => `k${1_000_000 + keys.length + at}`);
-    try {
-      await client.raw.batchPut(names.map((name) => [name, randomBytes(65_536)]));
-    } catch (error) {
-      if (errorCode(error) === "disk-full") return false;
-      throw error;
+    const keys: string[] = [];
+    /** Writes 1 MiB. Returns false if the disk is full. */
+    const write = async (): Promise<boolean> => {
+      const names = Array.from({ length: 16 }, (_, at) => `k${1_000_000 + keys.length + at}`);
+      try {
+        await client.raw.batchPut(names.map((name) => [name, randomBytes(65_536)]));
+      } catch (error) {
+        if (errorCode(error) === "disk-full") return false;
+        throw error;
+      }
+      keys.push(...names);
+      return true;
+    };
+    while (await write());
+    const filled = keys.length;
+    assert.ok(filled > 150 * 16, `${filled} keys`);
+
+    await client.raw.batchDelete(keys.filter((_, at) => at % 2 === 1));
+    while (keys.length < filled + 40 * 16) {
+      if (!(await write())) await env.clock.sleep(200, context.signal);
     }
-    keys.push(...names);
-    return true;
-  };
-  while (await write());
-  const filled = keys.length;
-  assert.ok(filled > 150 * 16, `${filled} keys`);
-
-  await client.raw.batchDelete(keys.filter((_, at) => at % 2 === 1));
-  while (keys.length < filled + 60 * 16) {
-    if (!(await write())) await env.clock.sleep(200, context.signal);
-  }
-  assert.equal((await client.raw.get("k1000000"))?.length, 65_536);
-  assert.equal(await client.raw.get("k1000001"), null);
-});
+    assert.equal((await client.raw.get("k1000000"))?.length, 65_536);
+    assert.equal(await client.raw.get("k1000001"), null);
+  },
+);

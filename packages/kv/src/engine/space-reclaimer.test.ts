@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
+import type { Database } from "@sampan/rocksdb";
 import type { WriteBatch } from "./engine.ts";
 import { openRocksEngine } from "./rocksdb.ts";
 import { createWriteBatch } from "./write-batch.ts";
@@ -52,6 +53,7 @@ async function openFilled(context: TestContext) {
   return {
     write,
     reopen,
+    snapshot: () => engine.snapshot(),
     reclaim({ isFull }: { readonly isFull: boolean }) {
       running = engine.reclaimSpace({ isDiskFull: () => isFull, intervalMs: 10 }, stop.signal);
     },
@@ -86,6 +88,21 @@ test("the space of a deleted range is freed, and a later put stays", options, as
     batch.put("default", keyOf(10), randomBytes(rowBytes));
   });
   await disk.expectOnly(rows.filter((row) => row <= 10 || row >= 90));
+});
+
+test("rows that a snapshot still sees are freed after its release", options, async (context) => {
+  const disk = await openFilled(context);
+  const snapshot = disk.snapshot();
+  const { database } = snapshot as unknown as { readonly database: Database };
+  const looks = context.mock.method(database, "property");
+  const compactions = context.mock.method(database, "compact");
+  disk.reclaim({ isFull: true });
+  await disk.write((batch) => batch.deleteRange("default", keyOf(0), keyOf(90)));
+  while (looks.mock.callCount() < 8 && compactions.mock.callCount() === 0)
+    await env.clock.sleep(10);
+  assert.equal(compactions.mock.callCount(), 0);
+  snapshot.release();
+  await disk.expectOnly(rows.slice(90));
 });
 
 test("a full disk frees even a few rows deleted before a restart", options, async (context) => {

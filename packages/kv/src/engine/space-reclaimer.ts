@@ -21,6 +21,7 @@ export interface ReclaimerDeps {
 
 const MiB = 1024 * 1024;
 const intervalMsDefault = 5_000;
+const snapshotPollMs = 100;
 /** While deletes keep arriving and the disk has room, compaction waits for this many intervals. */
 const postponedMax = 120;
 /** The pause after a round, as a multiple of its duration, unless the disk is full. */
@@ -98,7 +99,7 @@ export class SpaceReclaimer {
       if (!isFull && (began < resumeMs || (isBusy && postponed < postponedMax))) continue;
       postponed = 0;
       examined = { count: lastCount, isFull };
-      await Promise.race([this.#attempt(() => this.#reclaim(isFull)), aborted]);
+      await Promise.race([this.#attempt(() => this.#reclaim(isFull, signal)), aborted]);
       resumeMs = clock.monotonic() + (clock.monotonic() - began) * pauseShare;
     }
   }
@@ -121,12 +122,28 @@ export class SpaceReclaimer {
     }
   }
 
-  async #reclaim(isFull: boolean): Promise<void> {
+  /**
+   * Waits until the snapshots and iterators that are open now have ended. They still see the deleted
+   * rows, so a compaction would copy those instead of dropping them.
+   */
+  async #outliveSnapshots(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#env;
+    const nowS = Math.floor(clock.now() / 1000);
+    while (await sleepUnlessAborted(clock, snapshotPollMs, signal)) {
+      const oldestS = Number(await this.#database.property("rocksdb.oldest-snapshot-time"));
+      if (oldestS === 0 || oldestS > nowS) return;
+    }
+  }
+
+  async #reclaim(isFull: boolean, signal: AbortSignal): Promise<void> {
+    // Deletes that arrive from here on belong to the next round.
+    const all = [...this.#deleted];
+    this.#deleted.clear();
+    await this.#outliveSnapshots(signal);
+    if (signal.aborted || !this.#isWritable()) return;
     // This frees the WAL, and lets the estimates below see all rows.
     if (isFull) await this.#database.flush();
-    for (const [family, deleted] of [...this.#deleted]) {
-      // Deletes that arrive from here on belong to the next round.
-      this.#deleted.delete(family);
+    for (const [family, deleted] of all) {
       const left = await this.#reclaimFamily(family, deleted, isFull);
       if (left !== null) this.#add(family, left);
     }

@@ -20,6 +20,8 @@ const rowsPerTick = 500;
  */
 const pauseShare = 9;
 const pauseMsMin = 1;
+/** An iterator keeps deleted rows and files on disk, so a scan reopens it after this long. */
+const iteratorMsMax = 1_000;
 const prefix = Buffer.from("z");
 /** In API V2, raw and transactional keys share a store, and raw keys start with this byte. */
 const rawStart = "r".charCodeAt(0);
@@ -42,14 +44,17 @@ export async function countRegion(
   { region, kind, signal }: { region: Region; kind: CountedKeys; signal: AbortSignal },
   check: SplitCheck,
 ): Promise<RegionSize> {
-  const bounds = { ...regionRange(region), reverse: false, snapshot: null };
+  const { lower, upper } = regionRange(region);
   const families: readonly Family[] = ["default", "write"];
-  const cursors = families.map(
-    (family) => new Cursor(engine.iterate(family, bounds), family, kind),
-  );
+  const cursors = families.map((family) => {
+    const open = (from: Uint8Array) =>
+      engine.iterate(family, { lower: from, upper, reverse: false, snapshot: null });
+    return new Cursor(open, { lower, family, kind });
+  });
   const total = { bytes: 0, rows: 0 };
   let current: { key: Buffer; bytes: number; rows: number } | null = null;
   let turnBegan = clock.monotonic();
+  let openedMs = turnBegan;
   try {
     for (const cursor of cursors) await cursor.advance();
     for (let count = 1; !signal.aborted; count += 1) {
@@ -66,9 +71,15 @@ export async function countRegion(
       const moved = next.advance();
       if (moved !== undefined) await moved;
       if (count % rowsPerTick === 0) {
-        const turnMs = clock.monotonic() - turnBegan;
-        await clock.sleep(Math.max(pauseMsMin, turnMs * pauseShare));
+        const pauseMs = Math.max(pauseMsMin, (clock.monotonic() - turnBegan) * pauseShare);
+        const isOld = clock.monotonic() + pauseMs - openedMs > iteratorMsMax;
+        if (isOld) for (const cursor of cursors) cursor.suspend();
+        await clock.sleep(pauseMs);
         turnBegan = clock.monotonic();
+        if (isOld) {
+          openedMs = turnBegan;
+          for (const cursor of cursors) await cursor.resume();
+        }
       }
     }
     if (current !== null) check.add(current.key, current);
@@ -89,15 +100,23 @@ function leastOf(cursors: readonly Cursor[]): Cursor | null {
 
 /** Iterates over one column family and gives each row's region key, without its timestamp. */
 class Cursor {
-  readonly #rows: EngineIterator;
+  readonly #open: (from: Uint8Array) => EngineIterator;
+  #rows: EngineIterator;
+  #isOpen = true;
+  /** The row at which a suspended cursor resumes. */
+  #resumeAt: Buffer | null = null;
   readonly #family: Family;
   readonly #kind: CountedKeys;
   isAtEnd = false;
   /** A view that is valid until the next `advance`. */
   key: Buffer = prefix;
 
-  constructor(rows: EngineIterator, family: Family, kind: CountedKeys) {
-    this.#rows = rows;
+  constructor(
+    open: (from: Uint8Array) => EngineIterator,
+    { lower, family, kind }: { lower: Uint8Array; family: Family; kind: CountedKeys },
+  ) {
+    this.#open = open;
+    this.#rows = open(lower);
     this.#family = family;
     this.#kind = kind;
   }
@@ -118,8 +137,22 @@ class Cursor {
     return undefined;
   }
 
+  suspend(): void {
+    this.#resumeAt = this.isAtEnd ? null : Buffer.from(this.#rows.key);
+    this.close();
+  }
+
+  /** Moves to the row at which the cursor was suspended, or the next one if that is gone. */
+  async resume(): Promise<void> {
+    if (this.#resumeAt === null) return;
+    this.#rows = this.#open(this.#resumeAt);
+    this.#isOpen = true;
+    await this.advance();
+  }
+
   close(): void {
-    this.#rows.close();
+    if (this.#isOpen) this.#rows.close();
+    this.#isOpen = false;
   }
 
   #take(isRow: boolean): void {
