@@ -1,10 +1,10 @@
-// Every replica removes expired values and the Raft log of an idle region.
+// Every replica frees its space, and none is sent more data than its disk can take.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import type { Engine, Family } from "../engine/engine.ts";
-import { ReplicatedCluster } from "./testing/replicated-cluster.ts";
+import { ReplicatedCluster, withReplicatedCluster } from "./testing/replicated-cluster.ts";
 
 async function bytesOf(engine: Engine, family: Family): Promise<number> {
   const all = { lower: Buffer.alloc(0), upper: null, reverse: false, snapshot: null };
@@ -41,3 +41,31 @@ test("replicated stores: expired values leave the data and the log of every repl
   };
   await world.drive(run());
 });
+
+test("replicated stores: a follower's full disk stops puts but not deletes, while it is up", () =>
+  withReplicatedCluster(1, async (cluster) => {
+    cluster.network.isCalm = true;
+    const { clock } = cluster.world.env;
+    const client = await cluster.connect();
+    const { raw } = client;
+    await raw.put("a", "1");
+    await clock.sleep(1_000);
+    const leader = (await cluster.leader()) ?? assert.fail();
+    const follower = cluster.stores.find((store) => store !== leader) ?? assert.fail();
+    const setFull = (id: number) => {
+      cluster.full = id;
+      return clock.sleep(1_000);
+    };
+    const rejection = { code: "disk-full", message: new RegExp(`store ${follower.id} is full`) };
+    await setFull(follower.id);
+    await assert.rejects(raw.put("b", "1"), rejection);
+    await raw.delete("a");
+    await setFull(0);
+    await raw.put("b", "2");
+    await setFull(follower.id);
+    const back = cluster.losePower(follower, 20_000);
+    await clock.sleep(5_000);
+    await raw.put("b", "3");
+    await back;
+    await client.close();
+  }));

@@ -42,6 +42,7 @@ import {
 import { RegionChanges } from "./regions/region-changes.ts";
 import { splitRegions } from "./regions/region-splitter.ts";
 import type { WaitRequest } from "./replicas/cluster-waits.ts";
+import { FullDisks } from "./replicas/full-disks.ts";
 import { type ResponseLimits, responseLimitsDefault } from "./response-limits.ts";
 import type { ResolveLocks } from "./stale/abandoned-locks.ts";
 import { StaleReads } from "./stale/stale-reads.ts";
@@ -144,13 +145,16 @@ export async function createStore(
   const known = new KnownRecords(expiry.engine);
   await known.open();
   const { engine } = known;
-  const backend = await openBackend(env, { ...parts, engine }, record.id);
+  const { isDiskFull = () => false } = options;
+  const fullDisks = new FullDisks(env.clock, isDiskFull);
+  const backend = await openBackend(env, { ...parts, engine, fullDisks }, record.id);
   const { held, isReplicated } = backend;
   const regions = new StoreRegions(backend, {
     storeId: record.id,
     apiVersion,
     writeBytesMax: writeBytesMaxDefault,
-    isDiskFull: options.isDiskFull ?? (() => false),
+    isDiskFull,
+    fullPeer: (id) => fullDisks.among(held.byId(id)),
   });
   const changes = new RegionChanges({ engine, placement, regions, backend });
   const admission = new Admission({ engine, regions, changes, isReplicated }, record);
@@ -206,7 +210,10 @@ export async function createStore(
       counted.refresh();
       gauges.refresh();
     },
-    receive: (envelope) => backend.receive(envelope),
+    receive: (envelope) => {
+      fullDisks.receive(envelope);
+      backend.receive(envelope);
+    },
     lost: (envelope) => backend.lost(envelope),
     answerWait: (question) => backend.waits?.answer(question) ?? null,
     tikv: {
@@ -221,10 +228,16 @@ export async function createStore(
   };
 }
 
-function openBackend(env: Env, parts: StoreDeps, storeId: StoreId): Promise<RegionBackend> {
+function openBackend(
+  env: Env,
+  parts: StoreDeps & { readonly fullDisks: FullDisks },
+  storeId: StoreId,
+): Promise<RegionBackend> {
   if (parts.replication === undefined)
     return openStandaloneBackend(parts.engine, { ...parts, storeId });
-  return openReplicatedBackend(env, { ...parts, ...parts.replication }, storeId);
+  const { fullDisks, replication } = parts;
+  const send = (to: StoreId, envelope: Envelope) => replication.send(to, fullDisks.stamp(envelope));
+  return openReplicatedBackend(env, { ...parts, ...replication, send }, storeId);
 }
 
 interface SplitDeps {

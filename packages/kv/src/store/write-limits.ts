@@ -15,6 +15,8 @@ export interface WriteLimits {
   readonly writeBytesMax: number;
   /** Called before new values are accepted. */
   readonly isDiskFull: () => boolean;
+  /** Returns another store of the region whose disk is full, or null. */
+  readonly fullPeer?: (regionId: number) => StoreId | null;
 }
 
 /** The size of what a request is about to write to its region. */
@@ -28,7 +30,7 @@ export interface Growth {
 
 /** Returns null if the write is allowed. */
 export function checkWriteLimits(
-  { storeId, writeBytesMax, isDiskFull }: WriteLimits,
+  { storeId, writeBytesMax, isDiskFull, fullPeer }: WriteLimits,
   regionId: bigint,
   { bytes, hasValues }: Growth,
 ): Draft<RegionError> | null {
@@ -36,7 +38,9 @@ export function checkWriteLimits(
     const message = `the request writes ${bytes} bytes; the limit is ${writeBytesMax}`;
     return { message, raftEntryTooLarge: { regionId, entrySize: BigInt(bytes) } };
   }
-  if (!hasValues || !isDiskFull()) return null;
-  const reason = "the store's disk is full: free some space, or delete keys";
-  return { message: reason, diskFull: { storeId: [BigInt(storeId)], reason } };
+  if (!hasValues) return null;
+  const full = isDiskFull() ? storeId : (fullPeer?.(Number(regionId)) ?? null);
+  if (full === null) return null;
+  const reason = `the disk of store ${full} is full: free some space, or delete keys`;
+  return { message: reason, diskFull: { storeId: [BigInt(full)], reason } };
 }

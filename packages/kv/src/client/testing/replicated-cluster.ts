@@ -62,6 +62,8 @@ export class ReplicatedCluster {
   /** The store whose incoming (`deaf`) or outgoing (`mute`) messages are dropped; 0 for none. */
   deaf: StoreId = 0;
   mute: StoreId = 0;
+  /** The store whose disk is full; 0 for none. */
+  full: StoreId = 0;
   #pd: LocalPlacementDriver | null = null;
 
   readonly #apiVersion: ApiVersion;
@@ -160,7 +162,8 @@ export class ReplicatedCluster {
       return target?.running?.store.answerWait(question) ?? null;
     };
     const parts = { engine: data, placement, replication: { ask, logs, send } };
-    const opened = await createStore(life.env, parts, { apiVersion: this.#apiVersion });
+    const settings = { apiVersion: this.#apiVersion, isDiskFull: () => this.full === store.id };
+    const opened = await createStore(life.env, parts, settings);
     placement.attach(store.id, opened);
     const all = [...routes(Tikv, opened.tikv), ...routes(Health, opened.health)];
     const options = { endpoints: [pdAddress], apiVersion: "v1" } as const;

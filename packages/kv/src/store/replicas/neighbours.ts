@@ -6,6 +6,8 @@ import type { Clock } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import type { StoreId } from "../../core/index.ts";
 
+/** The group ID of keepalives, which belong to no single region. */
+export const noRegion = 0;
 /** The keepalive interval. A store counts as down after three are missed. */
 const keepaliveMs = 300;
 const silentMs = 1_000;

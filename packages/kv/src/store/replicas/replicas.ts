@@ -35,7 +35,7 @@ import {
   readLeft,
   readRegions,
 } from "../store-records.ts";
-import { Neighbours } from "./neighbours.ts";
+import { Neighbours, noRegion } from "./neighbours.ts";
 import { confChangeOf, membersOf } from "./raft-members.ts";
 import { encodeChanges, encodeSplit } from "./region-entry.ts";
 import { RegionReplica, regionOfSnapshot, staleRegion } from "./region-replica.ts";
@@ -64,8 +64,6 @@ interface Replica {
 }
 
 const nothing = Buffer.alloc(0);
-/** The group ID of keepalives, which belong to no single region. */
-const noRegion = 0;
 /** Longer than most elections. */
 const unheardMs = 3_000;
 /** Limit on the regions for which a vote is buffered until a split creates them. */
