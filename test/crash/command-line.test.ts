@@ -53,6 +53,7 @@ check("registry-cluster --collect", "registry-cluster accepts only --rounds, --s
 check("registry-postgres --rounds 3 --json out.json", "registry-postgres");
 check("backup --collect", "backup accepts only --rounds and --seed");
 check("kv-cluster --stores 2", "--stores 2: give a whole number, 3 to 5");
+check("kv-geo --time-limits no", "--time-limits no: give on or off");
 check("kv --stores 3", "--stores applies only to kv-cluster");
 check("jobs --json out.json", "jobs accepts only --rounds and --seed");
 check("", `missing suite name: give one of ${names}`);

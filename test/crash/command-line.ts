@@ -30,6 +30,7 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
        npm run crash -- kv [--rounds N] [--seed N] [--power-loss]
                            [--without-fsync log] [--json FILE]
        npm run crash -- kv-cluster [--rounds N] [--seed N] [--stores N] [--json FILE]
+       npm run crash -- kv-geo [--rounds N] [--seed N] [--time-limits off] [--json FILE]
        npm run crash -- kv-growth|kv-partition|registry-cluster|registry-postgres
                         [--rounds N] [--seed N] [--json FILE]
        npm run crash -- backup|jobs|quota [--rounds N] [--seed N]
@@ -39,6 +40,8 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
   kv                 kill -9 a key-value node during the bank, list and register workloads
   kv-cluster         the same on a replicated cluster: kill or pause a region's leader and
                      report how long writes were unavailable
+  kv-geo             cut off each of three sites, with a round trip of 40 ms between them;
+                     report the times of writes and stale reads; skipped without root
   kv-growth          grow a cluster from one store to five and shrink it to three, under load
   kv-partition       drop all packets on links between three nodes in network namespaces;
                      skipped without root
@@ -56,6 +59,8 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
   --rounds N         number of rounds, 1 to ${roundsMax} (${roundsDefault})
   --seed N           seed of the first round, 0 to ${seedMax}; later rounds count up (${seedDefault})
   --stores N         number of stores, ${storesMin} to ${storesMax}; above 3, regions also move (${storesMin})
+  --time-limits X    on: fail unless writes resume within 10 s and the median stale read takes
+                     under 10 ms; off: only report the times, for a busy machine (on)
   --power-loss       discard unsynced writes at each kill
   --without-fsync X  disable these fsyncs, so that power-loss rounds must fail; X is one of
                      ${Object.keys(syncs).join(", ")}
@@ -82,6 +87,7 @@ const plainNames = [
   "backup",
   "jobs",
   "kv-cluster",
+  "kv-geo",
   "kv-growth",
   "kv-partition",
   "quota",
@@ -93,6 +99,7 @@ type PlainName = (typeof plainNames)[number];
 /** The plain suites that report measurements, and so accept --json. */
 const measuring: readonly PlainName[] = [
   "kv-cluster",
+  "kv-geo",
   "kv-growth",
   "kv-partition",
   "registry-cluster",
@@ -108,6 +115,8 @@ export interface PlainOptions {
   readonly withoutCheck: Check | null;
   /** Only for `kv-cluster`. */
   readonly stores: number;
+  /** Only for `kv-geo`. */
+  readonly isTimed: boolean;
 }
 
 export interface PlainCommand {
@@ -127,6 +136,7 @@ const valued = [
   "--rounds",
   "--seed",
   "--stores",
+  "--time-limits",
   "--without-fsync",
   "--without-check",
   "--json",
@@ -136,6 +146,7 @@ type Valued = (typeof valued)[number];
 /** Options that only one series has. */
 const owned = [
   { option: "--stores", series: "kv-cluster" },
+  { option: "--time-limits", series: "kv-geo" },
   { option: "--without-check", series: "swarm" },
 ] as const;
 
@@ -177,9 +188,9 @@ export function parseCommandLine(args: readonly string[]): Parsed {
   }
   const isPlain = !powerLoss && !collect && !given.has("--without-fsync");
   if (isPlain && (measuring.includes(plain) || !given.has("--json"))) return plainOf(plain, given);
-  const stores = plain === "kv-cluster" ? ", --stores" : "";
+  const own = owned.flatMap(({ option, series }) => (series === plain ? `, ${option}` : []));
   const taken = measuring.includes(plain)
-    ? `--rounds, --seed${stores} and --json`
+    ? `--rounds, --seed${own.join("")} and --json`
     : "--rounds and --seed";
   return wrong(`${plain} accepts only ${taken}`);
 }
@@ -195,12 +206,19 @@ function plainOf(name: PlainName, given: ReadonlyMap<Valued, string>): Parsed {
   }
   const stores = readNumber(given.get("--stores") ?? String(storesMin), storesMin, storesMax);
   if (stores === null) return outOfRange("--stores", given, `${storesMin} to ${storesMax}`);
+  const limits = given.get("--time-limits") ?? "on";
+  if (limits !== "on" && limits !== "off") return wrong(`--time-limits ${limits}: give on or off`);
   const more = owned.flatMap(({ option }) =>
     given.has(option) ? [option, given.get(option)] : [],
   );
   const line = [`npm run crash -- ${name} --seed ${seed} --rounds ${rounds}`, ...more].join(" ");
   const json = given.get("--json") ?? null;
-  return { type: name, series: { ...numbers, withoutCheck, stores }, line, json };
+  return {
+    type: name,
+    series: { ...numbers, withoutCheck, stores, isTimed: limits === "on" },
+    line,
+    json,
+  };
 }
 
 function numbersOf(

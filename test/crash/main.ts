@@ -9,6 +9,9 @@ import { isOwnMachine, runOnOwnMachine } from "../clients/own-machine.ts";
 import { runBackupSeries } from "./backup/series.ts";
 import { type PlainCommand, type PlainOptions, parseCommandLine, usage } from "./command-line.ts";
 import { type ClusterRoundReport, runClusterSeries } from "./kv/cluster-series.ts";
+import { whyNoDelay } from "./kv/geo/delay.ts";
+import { describeGeo } from "./kv/geo/describe.ts";
+import { type GeoReport, runGeoSeries } from "./kv/geo/series.ts";
 import { type GrowthReport, runGrowthSeries } from "./kv/growth-series.ts";
 import { whyNoNamespaces } from "./kv/network.ts";
 import { type PartitionReport, runPartitionSeries } from "./kv/partition-series.ts";
@@ -69,10 +72,12 @@ function runPlain(command: PlainCommand): Promise<number> {
       return crashJobs(series, line);
     case "kv-cluster":
       return crashCluster(command);
+    case "kv-geo":
+      return inNamespaces(command, cutSites, whyNoDelay);
     case "kv-growth":
       return growCluster(command);
     case "kv-partition":
-      return cutLinks(command);
+      return inNamespaces(command, cutLinks);
     case "registry-cluster":
       return crashDeployment(command, runRegistryClusterSeries);
     case "registry-postgres":
@@ -144,14 +149,32 @@ async function growCluster({ series, line, json }: PlainCommand): Promise<number
   return conclude({ passed, left }, { rounds, line });
 }
 
+/** Runs the suite in its own namespaces, or skips it if this machine cannot. */
+async function inNamespaces(
+  command: PlainCommand,
+  run: (command: PlainCommand) => Promise<number>,
+  whyNot: () => string | null = () => null,
+): Promise<number> {
+  if (isOwnMachine()) return await run(command);
+  const why = whyNoNamespaces() ?? whyNot();
+  if (why === null) return await runOnOwnMachine();
+  process.stdout.write(`skipped: ${why}\n`);
+  return conclude({ passed: 0, left: null }, { rounds: command.series.rounds, line: command.line });
+}
+
+async function cutSites({ series, line, json }: PlainCommand): Promise<number> {
+  const reports: GeoReport[] = [];
+  const { passed, left } = await runGeoSeries(series, (report) => {
+    reports.push(report);
+    process.stdout.write(`${describeGeo(report)}\n`);
+  });
+  const { rounds } = series;
+  if (json !== null) writeJson(json, { name: "kv-geo", line, rounds, reports, passed });
+  return conclude({ passed, left }, { rounds, line });
+}
+
 async function cutLinks({ series, line, json }: PlainCommand): Promise<number> {
   const { rounds } = series;
-  if (!isOwnMachine()) {
-    const why = whyNoNamespaces();
-    if (why === null) return await runOnOwnMachine();
-    process.stdout.write(`skipped: ${why}\n`);
-    return conclude({ passed: 0, left: null }, { rounds, line });
-  }
   const reports: PartitionReport[] = [];
   const { passed, left } = await runPartitionSeries(series, (report) => {
     const { failures, fault, operations, pauseMs, recoveryMs, round, seed } = report;

@@ -111,13 +111,19 @@ async function runRound(
   return { round, seed, store, fault, operations: counts, pauseMs, failures };
 }
 
+interface LoadOptions {
+  readonly operations: Count;
+  readonly seed: number;
+  readonly load?: { readonly clients: number; readonly pauseMsMax: number };
+}
+
 /**
  * Runs the workloads during `inject`, which can look up the probe region's leader. Returns the
  * failures.
  */
 export async function underLoad(
   cluster: LocalCluster,
-  { operations, seed }: { readonly operations: Count; readonly seed: number },
+  { load, operations, seed }: LoadOptions,
   inject: (probe: Probe, leader: () => Promise<number>) => Promise<void>,
 ): Promise<readonly string[]> {
   const failures: string[] = [];
@@ -127,7 +133,8 @@ export async function underLoad(
     const { client, workloads } = roundClients;
     await inTime(Promise.all(workloads.map((workload) => workload.setUp(client))));
     const world = { trace: () => undefined };
-    const running = startClients(client, { world, workloads, operations, problem }, clients);
+    const options = { ...clients, ...load };
+    const running = startClients(client, { world, workloads, operations, problem }, options);
     const probe = await Probe.open(client.env, cluster);
     await inject(probe, () => probe.leader(client.target.cluster));
     await inTime(running.stop());

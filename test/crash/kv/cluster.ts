@@ -10,6 +10,8 @@ export interface Host {
   readonly address: string;
   /** A command prefix for `startProgram`. */
   readonly through: readonly string[];
+  /** The `zone` label of the host's stores. */
+  readonly zone?: string;
 }
 
 const loopback: Host = { address: "127.0.0.1", through: [] };
@@ -19,6 +21,8 @@ interface StartOptions {
   readonly atFirst?: number;
   /** Host N runs store N and PD member N. Defaults to loopback. */
   readonly hosts?: readonly Host[];
+  /** The number of replicas per region. */
+  readonly replicas?: number;
 }
 
 export interface ClusterStore {
@@ -58,7 +62,7 @@ interface StoresPage {
 
 const apiVersion = "v2";
 /** PD's default number of replicas per region. */
-const replicas = 3;
+const replicasDefault = 3;
 const pdMemberCount = 3;
 const pollMs = 100;
 const pdStartMsMax = 60_000;
@@ -67,12 +71,15 @@ export class LocalCluster {
   readonly pdMembers: readonly ClusterPdMember[];
   readonly stores: readonly ClusterStore[];
   readonly #directory: string;
+  readonly #replicas: number;
 
   private constructor(
     directory: string,
     pdMembers: readonly ClusterPdMember[],
     stores: readonly ClusterStore[],
+    replicas: number,
   ) {
+    this.#replicas = replicas;
     this.#directory = directory;
     this.pdMembers = pdMembers;
     this.stores = stores;
@@ -87,7 +94,7 @@ export class LocalCluster {
   static async start(
     directory: string,
     count: number,
-    { atFirst = count, hosts = [] }: StartOptions = {},
+    { atFirst = count, hosts = [], replicas = replicasDefault }: StartOptions = {},
   ): Promise<LocalCluster> {
     const stores: ClusterStore[] = [];
     for (let at = 1; at <= count; at += 1) {
@@ -100,11 +107,13 @@ export class LocalCluster {
       const host = hosts[at - 1] ?? loopback;
       pdMembers.push({ host, name: `pd-${at}`, port: await freePort(), server: null });
     }
-    const cluster = new LocalCluster(directory, pdMembers, stores);
+    const cluster = new LocalCluster(directory, pdMembers, stores, replicas);
     mkdirSync(directory, { recursive: true });
     try {
       await Promise.all(pdMembers.map((pd) => cluster.startPd(pd)));
-      for (const store of stores.slice(0, atFirst)) await cluster.start(store);
+      const [first, ...others] = stores.slice(0, atFirst);
+      if (first !== undefined) await cluster.start(first);
+      await Promise.all(others.map((store) => cluster.start(store)));
       return cluster;
     } catch (error) {
       await cluster.end();
@@ -124,6 +133,7 @@ export class LocalCluster {
         SAMPAN_STORE_LISTEN: addressOf(store),
         SAMPAN_INSECURE_LISTEN: "true",
         SAMPAN_STATUS_LISTEN: status,
+        ...(store.host.zone === undefined ? {} : { SAMPAN_LABELS: `zone=${store.host.zone}` }),
         // The limits are low, so that regions split constantly.
         SAMPAN_REGION_MAX_KEYS: "1000",
         SAMPAN_REGION_SPLIT_KEYS: "500",
@@ -165,6 +175,15 @@ export class LocalCluster {
     return await pageOf(up === undefined ? "" : addressOf(up), path);
   }
 
+  /** Posts JSON to a path under `/pd/api/v1/`. Returns false if PD is unavailable for now. */
+  async post(path: string, value: unknown = {}): Promise<boolean> {
+    const request = { method: "POST", body: JSON.stringify(value) };
+    const answer = await fetch(`http://${this.endpoints[0]}/pd/api/v1/${path}`, request);
+    const text = await answer.text();
+    if (!answer.ok && answer.status !== 503) throw new Error(`${path}: ${answer.status} ${text}`);
+    return answer.ok;
+  }
+
   /** Returns the PD leader. */
   async pdLeader(): Promise<ClusterPdMember> {
     const { name } = (await this.page("leader")) as { readonly name: string };
@@ -173,12 +192,12 @@ export class LocalCluster {
     return leading;
   }
 
-  /** Waits until every region has three voters. The first region starts on a single store. */
+  /** Waits until every region has all its voters. The first region starts on a single store. */
   async placed(): Promise<void> {
     for (;;) {
       const { regions } = (await this.page("regions")) as RegionsPage;
       const isPlaced = regions.every(({ peers }) => {
-        return peers.filter(({ role_name }) => role_name === "Voter").length >= replicas;
+        return peers.filter(({ role_name }) => role_name === "Voter").length >= this.#replicas;
       });
       if (isPlaced) return;
       await sleep(pollMs);
@@ -205,6 +224,7 @@ export class LocalCluster {
         SAMPAN_PD_LISTEN: listen,
         SAMPAN_INSECURE_LISTEN: "true",
         SAMPAN_NAME: name,
+        SAMPAN_REPLICAS: `${this.#replicas}`,
         SAMPAN_INITIAL_CLUSTER: members.join(","),
       },
       logFile: `${data}.log`,

@@ -55,6 +55,7 @@ function addHost(number: number): Host {
   return { address, through: ["ip", "netns", "exec", name] };
 }
 
-function ip(commands: readonly string[], options: readonly string[] = []): void {
+/** Runs commands of ip(8). */
+export function ip(commands: readonly string[], options: readonly string[] = []): void {
   execFileSync("ip", [...options, "-batch", "-"], { input: `${commands.join("\n")}\n` });
 }

@@ -1,0 +1,49 @@
+// Adds a delay to the links between hosts (../network.ts). The router sends their packets through
+// a TUN device, behind which delay.c holds them. This process's own packets are not delayed.
+
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { workspaceRoot } from "../../workspace.ts";
+import type { Host } from "../cluster.ts";
+import { ip } from "../network.ts";
+
+const compiler = process.env["CC"] ?? "cc";
+const device = "wan";
+const table = 100;
+
+/** Returns why links cannot be delayed here, or null if they can. */
+export function whyNoDelay(): string | null {
+  if (!existsSync("/dev/net/tun")) return "delaying packets needs /dev/net/tun";
+  const hasCompiler = spawnSync(compiler, ["--version"]).status === 0;
+  return hasCompiler ? null : "delaying packets needs a C compiler (CC, or cc)";
+}
+
+/** Delays each direction by `oneWayMs` until this process exits. */
+export async function delayLinks(hosts: readonly Host[], oneWayMs: number): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), "sampan-delay-"));
+  try {
+    const program = join(directory, "delay");
+    const source = join(workspaceRoot(), "test", "crash", "kv", "geo", "delay.c");
+    execFileSync(compiler, ["-O2", "-Wall", "-Wextra", "-o", program, source]);
+    const child = spawn(program, [device, `${oneWayMs}`], { stdio: ["pipe", "pipe", "inherit"] });
+    const isReady = await Promise.race([
+      once(child.stdout, "data").then(() => true),
+      once(child, "exit").then(() => false),
+    ]);
+    if (!isReady) throw new Error("cannot start the program that delays packets");
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+  // A delayed packet comes from the device, and then takes its usual route.
+  ip([
+    `link set ${device} txqueuelen 10000 up`,
+    `route add default dev ${device} table ${table}`,
+    ...hosts.flatMap((from) =>
+      hosts.map((to) => `rule add from ${from.address} to ${to.address} table ${table}`),
+    ),
+    `rule add iif ${device} table main`,
+  ]);
+}

@@ -1,0 +1,66 @@
+// Starts the application of a site (site-client.ts) in its namespace, and calls its methods.
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import type { Host } from "../cluster.ts";
+import type { SiteClient } from "./site-client.ts";
+
+export interface SiteOptions {
+  readonly site: string;
+  readonly address: string;
+  readonly endpoints: readonly string[];
+}
+
+export interface Call {
+  readonly id: number;
+  readonly method: keyof SiteClient;
+  readonly args: readonly unknown[];
+}
+
+export interface Reply {
+  readonly id: number;
+  readonly value: unknown;
+  readonly error: string | null;
+}
+
+export class Site {
+  readonly name: string;
+  readonly host: Host;
+  readonly #child: ChildProcess;
+  readonly #open = new Map<number, (reply: Reply) => void>();
+  #calls = 0;
+
+  /** The application runs until this process exits. */
+  constructor(host: Host, endpoints: readonly string[]) {
+    this.name = host.zone ?? "";
+    this.host = host;
+    const options: SiteOptions = { site: this.name, address: host.address, endpoints };
+    const program = fileURLToPath(new URL("site-client.js", import.meta.url));
+    const [file = "", ...args] = [...host.through, process.execPath, program];
+    this.#child = spawn(file, [...args, JSON.stringify(options)], {
+      stdio: ["ignore", "inherit", "inherit", "ipc"],
+      serialization: "advanced",
+    });
+    this.#child.on("message", (reply: Reply) => this.#open.get(reply.id)?.(reply));
+    this.#child.on("exit", (code) => {
+      for (const [id, end] of this.#open) end({ id, value: null, error: `exit code ${code}` });
+    });
+  }
+
+  async call<Method extends keyof SiteClient>(
+    method: Method,
+    ...args: Parameters<SiteClient[Method]>
+  ): Promise<Awaited<ReturnType<SiteClient[Method]>>> {
+    this.#calls += 1;
+    const id = this.#calls;
+    const { error, value } = await new Promise<Reply>((resolve, reject) => {
+      this.#open.set(id, resolve);
+      this.#child.send(
+        { id, method, args } satisfies Call,
+        (failure) => failure && reject(failure),
+      );
+    }).finally(() => this.#open.delete(id));
+    if (error !== null) throw new Error(`${method} at site ${this.name} failed: ${error}`);
+    return value as Awaited<ReturnType<SiteClient[Method]>>;
+  }
+}
