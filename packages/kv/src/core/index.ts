@@ -131,6 +131,17 @@ export {
   type RequestKind,
 } from "./region/check-request.ts";
 export { HeldRegions } from "./region/held-regions.ts";
+export {
+  canMerge,
+  freezeRegion,
+  isLaterEpoch,
+  isMergedAway,
+  isSameEpoch,
+  mergedVersion,
+  mergeRegions,
+  nextVersion,
+} from "./region/merge.ts";
+export { nextAlignment } from "./region/merge-operator.ts";
 export type {
   /** @deprecated Use `Operator`. */
   Operator as PeerOrder,
@@ -157,6 +168,7 @@ export {
 } from "./region/next-operator.ts";
 export {
   containsKey,
+  overlaps,
   type Peer,
   type PeerId,
   type PeerRole,
@@ -180,6 +192,7 @@ export {
 } from "./region/region-key.ts";
 export { RegionMap, type ReplaceError } from "./region/region-map.ts";
 export { RegionReports, type ReportOutcome } from "./region/region-reports.ts";
+export type { SmallSize } from "./region/small-size.ts";
 export { type SplitError, type SplitIds, splitRegion } from "./region/split.ts";
 export { SplitCheck, type SplitLimits } from "./region/split-check.ts";
 export {

@@ -31,6 +31,7 @@ import { openIds } from "./ids.ts";
 import { handleKeyspaceApi } from "./keyspace-api.ts";
 import { keyspaceHandlers } from "./keyspace-handlers.ts";
 import { openKeyspaces } from "./keyspaces.ts";
+import { type MergeOptions, MergeScheduler } from "./merge-scheduler.ts";
 import { MinResolvedTs } from "./min-resolved-ts.ts";
 import { type PdMembers, standaloneMembers } from "./pd-members.ts";
 import { readNumber, timeBoundKey, writeNumber } from "./records.ts";
@@ -39,12 +40,13 @@ import { openRegions } from "./regions.ts";
 import { handleResetTimestamp } from "./reset-timestamp.ts";
 import { openRules } from "./rules/rules.ts";
 import { openSafePoints } from "./safe-points.ts";
-import { Scheduler, type SchedulerOptions, type StoreCommands } from "./scheduler.ts";
+import { Scheduler, type SchedulerOptions, type StoreCommands, silentMs } from "./scheduler.ts";
 import { storeHandlers } from "./store-handlers.ts";
 import { type DiskUsage, openStores, type StoreAddress, type StoreMessage } from "./stores.ts";
 
 export { readClusterId } from "./cluster-id.ts";
 export type { HttpApiRequest, HttpApiResponse } from "./http-api.ts";
+export type { MergeOptions } from "./merge-scheduler.ts";
 export type { RuleStatus } from "./rules/rule-status.ts";
 export type { StoreCommands } from "./scheduler.ts";
 export type { SiteStatus } from "./sites.ts";
@@ -58,12 +60,17 @@ export interface PlacementDriverOptions {
   /** If absent, PD is standalone. */
   readonly members?: () => PdMembers;
   /** If absent, each region has one replica. */
-  readonly placement?: Partial<SchedulerOptions>;
+  readonly placement?: PlacementOptions;
   /**
    * False for a standalone node, which no other node can join. It enables all features at each
    * start, and an older release can still use its data.
    */
   readonly persistFeatures?: boolean;
+}
+
+export interface PlacementOptions extends Partial<SchedulerOptions> {
+  /** If absent, regions are never merged. */
+  readonly merge?: MergeOptions;
 }
 
 const defaultPlacement: SchedulerOptions = { replicas: 1, storeDownMs: 30 * 60 * 1_000 };
@@ -79,6 +86,7 @@ export interface LocalPlacementDriver {
   reportSafeTs(storeId: StoreId, safeTs: Timestamp): Promise<void>;
   begin(region: Region, storeId: StoreId): Promise<boolean>;
   region(id: RegionId): Promise<Region | null>;
+  regionBefore(key: Uint8Array): Promise<Region | null>;
   firstLeader(): Promise<StoreId | null>;
   addressOf(storeId: StoreId): Promise<string | null>;
   beat(storeId: StoreId, disk?: DiskUsage): Promise<void>;
@@ -152,7 +160,26 @@ export async function createPlacementDriver(
   const isStandalone = () => [...commands.values()].some(({ place }) => place === null);
   const options = { ...defaultPlacement, ...placement };
   const rules = await openRules(engine, options.replicas);
-  const scheduler = new Scheduler(env, { rules, ids, regions, stores, commands }, options);
+  const isReserved = (id: RegionId): boolean => merges.isReserved(id);
+  const scheduler = new Scheduler(
+    env,
+    { rules, ids, regions, stores, commands, isReserved },
+    options,
+  );
+  const merges = new MergeScheduler(
+    env,
+    {
+      rules,
+      ids,
+      regions,
+      commands,
+      isEnabled: () => features.isEnabled("merge"),
+      isUsable: (id) =>
+        isStandalone() || (scheduler.silenceMs(id) < silentMs && !stores.isLeaving(id)),
+      isSettled: (region) => isStandalone() || scheduler.isSettled(region),
+    },
+    options.merge,
+  );
   const nowMs = () => oracle.wallMs();
   const heardAtMs = ({ id }: Pick<StoreMessage, "id">) => {
     return options.replicas === 1 ? null : nowMs() - scheduler.silenceMs(Number(id));
@@ -184,6 +211,7 @@ export async function createPlacementDriver(
     reportSafeTs: async (storeId, safeTs) => resolved.report(storeId, safeTs),
     begin: (region, storeId) => regions.begin(region, storeId),
     region: async (id) => regions.byId(id),
+    regionBefore: async (key) => regions.before(key),
     firstLeader: async () => regions.leaderOf(regions.byKey(Buffer.alloc(0)))?.storeId ?? null,
     addressOf: async (storeId) => stores.byId(BigInt(storeId))?.address || null,
     beat: async (storeId, disk) => {
@@ -193,7 +221,9 @@ export async function createPlacementDriver(
     },
     isEnabled: (feature) => features.isEnabled(feature),
     raiseGeneration: (storeId, generation) => stores.raiseGeneration(BigInt(storeId), generation),
-    run: (signal) => scheduler.run(signal),
+    run: async (signal) => {
+      await Promise.all([scheduler.run(signal), merges.run(signal)]);
+    },
     register: async (store) => {
       await features.admit(BigInt(store.id), supportedFeatures, () => stores.register(store));
     },

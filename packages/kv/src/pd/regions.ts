@@ -10,6 +10,7 @@ import {
   RegionMap,
   RegionReports,
   type ReportedRegion,
+  type SmallSize,
   type StoreId,
   standaloneLeading,
 } from "../core/index.ts";
@@ -85,6 +86,17 @@ export class Regions {
       : { region, leader: reported.store, pending: reported.pending };
   }
 
+  /** Returns the region that has the keys just before this region key. */
+  before(key: Uint8Array): Region | null {
+    const region = this.byKey(key);
+    return Buffer.compare(region.startKey, key) < 0 ? region : this.previous(key);
+  }
+
+  /** Returns the last reported size, or undefined if the region is not known to be small. */
+  smallSizeOf({ id }: Region): SmallSize | undefined {
+    return this.#leaders.get(id)?.size;
+  }
+
   /** Bootstraps the cluster with its first region. Returns false if another region did so. */
   async begin(region: Region, leader: StoreId): Promise<boolean> {
     if (this.isBootstrapped) return this.byId(region.id) !== null;
@@ -96,13 +108,13 @@ export class Regions {
   report(
     regions: readonly Region[],
     leader: StoreId,
-    { pending, term }: Leading = standaloneLeading,
+    { pending, size, term }: Leading = standaloneLeading,
   ): Promise<void> {
     for (const { id, peers } of regions) {
       // Ignore the leader of an older term, which may still report just after PD has started.
       if (term < (this.#leaders.get(id)?.term ?? 0)) continue;
       const own = pending.filter((peer) => peers.some((each) => each.id === peer));
-      this.#leaders.set(id, { store: leader, term, pending: own });
+      this.#leaders.set(id, { store: leader, term, pending: own, size });
     }
     // The parts of a split usually arrive together and can replace their parent directly.
     if (!this.#map.replace(regions).ok) {

@@ -26,6 +26,8 @@ import type { Stores } from "./stores.ts";
 export interface StoreCommands {
   /** Splits a region at region keys. If that is not possible, the region is unchanged. */
   split(region: Region, keys: readonly Uint8Array[]): Promise<void>;
+  /** Starts to merge a region that the store leads into its right neighbour. */
+  merge?(source: Region, target: Region): Promise<void>;
   /** Applies an operator to a region that the store leads. Null for a standalone store. */
   readonly place: ((region: Region, operator: Operator) => Promise<void>) | null;
 }

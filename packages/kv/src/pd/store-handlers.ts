@@ -124,6 +124,8 @@ async function* heartbeats(
   };
   const place = async (region: Region, operator: Operator) =>
     give(region, encodeOperator(operator));
+  const merge = async (source: Region, target: Region) =>
+    give(source, { merge: { target: toRegionMessage(target) } });
   const split: StoreCommands["split"] = async (region, keys) => {
     give(region, { splitRegion: { policy: CheckPolicy.usekey, keys } });
     const end = env.clock.monotonic() + splitMsMax;
@@ -135,9 +137,11 @@ async function* heartbeats(
     if (region === null) return {};
     // Attach before reporting: a client that finds the region may request a split immediately.
     const storeId = Number(leader?.storeId ?? region.peers[0]?.storeId ?? 0);
-    attach(storeId, { split, place });
+    attach(storeId, { split, place, merge });
     const pending = pendingPeers.map(({ id }) => Number(id));
-    const leading = { term: Number(term), pending };
+    const mebibytes = Number(beat.approximateSize);
+    const size = mebibytes === 0 ? undefined : { mebibytes, keys: Number(beat.approximateKeys) };
+    const leading = { term: Number(term), pending, size };
     await regions.report([fromRegionMessage(region)], storeId, leading);
     return {};
   });

@@ -103,7 +103,7 @@ const groupMessage = {
 export interface GroupMessage extends Values<typeof groupMessage> {}
 export const GroupMessage = message<GroupMessage>("sampan.GroupMessage", groupMessage);
 
-/** An entry in a region's Raft log: a write or a split. */
+/** An entry in a region's Raft log: a write, a split or a step of a merge. */
 const regionEntry = {
   /** The region's epoch version when this was proposed. After a split, the entry has no effect. */
   version: uint64(1),
@@ -111,6 +111,11 @@ const regionEntry = {
   changes: bytes(2),
   /** The regions that result from a split, including the original one. */
   parts: many(3, Region),
+  /** The step of a merge, or 0. The values are in store/replicas/region-entry.ts. */
+  mergeStep: enumeration(10),
+  /** For a merge step, the conf version when it was proposed, and the merge's other region. */
+  confVersion: uint64(11),
+  other: one(12, Region),
 };
 export interface RegionEntry extends Values<typeof regionEntry> {}
 export const RegionEntry = message<RegionEntry>("sampan.RegionEntry", regionEntry);

@@ -18,6 +18,8 @@ export interface PlacementDriver {
   report(regions: readonly Region[], leader: StoreId, leading?: Leading): Promise<void>;
   /** Reports the least safe timestamp of the store's replicas. */
   reportSafeTs?(storeId: StoreId, safeTs: Timestamp): Promise<void>;
+  /** Stops repeating the reports of a region that is no longer on the store. */
+  forget?(id: RegionId): void;
 }
 
 /** The additional PD calls that a replicated store needs. */
@@ -26,6 +28,8 @@ export interface ClusterPlacement extends PlacementDriver {
   begin(region: Region, storeId: StoreId): Promise<boolean>;
   /** Returns the region as it was last reported, or null if it never was. */
   region(id: RegionId): Promise<Region | null>;
+  /** Returns the region that has the keys just before this region key, as it was last reported. */
+  regionBefore(key: Uint8Array): Promise<Region | null>;
   /** Returns the store that leads the first region, or null if that is unknown. */
   firstLeader(): Promise<StoreId | null>;
   /** Returns a store's `host:port`, or null if that is unknown. */

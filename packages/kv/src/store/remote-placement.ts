@@ -40,6 +40,8 @@ export interface StoreRegistration {
 /** The operators that PD sends to a store. */
 export interface PlacementCommands {
   split(region: Region, keys: readonly Uint8Array[]): Promise<void>;
+  /** Starts to merge a region into its right neighbour. */
+  merge?(source: Region, target: Region): Promise<void>;
   /** Applies a membership change or a leader transfer. It is null in a standalone store. */
   readonly place: ((region: Region, operator: Operator) => Promise<void>) | null;
 }
@@ -99,7 +101,17 @@ export async function connectPlacement<Leader extends PdLeaderConnection>(
     const peer = message.peers?.find(({ storeId }) => storeId === BigInt(leader));
     const pendingPeers = leading.pending.map((id) => ({ id: BigInt(id) }));
     const term = BigInt(leading.term);
-    return { header, region: message, leader: peer ?? null, pendingPeers, term };
+    const approximateSize = BigInt(leading.size?.mebibytes ?? 0);
+    const approximateKeys = BigInt(leading.size?.keys ?? 0);
+    return {
+      header,
+      region: message,
+      leader: peer ?? null,
+      pendingPeers,
+      term,
+      approximateSize,
+      approximateKeys,
+    };
   };
 
   return {
@@ -112,6 +124,7 @@ export async function connectPlacement<Leader extends PdLeaderConnection>(
         news.push(led);
       }
     },
+    forget: (id) => void known.delete(id),
     async run(commands, signal) {
       const runOperators = async (pd: Leader["pd"], over: AbortSignal): Promise<void> => {
         for await (const operator of pd.RegionHeartbeat(beats(), { signal: over })) {
@@ -151,6 +164,14 @@ async function runOperator(
   const { changePeer, changePeerV2, splitRegion, transferLeader } = operator;
   const keys = splitRegion?.keys ?? [];
   if (keys.length > 0) await commands.split(region, keys);
+  const logFailure = (error: unknown): void => {
+    if (!(error instanceof IoError)) throw error;
+    env.log.debug("an operator for a region failed", { error: errorMessage(error) });
+  };
+  const target = operator.merge?.target ?? null;
+  if (target !== null && Number(operator.regionEpoch?.version) === region.epoch.version) {
+    commands.merge?.(region, regionFromWire(target)).catch(logFailure);
+  }
   const heir = transferLeader?.peer ?? null;
   const change = changePeerV2 === null ? changeOf(changePeer, region) : jointChangeOf(changePeerV2);
   const decoded: Operator | null =
@@ -159,10 +180,7 @@ async function runOperator(
   // Drop an operator that PD based on stale membership: it could leave too few peers.
   if (Number(operator.regionEpoch?.confVer ?? 0n) !== region.epoch.confVersion) return;
   // Not awaited: it may be slow and would block later operators. PD sees the result in a heartbeat.
-  commands.place(region, decoded).catch((error: unknown) => {
-    if (!(error instanceof IoError)) throw error;
-    env.log.debug("an operator for a region failed", { error: errorMessage(error) });
-  });
+  commands.place(region, decoded).catch(logFailure);
 }
 
 function changeOf(change: ChangePeer | null, { peers }: Region): Operator | null {
@@ -256,6 +274,15 @@ function pdCalls<Leader extends PdLeaderConnection>(
     async region(id) {
       const { region } = await reach(({ header, pd }, signal) => {
         return pd.GetRegionByID({ header, regionId: BigInt(id) }, { signal });
+      });
+      return region === null ? null : regionFromWire(region);
+    },
+    async regionBefore(regionKey) {
+      const { region } = await reach(async ({ header, pd }, signal) => {
+        const at = await pd.GetRegion({ header, regionKey }, { signal });
+        const startsThere =
+          at.region !== null && Buffer.compare(at.region.startKey, regionKey) === 0;
+        return startsThere ? pd.GetPrevRegion({ header, regionKey }, { signal }) : at;
       });
       return region === null ? null : regionFromWire(region);
     },

@@ -5,6 +5,7 @@
 //   01 61                          the ID (u64) of the store's cluster
 //   01 62 | region id (u64)        a tombstone: the conf version (u64) at which the store left
 //   01 63                          the commit bound (u64): no commit on disk is later
+//   01 64 | region id (u64)        the version (u64) of a frozen region whose merge is in doubt
 //
 // The first two keys are those that TiKV's components/keys uses for the same purpose.
 
@@ -22,7 +23,7 @@ import {
 } from "../core/index.ts";
 import type { Engine, EngineSnapshot, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
-import { string, uint64, type Values } from "../proto/field.ts";
+import { one, string, uint64, type Values } from "../proto/field.ts";
 import { type Message, message } from "../proto/message.ts";
 import * as metapb from "../proto/metapb.ts";
 import type { KeyMode } from "./regions/region-guard.ts";
@@ -39,12 +40,19 @@ const storeRecord = { id: uint64(1), apiVersion: string(2), mode: string(3) };
 interface WireRecord extends Values<typeof storeRecord> {}
 const WireRecord = message<WireRecord>("sampan.StoreRecord", storeRecord);
 
+/** Follows the metapb.Region of a frozen region, which has no field with this number. */
+const frozenRecord = { target: one(100, metapb.Region) };
+interface FrozenRecord extends Values<typeof frozenRecord> {}
+const FrozenRecord = message<FrozenRecord>("sampan.FrozenRecord", frozenRecord);
+
 const storeKey = Buffer.of(0x01, 0x01);
 const regionsStart = Buffer.of(0x01, 0x03);
 const regionsEnd = Buffer.of(0x01, 0x04);
 const clusterKey = Buffer.of(0x01, 0x61);
 const leftStart = Buffer.of(0x01, 0x62);
 const commitBoundKey = Buffer.of(0x01, 0x63);
+const doubtsStart = Buffer.of(0x01, 0x64);
+const doubtsEnd = Buffer.of(0x01, 0x65);
 
 /** Returns null if the store is not initialized. */
 export async function readStoreRecord(engine: Engine): Promise<StoreRecord | null> {
@@ -155,11 +163,19 @@ export async function readRegion(
 }
 
 export function encodeRegion(region: Region): Buffer {
-  return metapb.Region.encode(regionToWire(region));
+  const bytes = metapb.Region.encode(regionToWire(region));
+  if (region.mergingInto === undefined) return bytes;
+  const range = { startKey: Buffer.alloc(0), endKey: null };
+  const target = regionToWire({ ...region.mergingInto, ...range, peers: [] });
+  return Buffer.concat([bytes, FrozenRecord.encode({ target })]);
 }
 
 export function decodeRegion(bytes: Buffer): Region {
-  return regionFromWire(decoded(metapb.Region, bytes));
+  const region = regionFromWire(decoded(metapb.Region, bytes));
+  const { target } = decoded(FrozenRecord, bytes);
+  if (target === null) return region;
+  const { epoch, id } = regionFromWire(target);
+  return { ...region, mergingInto: { id, epoch } };
 }
 
 /** The batch must also delete the region's keys or assign them to another region. */
@@ -174,19 +190,39 @@ export function putLeft(batch: WriteBatch, { epoch, id }: Pick<Region, "epoch" |
 }
 
 /** Reads the tombstones: the conf version for each region that the store has left. */
-export async function readLeft(engine: Engine): Promise<Map<RegionId, number>> {
-  const left = new Map<RegionId, number>();
-  const range = { lower: leftStart, upper: commitBoundKey, reverse: false, snapshot: null };
-  const rows = engine.iterate("raft", range);
+export function readLeft(engine: Engine): Promise<Map<RegionId, number>> {
+  return readNumbers(engine, leftStart, commitBoundKey);
+}
+
+/** Records that this store cannot tell whether the frozen region was merged. */
+export function putDoubt(batch: WriteBatch, { epoch, id }: Region): void {
+  batch.put("raft", Buffer.concat([doubtsStart, uint64Bytes(id)]), uint64Bytes(epoch.version));
+}
+
+export function deleteDoubt(batch: WriteBatch, id: RegionId): void {
+  batch.delete("raft", Buffer.concat([doubtsStart, uint64Bytes(id)]));
+}
+
+export function readDoubts(engine: Engine): Promise<Map<RegionId, number>> {
+  return readNumbers(engine, doubtsStart, doubtsEnd);
+}
+
+async function readNumbers(
+  engine: Engine,
+  lower: Buffer,
+  upper: Buffer,
+): Promise<Map<RegionId, number>> {
+  const numbers = new Map<RegionId, number>();
+  const rows = engine.iterate("raft", { lower, upper, reverse: false, snapshot: null });
   try {
     while (await rows.next()) {
-      const id = Number(rows.key.readBigUInt64BE(leftStart.length));
-      left.set(id, Number(rows.value.readBigUInt64BE()));
+      const id = Number(rows.key.readBigUInt64BE(lower.length));
+      numbers.set(id, Number(rows.value.readBigUInt64BE()));
     }
   } finally {
     rows.close();
   }
-  return left;
+  return numbers;
 }
 
 function uint64Bytes(value: number): Buffer {

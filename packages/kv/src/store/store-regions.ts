@@ -116,6 +116,8 @@ export class StoreRegions implements RegionGuard {
     const located = locatePeer(this.held, this.#options.storeId, request);
     if (!located.ok) return located.error;
     const { region } = located.value;
+    // The target of a frozen region may already serve its keys. Clients back off and ask PD again.
+    if (region.mergingInto !== undefined) return { code: "region-not-found", regionId: region.id };
     return checkEpoch(this.held, region, request.epoch, kind) ?? region;
   }
 }

@@ -25,6 +25,7 @@ import type { Commands } from "./commands.ts";
 import { collectGarbage } from "./garbage.ts";
 import { createHealthFeedback } from "./health-feedback.ts";
 import { Latches } from "./latches.ts";
+import { measureRegions } from "./merge/measure-regions.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 import { createRangeCalls } from "./range-calls.ts";
 import { ExpiredRows } from "./raw/expired-rows.ts";
@@ -113,6 +114,8 @@ export interface Store {
   refreshMetrics(): void;
   /** Splits a region at these region keys, for PD. Invalid keys and rejected splits are logged. */
   split(region: Region, keys: readonly Uint8Array[]): Promise<void>;
+  /** Starts to merge a region into its right neighbour, for PD. A stale request is ignored. */
+  merge(source: Region, target: Region): Promise<void>;
   /** Applies a PD operator to a region that this store leads. It is null in a standalone store. */
   readonly place: ((region: Region, operator: Operator) => Promise<void>) | null;
   /** Handles a message from another store. A standalone store ignores it. */
@@ -195,14 +198,17 @@ export async function createStore(
         limits === undefined
           ? null
           : splitRegions(env, { engine, regions, changes, kind }, { limits, signal });
+      const measured = { backend, engine, kind, limits, placement, storeId: record.id };
       await Promise.all([
         collectGarbage(env, garbage, signal),
         splits,
         backend.run(signal),
         stale.run(signal, resolveLocks ?? null),
+        measureRegions(env, measured, signal),
       ]);
     },
     place: backend.place,
+    merge: backend.merge ?? ((source, target) => changes.merge(source, target)),
     split: (region, keys) => splitAt(env, { changes, held, admission }, { region, keys }),
     hasFailed: () => admission.hasFailed || backend.hasFailed(),
     untilCaughtUp: (signal) => backend.untilCaughtUp(signal),

@@ -64,6 +64,20 @@ export const kvSettings = {
       "How long a store may miss heartbeats before it is considered down. Its replicas are then " +
       "recreated on other stores, if there are enough.",
   }),
+  maxMergeRegionSize: setting(size({ min: "0B", max: "20MiB" }), {
+    default: "20MiB",
+    description:
+      "Merge two adjacent regions if neither is larger than this, rounded up to whole MiB. " +
+      "0 turns merging off.",
+  }),
+  maxMergeRegionKeys: setting(count({ min: 0, max: 200_000 }), {
+    default: "200000",
+    description: "Merge two adjacent regions only if neither has more key versions than this.",
+  }),
+  splitMergeInterval: setting(duration({ min: "1s", max: "30d" }), {
+    default: "1h",
+    description: "How long a region is not merged after it was split, or after PD has started.",
+  }),
   labels: setting(listOf(label), {
     default: "none",
     description:

@@ -86,7 +86,17 @@ export function unusedByStore(config: KvConfig): string[] {
       "it applies only to sampan serve pd",
     ),
     ...unused(
-      hasOwnPd ? [] : ["pdListen", "pdAddress", "replicas", "storeDownTime"],
+      hasOwnPd
+        ? []
+        : [
+            "pdListen",
+            "pdAddress",
+            "replicas",
+            "storeDownTime",
+            "maxMergeRegionSize",
+            "maxMergeRegionKeys",
+            "splitMergeInterval",
+          ],
       "this store uses the PD given by --pd; set it there",
     ),
     ...unused(

@@ -248,8 +248,8 @@ async function openPd(
         const labels = Object.fromEntries(config.labels.map(({ key, value }) => [key, value]));
         await pd.register({ id: store.id, address, statusAddress, labels });
         pd.attach(store.id, store);
-        if (store.place !== null) background.start(placing, (until) => pd.run(until));
-        else {
+        background.start(placing, (until) => pd.run(until));
+        if (store.place === null) {
           // A standalone store sends no heartbeats of its own.
           const run = () => pd.beat(store.id, parts.diskSpace.usage());
           background.start("disk usage report", (until) =>
@@ -294,8 +294,14 @@ async function refuseStoreOfOthers(engine: Engine): Promise<void> {
 
 const placing = "region scheduling";
 
-function placementOf({ replicas, storeDownTime }: KvConfig, defaultReplicas: number) {
-  return { replicas: replicas ?? defaultReplicas, storeDownMs: storeDownTime };
+function placementOf(config: KvConfig, defaultReplicas: number) {
+  const { replicas, storeDownTime } = config;
+  const merge = {
+    regionBytesMax: config.maxMergeRegionSize,
+    regionKeysMax: config.maxMergeRegionKeys,
+    splitIntervalMs: config.splitMergeInterval,
+  };
+  return { replicas: replicas ?? defaultReplicas, storeDownMs: storeDownTime, merge };
 }
 
 export interface PdRole extends Omit<KvRole, "showReady"> {

@@ -38,6 +38,7 @@ export async function findDivergence(cluster: Converging): Promise<string | null
   const copies = new Map<string, Copies>();
   for (const [store, engine] of cluster.engines) {
     for (const region of await readRegions(engine)) {
+      if (region.mergingInto !== undefined) return `${nameOf(region)} is frozen on store ${store}`;
       const stores = copies.get(nameOf(region))?.stores ?? [];
       copies.set(nameOf(region), { region, stores: [...stores, store] });
     }

@@ -1,11 +1,13 @@
 // The features of the cluster simulation. Each name selects a random stream.
 
 import type { CreateFeature } from "./feature.ts";
+import { createMerges } from "./merges.ts";
 import { createRuleChanges } from "./rule-changes.ts";
 import { createSiteLoss } from "./site-loss.ts";
 
 export const features: Readonly<Record<string, CreateFeature>> = {
   rules: createRuleChanges,
   // This is last, because its check leaves a site cut off.
+  merges: createMerges,
   "site-loss": createSiteLoss,
 };

@@ -3,7 +3,7 @@
 import type { Env, Random } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import { openPdClient, type PdClient } from "@sampan/kv/client";
-import type { HttpApiRequest } from "@sampan/kv/pd";
+import type { HttpApiRequest, MergeOptions } from "@sampan/kv/pd";
 import { hasMemberIdentity, memberRoutes, PdMember } from "@sampan/kv/pd/members";
 import { driverpb } from "@sampan/kv/proto";
 import type { LogLimits } from "@sampan/kv/store";
@@ -27,6 +27,7 @@ export interface PdMembersOptions {
   readonly count: number;
   readonly storeDownMs: number;
   readonly replicas: number;
+  readonly merge: MergeOptions;
   readonly logLimits: LogLimits;
   readonly diskDelayMsMax: number;
 }
@@ -124,7 +125,7 @@ export class PdMembers {
   }
 
   async #open(env: Env, name: string, { data, logs }: DualEngineDisk): Promise<PdMember> {
-    const { logLimits, replicas, storeDownMs } = this.#options;
+    const { logLimits, merge, replicas, storeDownMs } = this.#options;
     const { wire } = this.#parts;
     let member: PdMember | null = null;
     const isNew = !(await hasMemberIdentity(logs));
@@ -139,7 +140,7 @@ export class PdMembers {
     member = await PdMember.open(
       env,
       { data, logs, connect },
-      { ...identity, logLimits, placement: { replicas, storeDownMs } },
+      { ...identity, logLimits, placement: { merge, replicas, storeDownMs } },
       new AbortController().signal,
     );
     return this.#watched(member);

@@ -1,6 +1,7 @@
 // Draws a seed's cluster settings, in addition to those of a node and its clients.
 
 import type { Env, Random } from "@sampan/env";
+import type { MergeOptions } from "@sampan/kv/pd";
 import type { LogLimits } from "@sampan/kv/store";
 import { drawNodeSettings, type NodeSettings } from "../kv-node/settings.ts";
 import { prefixOf } from "../kv-node/target.ts";
@@ -16,6 +17,7 @@ export interface ClusterSettings extends NodeSettings {
   /** True if placement rules change during the run. Requires sites. */
   readonly hasRules: boolean;
   readonly storeDownMs: number;
+  readonly merge: MergeOptions;
   readonly logLimits: LogLimits;
   readonly linkConditions: LinkConditions;
   /** True if a registry stores its metadata in the cluster while the other clients run. */
@@ -31,7 +33,7 @@ const seedsPerBusy = 10;
 const seedsPerChurn = 8;
 
 /** Split keys that fall between the keys of the workloads. */
-const churnKeys = {
+export const churnKeys = {
   raw: ["0.1", "0.3", "0.4", "1.0", "1.2", "1.3", "2.0", "2.2"],
   transactional: ["bank/account/1", "bank/account/5", "cycle/1", "cycle/3", "list/0.1", "pair/1"],
 };
@@ -63,7 +65,14 @@ export function drawClusterSettings(env: Env, layout: Random): ClusterSettings {
     },
     sites,
     hasRules: sites !== null && layout.int(4) > 0,
+    merge: drawMergeOptions(layout),
   };
+}
+
+/** Merging is off in one seed in three. */
+function drawMergeOptions(random: Random): MergeOptions {
+  const regionBytesMax = random.int(3) === 0 ? 0 : 1024 * 1024;
+  return { regionBytesMax, regionKeysMax: 200_000, splitIntervalMs: random.int(3_000) };
 }
 
 /** Some seeds get extra split keys, so that regions split throughout the run, in random order. */

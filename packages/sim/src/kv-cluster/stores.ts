@@ -245,9 +245,13 @@ export class Stores {
   }
 
   /** Counts PD's operators as faults, so that the report shows them. */
-  #counted({ place, split }: Store) {
+  #counted({ merge, place, split }: Store) {
     return {
       split,
+      merge: (...pair: Parameters<typeof merge>) => {
+        this.#parts.faults.add("merge");
+        return merge(...pair);
+      },
       place: async (...[region, order]: Parameters<NonNullable<typeof place>>) => {
         this.#parts.faults.add(order.type === "hand-over" ? "hand-over" : "peer-change");
         await place?.(region, order);

@@ -5,6 +5,7 @@ import type { Env } from "@sampan/env";
 import type { Engine, WriteBatch } from "@sampan/kv/engine";
 import type { Envelope } from "@sampan/kv/store";
 import { changed, withoutSync } from "../kv-node/without.ts";
+import { withoutWriteOfMerges } from "./merges.ts";
 
 export const checks = {
   votes: "a store forgets its vote on restart",
@@ -12,6 +13,7 @@ export const checks = {
   quorum: "a leader counts sent entries as acknowledged",
   lease: "a leader's lease lasts too long",
   "split-locks": "a region loses its locks in a split",
+  "merge-write": "a merge drops a write",
 } as const;
 
 export type Check = keyof typeof checks;
@@ -43,6 +45,8 @@ export function partsWithout(
         ...parts,
         send: (to, envelope) => sendAndFakeAck(envelope, receive, () => send(to, envelope)),
       };
+    case "merge-write":
+      return { ...parts, data: withoutWriteOfMerges(data) };
     case "split-locks":
       return { ...parts, data: withoutLocksOfSplits(data) };
   }

@@ -77,7 +77,14 @@ class ClusterRun {
     this.#wire = new ClusterWire(world, this.#network, calm);
     const parts = { faults, network: this.#network, wire: this.#wire, problem: this.#problem };
     this.#links = new StoreLinks(world.env, parts);
-    const options = { count, replicas, storeDownMs, logLimits, diskDelayMsMax: lives.delayMsMax };
+    const options = {
+      count,
+      merge: settings.merge,
+      replicas,
+      storeDownMs,
+      logLimits,
+      diskDelayMsMax: lives.delayMsMax,
+    };
     this.#pd = new PdMembers(world, parts, options);
     const others = { pd: this.#pd, links: this.#links, without };
     this.#stores = new Stores(world, { ...parts, ...others }, settings);

@@ -77,11 +77,15 @@ export class Regions {
 
   async #loadBefore(end: Uint8Array | null, backoffer: Backoffer): Promise<KnownRegion> {
     if (end === null) return this.#loadLast(backoffer);
-    const region = await this.#load(end, backoffer);
-    if (Buffer.compare(region.start, end) < 0) return region;
-    return this.#get(backoffer, ({ pd, header }, signal) =>
-      pd.GetPrevRegion({ header, regionKey: end }, { signal }),
-    );
+    for (;;) {
+      const region = await this.#load(end, backoffer);
+      if (Buffer.compare(region.start, end) < 0) return region;
+      const previous = await this.#get(backoffer, ({ pd, header }, signal) =>
+        pd.GetPrevRegion({ header, regionKey: end }, { signal }),
+      );
+      // After a merge between the two calls, the previous region ends too early.
+      if (previous.end === null || Buffer.compare(previous.end, end) >= 0) return previous;
+    }
   }
 
   /** There is no greatest key, so start from a very high one and follow the regions to the end. */

@@ -13,6 +13,7 @@
 
 import { isJoint, type PeerChange, staysVoter } from "./change-peers.ts";
 import type { Peer, PeerId, Region, StoreId } from "./region.ts";
+import type { SmallSize } from "./small-size.ts";
 
 export interface StorePlacement {
   readonly id: StoreId;
@@ -50,6 +51,8 @@ export interface Leading {
   readonly term: number;
   /** The peers that have not caught up. */
   readonly pending: readonly PeerId[];
+  /** Absent if the region is too large to merge, or has not been measured. */
+  readonly size?: SmallSize | undefined;
 }
 
 /** The state of a region in a standalone store. */

@@ -12,6 +12,11 @@ export interface Region {
   readonly endKey: Uint8Array | null;
   readonly epoch: RegionEpoch;
   readonly peers: readonly Peer[];
+  /**
+   * Set while the region is frozen as the source of a merge: the target, and the only epoch at which
+   * it may commit the merge. PD and clients never see it.
+   */
+  readonly mergingInto?: { readonly id: RegionId; readonly epoch: RegionEpoch };
 }
 
 /** Both numbers only increase. */

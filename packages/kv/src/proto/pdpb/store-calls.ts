@@ -127,6 +127,9 @@ const regionHeartbeatRequest = {
   region: one(2, metapb.Region),
   leader: one(3, metapb.Peer),
   pendingPeers: many(5, metapb.Peer),
+  /** In MiB. 0 means that the size is unknown. */
+  approximateSize: uint64(10),
+  approximateKeys: uint64(13),
   /** The leader's Raft term. */
   term: uint64(14),
 };
@@ -156,6 +159,10 @@ const splitRegion = { policy: enumeration(1), keys: repeated(bytes(2)) };
 export interface SplitRegion extends Values<typeof splitRegion> {}
 export const SplitRegion = message<SplitRegion>("pdpb.SplitRegion", splitRegion);
 
+const merge = { target: one(1, metapb.Region) };
+export interface Merge extends Values<typeof merge> {}
+export const Merge = message<Merge>("pdpb.Merge", merge);
+
 const regionHeartbeatResponse = {
   header: one(1, ResponseHeader),
   changePeer: one(2, ChangePeer),
@@ -163,6 +170,7 @@ const regionHeartbeatResponse = {
   regionId: uint64(4),
   regionEpoch: one(5, metapb.RegionEpoch),
   targetPeer: one(6, metapb.Peer),
+  merge: one(7, Merge),
   splitRegion: one(8, SplitRegion),
   changePeerV2: one(9, ChangePeerV2),
 };

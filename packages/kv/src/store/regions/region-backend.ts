@@ -17,6 +17,8 @@ import { type LogLimits, logLimitsDefault } from "../../multiraft/long-logs.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Draft } from "../../proto/message.ts";
+import { isMergeNotice, MergeDriver } from "../merge/merge-driver.ts";
+import { RegionSizes } from "../merge/region-sizes.ts";
 import type { ClusterPlacement, PlacementDriver } from "../placement.ts";
 import { beginCluster, beginGroups, hasGroups } from "../replicas/beginning.ts";
 import { untilCaughtUp } from "../replicas/catch-up.ts";
@@ -53,6 +55,12 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   readonly safeTsPeers: SafeTsPeers;
   /** Splits a region into `parts`, from core's `splitRegion`. Resolves once requests use them. */
   divide(region: Region, parts: readonly Region[]): Promise<void>;
+  /** Starts a merge through Raft. It is null in a standalone store. */
+  readonly merge: ((source: Region, target: Region) => Promise<void>) | null;
+  /** The sizes that the backend reports to PD. */
+  readonly sizes: RegionSizes;
+  /** Returns whether this store leads the region, as far as it knows. */
+  leads(region: Region): boolean;
   /** Applies a PD operator to a region that the store leads. It is null in a standalone store. */
   readonly place: ((region: Region, operator: Operator) => Promise<void>) | null;
   /**
@@ -101,6 +109,9 @@ export async function openStandaloneBackend(
       await engine.write(regionsBatch(parts), { sync: true });
       held.put(parts);
     },
+    merge: null,
+    sizes: new RegionSizes(),
+    leads: () => true,
     place: null,
     waits: null,
     safeTsPeers: createStandalonePeers(held),
@@ -166,6 +177,8 @@ export async function openReplicatedBackend(
     return peer === undefined ? placement.firstLeader() : Promise.resolve(peer.storeId);
   };
   const checkLeader = new CheckLeader(replicas, send);
+  const merges = new MergeDriver(env, replicas, send);
+  const sizes = new RegionSizes();
   const stranded = new StrandedRequests(replicas);
   return {
     waits: new ClusterWaits({ clock: env.clock, storeId, detector, ask }),
@@ -179,6 +192,9 @@ export async function openReplicatedBackend(
       return Promise.reject(new IoError("not-leader", "the region is no longer on this store"));
     },
     divide: (region, divided) => replicas.split(region, divided),
+    merge: (source, target) => merges.begin(source, target),
+    sizes,
+    leads: ({ id }) => replicas.group(id)?.node.status.role === "leader",
     place: async (region, operator) => {
       if (operator.type === "hand-over") replicas.handOver(region.id, operator.peer);
       else await replicas.changePeers(region, operator);
@@ -198,7 +214,8 @@ export async function openReplicatedBackend(
         replicas.run(signal),
         generation.run(replicas, signal),
         stranded.run(env.clock, signal),
-        reportLeaders(env, { replicas, placement }, signal),
+        merges.run(signal),
+        reportLeaders(env, { replicas, placement, sizes }, signal),
         leaveRemoved(env, { replicas, placement }, signal),
         beat(env, { placement, replicas }, signal),
       ]);
@@ -206,6 +223,7 @@ export async function openReplicatedBackend(
     receive: (envelope) => {
       if (envelope.safeTs !== undefined)
         checkLeader.receive(envelope.message.from, envelope.safeTs);
+      else if (isMergeNotice(envelope)) merges.receive(envelope);
       else if (envelope.read === undefined) replicas.receive(envelope);
       else reads?.receive(envelope, envelope.read);
     },

@@ -1,10 +1,17 @@
-// Splits and joins the store's regions, one change at a time. A change is on disk before requests
+// Splits and merges the store's regions, one change at a time. A change is on disk before requests
 // use it, and is reported to PD after that. A client that is still routed by the old regions gets
 // the new ones from the store, in an EpochNotMatch error.
 
 import { err, ok, type Result } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
-import { type Region, type RegionError, splitRegion } from "../../core/index.ts";
+import {
+  canMerge,
+  isSameEpoch,
+  mergeRegions,
+  type Region,
+  type RegionError,
+  splitRegion,
+} from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type * as errorpb from "../../proto/errorpb.ts";
 import type { Draft } from "../../proto/message.ts";
@@ -56,6 +63,29 @@ export class RegionChanges {
       await backend.divide(region, divided.value);
       await placement.report(divided.value, regions.storeId);
       return divided;
+    });
+  }
+
+  /**
+   * Merges two regions of a standalone store in one write. Does nothing if either has changed.
+   * Requests in flight need no care, because the rows stay in the same engine.
+   */
+  merge(source: Region, target: Region): Promise<void> {
+    return this.#mutex.run(async () => {
+      const { engine, placement, regions } = this.#deps;
+      const isCurrent = ({ epoch, id }: Region) => {
+        const local = regions.held.byId(id);
+        return local !== null && isSameEpoch(local.epoch, epoch);
+      };
+      if (!isCurrent(source) || !isCurrent(target) || !canMerge(source, target)) return;
+      const merged = mergeRegions(source, target);
+      const batch = regionsBatch([merged]);
+      deleteRegion(batch, source.id);
+      await engine.write(batch, { sync: true });
+      regions.held.delete(source.id);
+      regions.held.put([merged]);
+      regions.growth.forget(source.id);
+      await placement.report([merged], regions.storeId);
     });
   }
 

@@ -42,7 +42,7 @@ export interface CountedKeys {
 export async function countRegion(
   { engine, clock }: CountDeps,
   { region, kind, signal }: { region: Region; kind: CountedKeys; signal: AbortSignal },
-  check: SplitCheck,
+  check: Pick<SplitCheck, "add">,
 ): Promise<RegionSize> {
   const { lower, upper } = regionRange(region);
   const families: readonly Family[] = ["default", "write"];

@@ -29,6 +29,11 @@ export class Leadership {
 
   constructor(replicas: Replicas) {
     this.#replicas = replicas;
+    // The source's leader may have served later reads than this store, so max_ts is synced again.
+    replicas.onMerged = (source, target) => {
+      this.#ready.delete(source);
+      this.#ready.delete(target);
+    };
   }
 
   /**
@@ -96,7 +101,10 @@ export class Leadership {
       return leaderOf(region, null);
     }
     const status = replicas.group(id)?.node.status;
-    if (status?.role !== "leader" || status.term !== term) {
+    // After a merge in the meantime, the sync above does not cover the source's reads.
+    const start = replicas.held.byId(id)?.startKey ?? region.startKey;
+    const hasMerged = Buffer.compare(start, region.startKey) < 0;
+    if (status?.role !== "leader" || status.term !== term || hasMerged) {
       return leaderOf(region, status?.leader ?? null);
     }
     this.#ready.set(id, term);

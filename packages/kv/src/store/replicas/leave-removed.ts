@@ -1,5 +1,5 @@
 // Destroys stale peers. A peer that was removed while its store was offline receives no more Raft
-// messages, so the store checks its membership with PD.
+// messages, nor does one whose region was merged away, so the store checks with PD.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
@@ -14,7 +14,10 @@ export async function leaveRemoved(
   {
     placement,
     replicas,
-  }: { readonly placement: Pick<ClusterPlacement, "region">; readonly replicas: Replicas },
+  }: {
+    readonly placement: Pick<ClusterPlacement, "region" | "regionBefore">;
+    readonly replicas: Replicas;
+  },
   signal: AbortSignal,
 ): Promise<void> {
   const run = async (): Promise<void> => {
@@ -22,6 +25,9 @@ export async function leaveRemoved(
       try {
         const region = await placement.region(id);
         if (region !== null) replicas.leaveIfRemoved(region);
+        const endKey = region === null ? (replicas.regionOf(id)?.endKey ?? null) : null;
+        const other = endKey === null ? null : await placement.regionBefore(endKey);
+        if (other !== null) replicas.leaveIfMerged(id, other);
       } catch (error) {
         if (!(error instanceof IoError)) throw error;
         env.log.debug("the placement driver is not responding", { error: errorMessage(error) });

@@ -2,7 +2,14 @@
 // snapshots. Every decision depends only on the earlier entries, so all peers decide alike.
 
 import { assert, IoError } from "@sampan/env";
-import { type Region, type RegionId, regionRange } from "../../core/index.ts";
+import {
+  freezeRegion,
+  mergeRegions,
+  nextVersion,
+  type Region,
+  type RegionId,
+  regionRange,
+} from "../../core/index.ts";
 import type { Engine, EngineSnapshot, WriteBatch } from "../../engine/engine.ts";
 import { firstChange } from "../../engine/write-batch.ts";
 import { putNewGroup } from "../../multiraft/group-records.ts";
@@ -10,7 +17,7 @@ import { deleteRows, type GroupRange, type StateMachine } from "../../multiraft/
 import { regionFromWire } from "../regions/region-message.ts";
 import { decodeRegion, putRegion, readRegion } from "../store-records.ts";
 import { membersOf } from "./raft-members.ts";
-import { decodeEntry } from "./region-entry.ts";
+import { decodeEntry, type MergeStep, mergeStepOf } from "./region-entry.ts";
 
 export interface ReplicaDeps {
   readonly data: Engine;
@@ -18,6 +25,12 @@ export interface ReplicaDeps {
   readonly changed: (regions: readonly Region[]) => void;
   /** Called once the engine has the regions split off `parent`, so their groups can be opened. */
   readonly born: (parent: RegionId, regions: readonly Region[]) => void;
+  /** Called once the region's freeze is durable. */
+  readonly frozen: (region: Region) => void;
+  /** Destroys the local peer of a merge's source in the batch, and keeps its rows. */
+  readonly absorb: (batch: WriteBatch, source: Region) => void;
+  /** Destroys the merged regions that a snapshot of `region` overlaps, in the batch. */
+  readonly makeRoom: (batch: WriteBatch, region: Region) => void;
 }
 
 export class RegionReplica implements StateMachine {
@@ -25,6 +38,10 @@ export class RegionReplica implements StateMachine {
   readonly #parts: ReplicaDeps;
   #region: Region | null;
   #born: Region[] = [];
+  /** True from applying a freeze until it is written. */
+  #isFreezing = false;
+  /** True once another region has taken the range. The remaining entries must change nothing. */
+  isMergedAway = false;
 
   /** A null `region` creates an uninitialized peer, which waits for a snapshot. */
   constructor(parts: ReplicaDeps, id: RegionId, region: Region | null) {
@@ -41,8 +58,14 @@ export class RegionReplica implements StateMachine {
   apply(batch: WriteBatch, data: Uint8Array): IoError | null {
     const region = this.#region;
     assert(region !== null, "an entry was applied before the region was initialized");
-    const { changes, parts, version } = decodeEntry(data);
-    if (Number(version) !== region.epoch.version) return staleRegion(region);
+    const entry = decodeEntry(data);
+    const { changes, parts, version } = entry;
+    if (Number(version) !== region.epoch.version || this.isMergedAway) return staleRegion(region);
+    if (entry.mergeStep !== 0) {
+      if (Number(entry.confVersion) !== region.epoch.confVersion) return staleRegion(region);
+      return this.#merge(batch, region, mergeStepOf(entry));
+    }
+    if (region.mergingInto !== undefined) return staleRegion(region);
     if (parts.length > 0) return this.#split(batch, region, parts.map(regionFromWire));
     batch.append(changes);
     return null;
@@ -54,6 +77,7 @@ export class RegionReplica implements StateMachine {
     const { epoch, peers } = decodeRegion(Buffer.from(context));
     const { confVersion, version } = region.epoch;
     if (epoch.confVersion !== confVersion + 1) return staleRegion(region);
+    if (region.mergingInto !== undefined || this.isMergedAway) return staleRegion(region);
     // A split may have come in between. It does not change the peers, so keep the current range.
     this.#region = { ...region, peers, epoch: { confVersion: epoch.confVersion, version } };
     putRegion(batch, this.#region);
@@ -62,11 +86,15 @@ export class RegionReplica implements StateMachine {
   }
 
   get beginsGroups(): boolean {
-    return this.#born.length > 0;
+    // A freeze is synced too: the target may take the rows as soon as this store says it is ready.
+    return this.#born.length > 0 || this.#isFreezing;
   }
 
   applied(): void {
     if (this.#born.length > 0) this.#parts.born(this.id, this.#born.splice(0));
+    if (!this.#isFreezing) return;
+    this.#isFreezing = false;
+    if (this.#region !== null) this.#parts.frozen(this.#region);
   }
 
   async beginSnapshot(batch: WriteBatch, view: EngineSnapshot): Promise<GroupRange> {
@@ -78,6 +106,7 @@ export class RegionReplica implements StateMachine {
 
   restore(batch: WriteBatch, data: Uint8Array): void {
     const region = regionOfSnapshot(data);
+    this.#parts.makeRoom(batch, region);
     // Clear the old range too: the region may have split, and the other parts may have left this
     // store.
     if (this.#region !== null) deleteRows(batch, regionRange(this.#region));
@@ -85,6 +114,21 @@ export class RegionReplica implements StateMachine {
     batch.append(data);
     this.#region = region;
     this.#parts.changed([region]);
+  }
+
+  #merge(batch: WriteBatch, region: Region, { other, type }: MergeStep): IoError | null {
+    if ((region.mergingInto !== undefined) !== (type === "rollback")) return staleRegion(region);
+    let next = nextVersion(region);
+    if (type === "freeze" || type === "commit") {
+      assert(other !== null, "a merge needs two regions");
+      if (type === "commit") this.#parts.absorb(batch, other);
+      else this.#isFreezing = true;
+      next = type === "commit" ? mergeRegions(other, region) : freezeRegion(region, other);
+    }
+    this.#region = next;
+    putRegion(batch, next);
+    this.#parts.changed([next]);
+    return null;
   }
 
   #split(batch: WriteBatch, region: Region, parts: readonly Region[]): IoError | null {

@@ -5,13 +5,15 @@
 //   snapshot. It does not if the range overlaps a local region, whose split has yet to be applied.
 // - Removal: the region's data and log are deleted. A tombstone remains, because delayed messages
 //   could otherwise recreate the peer.
+// - Merge: the source's peer is destroyed in the write in which another region takes its range.
 
-import { type Env, errorMessage, IoError } from "@sampan/env";
+import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { Message } from "@sampan/raft";
 import {
   changePeers,
   HeldRegions,
+  isMergedAway,
   type PeerChange,
   type PeerId,
   peerOnStore,
@@ -22,22 +24,24 @@ import {
 } from "../../core/index.ts";
 import type { Engine, WriteBatch } from "../../engine/engine.ts";
 import type { Group } from "../../multiraft/group.ts";
-import { putNewGroup } from "../../multiraft/group-records.ts";
+import { appliedKey, logOf, putNewGroup } from "../../multiraft/group-records.ts";
 import { Groups, type ReplicationOptions } from "../../multiraft/groups.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
 import { deleteRows } from "../../multiraft/state-machine.ts";
+import { MergeSources } from "../merge/merge-sources.ts";
 import {
   decodeRegion,
   deleteRegion,
   encodeRegion,
   putLeft,
   putRegion,
+  readDoubts,
   readLeft,
   readRegions,
 } from "../store-records.ts";
 import { Neighbours, noRegion } from "./neighbours.ts";
 import { confChangeOf, membersOf } from "./raft-members.ts";
-import { encodeChanges, encodeSplit } from "./region-entry.ts";
+import { encodeChanges, encodeMergeStep, encodeSplit, type MergeStep } from "./region-entry.ts";
 import { RegionReplica, regionOfSnapshot, staleRegion } from "./region-replica.ts";
 
 export interface ReplicasDeps {
@@ -68,10 +72,17 @@ const nothing = Buffer.alloc(0);
 const unheardMs = 3_000;
 /** Limit on the regions for which a vote is buffered until a split creates them. */
 const earlyMax = 1_024;
+/** The tombstone of a merged region, which no later peer can pass. */
+const mergedEpoch = { confVersion: Number.MAX_SAFE_INTEGER, version: 0 };
 
 export class Replicas {
   /** The regions after all entries that have been submitted to the engine. */
   readonly held = new HeldRegions();
+  readonly sources: MergeSources;
+  /** Called when a region's freeze has become durable on this store. */
+  onFrozen: (source: Region) => void = () => undefined;
+  /** Called when a target applies a merge, before any request sees its new range. */
+  onMerged: (source: RegionId, target: RegionId) => void = () => undefined;
   readonly #env: Env;
   readonly #parts: ReplicasDeps;
   readonly storeId: StoreId;
@@ -95,7 +106,13 @@ export class Replicas {
    */
   readonly #openings = new Mutex();
 
-  private constructor(env: Env, parts: ReplicasDeps, options: ReplicasOptions) {
+  private constructor(
+    env: Env,
+    parts: ReplicasDeps,
+    options: ReplicasOptions,
+    doubts: Map<RegionId, number>,
+  ) {
+    this.sources = new MergeSources(this.held, doubts);
     this.#env = env;
     this.#parts = parts;
     this.storeId = options.storeId;
@@ -109,11 +126,14 @@ export class Replicas {
   }
 
   static async open(env: Env, parts: ReplicasDeps, options: ReplicasOptions): Promise<Replicas> {
-    const replicas = new Replicas(env, parts, options);
+    const replicas = new Replicas(env, parts, options, await readDoubts(parts.data));
     const regions = await readRegions(parts.data);
     replicas.held.put(regions);
     replicas.#left = await readLeft(parts.data);
-    for (const region of regions) {
+    for (const region of regions) replicas.sources.track(region);
+    await replicas.#forgetMergedLogs();
+    // In key order: a target may apply a merge as soon as it is open, and needs its source then.
+    for (const region of replicas.held.all) {
       // The process may have crashed between applying a removal and deleting the region's data.
       if (peerOnStore(region, options.storeId) === null) replicas.leave(region);
       else await replicas.#open(region);
@@ -162,6 +182,24 @@ export class Replicas {
   /** Proposes a split. `parts` comes from core's `splitRegion`. */
   split(region: Region, parts: readonly Region[]): Promise<void> {
     return this.#propose(region, () => encodeSplit(region, parts));
+  }
+
+  /** Proposes a step of a merge for exactly this epoch of the region, and resolves like `write`. */
+  proposeMerge(region: Region, step: MergeStep): Promise<void> {
+    return this.#propose(region, () => encodeMergeStep(region, step));
+  }
+
+  /** See `MergeSources.isAborted`. */
+  isMergeAborted(source: Region): boolean {
+    return this.sources.isAborted(source, this.#left.get(source.mergingInto?.id ?? noRegion) ?? 0);
+  }
+
+  /** Returns whether every peer has caught up and its store responds. Only the leader can tell. */
+  areAllPeersUp({ id, peers }: Region): boolean {
+    return peers.every(({ id: peer, storeId }) => {
+      const responds = storeId === this.storeId || !this.#neighbours.isSilent(storeId);
+      return responds && this.isCurrent(id, peer);
+    });
   }
 
   /**
@@ -221,14 +259,28 @@ export class Replicas {
 
   /**
    * The regions that have had no message from a leader for a long time. Their peers may have been
-   * removed while the store was offline.
+   * removed while the store was offline. Frozen regions that no local target waits for are included,
+   * because they may have been merged without this store.
    */
   get unheardOf(): readonly RegionId[] {
     const since = this.#env.clock.monotonic() - unheardMs;
     const lost = [...this.#replicas].filter(([, { group }]) => {
       return !group.isHibernating && group.heardMs < since && group.node.status.role !== "leader";
     });
-    return lost.map(([id]) => id);
+    const orphans = this.sources.frozen.filter((source) => !this.sources.isPinned(source));
+    return [...lost.map(([id]) => id), ...orphans.map(({ id }) => id)];
+  }
+
+  /** Returns the region of a local peer, as far as it is known even if the peer is uninitialized. */
+  regionOf(id: RegionId): Region | null {
+    return this.held.byId(id) ?? this.#heardOf.get(id) ?? null;
+  }
+
+  /** Destroys the local peer if `other`, from PD, proves that its region was merged away. */
+  leaveIfMerged(id: RegionId, other: Region): void {
+    const known = this.regionOf(id);
+    if (known === null || !isMergedAway(known, other) || this.sources.isPinned(known)) return;
+    this.leave({ id, epoch: mergedEpoch });
   }
 
   /**
@@ -253,6 +305,8 @@ export class Replicas {
       await this.#groups.remove(id, (batch) => {
         const region = this.held.byId(id);
         if (region !== null) deleteRows(batch, regionRange(region));
+        this.sources.skipEntries(batch, id, null);
+        this.sources.forget(batch, id);
         deleteRegion(batch, id);
         putLeft(batch, { epoch, id });
       });
@@ -283,7 +337,7 @@ export class Replicas {
     }
     if (message.snapshot !== null) {
       const region = regionOfSnapshot(message.snapshot.data);
-      if (this.held.isInTheWayOf(region)) return;
+      if (this.#isBlocked(region)) return;
     }
     const known = this.group(id);
     if (known === null) this.#meet(envelope);
@@ -368,9 +422,10 @@ export class Replicas {
     const left = this.#left.get(id) ?? 0;
     if (own?.id !== message.to || region.epoch.confVersion < left) return;
     if (message.type !== "heartbeat" && this.#early.size < earlyMax) this.#early.set(id, envelope);
-    if (this.held.isInTheWayOf(region)) return;
+    if (this.#isBlocked(region)) return;
     this.#later(async () => {
       if (this.#groups.has(id) || this.held.byId(id) !== null) return;
+      if (this.#left.get(id) === mergedEpoch.confVersion) return;
       this.#heardOf.set(id, region);
       if (left > 0) {
         // The process may have crashed before the removed peer's log was deleted.
@@ -380,6 +435,63 @@ export class Replicas {
       }
       await this.#openAs(id, { peer: own.id, region: null });
     });
+  }
+
+  /** Returns whether a local region prevents a snapshot of this one from being applied now. */
+  #isBlocked(region: Region): boolean {
+    // A peer that is being opened or removed cannot be destroyed until that has ended.
+    return this.sources.displacedBy(region)?.some(({ id }) => !this.#replicas.has(id)) ?? true;
+  }
+
+  #absorb(batch: WriteBatch, source: Region, target: RegionId): void {
+    const local = this.held.byId(source.id);
+    const isFrozen = local?.epoch.version === source.epoch.version && this.#replicas.has(source.id);
+    assert(isFrozen, `the frozen source ${source.id} of a merge is not on this store`);
+    this.#destroyMerged(batch, source.id);
+    this.onMerged(source.id, target);
+  }
+
+  #makeRoom(batch: WriteBatch, region: Region): void {
+    const displaced = this.sources.displacedBy(region);
+    assert(displaced !== null, `a snapshot of region ${region.id} overlaps another region`);
+    this.sources.skipEntries(batch, region.id, region);
+    for (const other of displaced) {
+      this.sources.skipEntries(batch, other.id, null);
+      deleteRows(batch, regionRange(other));
+      this.#destroyMerged(batch, other.id);
+    }
+  }
+
+  /** Deletes a merged region's records in the batch, and its log once the batch is durable. */
+  #destroyMerged(batch: WriteBatch, id: RegionId): void {
+    const replica = this.#replicas.get(id);
+    if (replica !== undefined) replica.machine.isMergedAway = true;
+    this.#replicas.delete(id);
+    this.held.delete(id);
+    this.#heardOf.delete(id);
+    this.#left.set(id, mergedEpoch.confVersion);
+    this.sources.forget(batch, id);
+    deleteRegion(batch, id);
+    batch.delete("raft", appliedKey(id));
+    putLeft(batch, { id, epoch: mergedEpoch });
+    this.#later(() => this.#groups.remove(id, () => undefined));
+  }
+
+  /** Deletes the logs that a crash just after a merge has left behind. */
+  async #forgetMergedLogs(): Promise<void> {
+    for (const [id, confVersion] of this.#left) {
+      if (confVersion !== mergedEpoch.confVersion) continue;
+      const rows = this.#parts.logs.iterate("raft", {
+        ...logOf(id),
+        reverse: false,
+        snapshot: null,
+      });
+      try {
+        if (await rows.next()) this.#later(() => this.#groups.remove(id, () => undefined));
+      } finally {
+        rows.close();
+      }
+    }
   }
 
   #born(parent: RegionId, regions: readonly Region[]): void {
@@ -426,10 +538,14 @@ export class Replicas {
           this.held.put(regions);
           for (const each of regions) {
             this.#heardOf.delete(each.id);
+            this.sources.track(each);
             if (peerOnStore(each, this.storeId) === null) this.leave(each);
           }
         },
         born: (parent, regions) => this.#born(parent, regions),
+        frozen: (source) => this.onFrozen(source),
+        absorb: (batch, source) => this.#absorb(batch, source, id),
+        makeRoom: (batch, next) => this.#makeRoom(batch, next),
       },
       id,
       region,

@@ -4,22 +4,34 @@
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import type { Leading, Region, RegionId } from "../../core/index.ts";
+import type { RegionSizes } from "../merge/region-sizes.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { Replicas } from "./replicas.ts";
 
 const intervalMs = 100;
 
+interface ReportDeps {
+  readonly placement: PlacementDriver;
+  readonly replicas: Replicas;
+  readonly sizes: RegionSizes;
+}
+
 /** Runs until the signal is aborted. A report that fails is retried. */
 export async function reportLeaders(
   env: Env,
-  { placement, replicas }: { readonly placement: PlacementDriver; readonly replicas: Replicas },
+  { placement, replicas, sizes }: ReportDeps,
   signal: AbortSignal,
 ): Promise<void> {
   /** The state last reported for each region. */
   const told = new Map<RegionId, string>();
   const run = async (): Promise<void> => {
     try {
-      const news = newLeaderships(replicas, told);
+      for (const id of told.keys()) {
+        if (replicas.held.byId(id) !== null) continue;
+        told.delete(id);
+        placement.forget?.(id);
+      }
+      const news = newLeaderships(replicas, sizes, told);
       if (news.length === 0) return;
       for (const { leading, name, region } of await confirmed(replicas, news)) {
         await placement.report([region], replicas.storeId, leading);
@@ -45,6 +57,7 @@ interface LeaderRegion {
 
 function newLeaderships(
   replicas: Replicas,
+  sizes: RegionSizes,
   told: ReadonlyMap<RegionId, string>,
 ): readonly LeaderRegion[] {
   const news: LeaderRegion[] = [];
@@ -53,13 +66,15 @@ function newLeaderships(
     if (group === null) continue;
     const { role, term } = group.node.status;
     if (role !== "leader") continue;
-    if (group.isHibernating && told.get(region.id)?.startsWith(`${term} `)) continue;
+    const size = sizes.of(region);
+    const prefix = `${term} ${size?.mebibytes} ${size?.keys} `;
+    if (group.isHibernating && told.get(region.id)?.startsWith(prefix)) continue;
     const { confVersion, version } = region.epoch;
     const pending = region.peers
       .map(({ id }) => id)
       .filter((peer) => !replicas.isCurrent(region.id, peer));
-    const name = `${term} ${confVersion} ${version} ${pending.join(" ")}`;
-    if (told.get(region.id) !== name) news.push({ region, leading: { term, pending }, name });
+    const name = `${prefix}${confVersion} ${version} ${pending.join(" ")}`;
+    if (told.get(region.id) !== name) news.push({ region, leading: { term, pending, size }, name });
   }
   return news;
 }

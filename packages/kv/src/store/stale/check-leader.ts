@@ -52,6 +52,8 @@ export class CheckLeader implements SafeTsPeers {
   led(): readonly LedRegion[] {
     const led: LedRegion[] = [];
     for (const region of this.#replicas.held.all) {
+      // The target of a frozen region may already accept writes to its keys.
+      if (region.mergingInto !== undefined) continue;
       const group = this.readable(region.id);
       if (group === null) continue;
       const { commit, role, term } = group.node.status;

@@ -124,7 +124,10 @@ export class FailingStores {
     store.replicas = replicas;
     const { signal } = new AbortController();
     void replicas.run(signal);
-    const placement = { region: async (id: number) => this.region(id) };
+    const placement = {
+      region: async (id: number) => this.region(id),
+      regionBefore: async () => null,
+    };
     void leaveRemoved(life.env, { placement, replicas }, signal);
   }
 }

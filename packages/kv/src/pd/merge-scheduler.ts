@@ -1,0 +1,207 @@
+// Schedules merges of small adjacent regions, like PD's merge checker. It first moves the source
+// onto the target's stores, and then asks the source's leader to merge. The stores finish or roll
+// back a merge by themselves, so PD stores nothing about it.
+
+import { type Env, errorMessage, IoError } from "@sampan/env";
+import { runPeriodically } from "@sampan/env/async";
+import {
+  canMerge,
+  decodeRegionKey,
+  isJoint,
+  nextAlignment,
+  type Region,
+  type RegionId,
+  type ReportedRegion,
+  type StoreId,
+} from "../core/index.ts";
+import type { Ids } from "./ids.ts";
+import type { Regions } from "./regions.ts";
+import type { Rules } from "./rules/rules.ts";
+import type { StoreCommands } from "./scheduler.ts";
+
+export interface MergeOptions {
+  /** Two regions merge if neither is larger. 0 turns merging off. */
+  readonly regionBytesMax: number;
+  readonly regionKeysMax: number;
+  /** A region is not merged this soon after its split, or after PD has started. */
+  readonly splitIntervalMs: number;
+}
+
+export interface MergeDeps {
+  readonly ids: Ids;
+  readonly regions: Regions;
+  readonly commands: ReadonlyMap<StoreId, StoreCommands>;
+  /** Returns true once every store can merge. */
+  readonly isEnabled: () => boolean;
+  /** Returns whether the store responds and stays in the cluster. */
+  readonly isUsable: (store: StoreId) => boolean;
+  /** Returns whether the region needs no repair. */
+  readonly isSettled: (region: Region) => boolean;
+  readonly rules: Pick<Rules, "mayMerge">;
+}
+
+interface Merge {
+  readonly source: RegionId;
+  readonly target: RegionId;
+  /** The sum of both versions. It changes when the merge begins, or can no longer begin. */
+  readonly versions: number;
+  readonly needsMove: boolean;
+  readonly endMs: number;
+  /** The state of the source when the last command was sent, and the time. */
+  sent: { readonly state: string; readonly atMs: number } | null;
+}
+
+const intervalMs = 200;
+/** The limit of merges at once, and of those among them that move peers. */
+const mergesMax = 64;
+const movesMax = 8;
+/** A merge that has not begun after this long is dropped. The scheduler then repairs its source. */
+const mergeMsMax = 30_000;
+const resendMs = 1_000;
+const mebibyte = 1024 * 1024;
+
+export class MergeScheduler {
+  readonly #env: Env;
+  readonly #deps: MergeDeps;
+  readonly #options: MergeOptions | undefined;
+  readonly #merges = new Set<Merge>();
+  readonly #reserved = new Set<RegionId>();
+  /** Each region's start key, and when it last moved right. */
+  #splits = new Map<RegionId, { readonly startKey: Uint8Array; readonly atMs: number }>();
+
+  /** Without options, nothing is merged. */
+  constructor(env: Env, deps: MergeDeps, options: MergeOptions | undefined) {
+    this.#env = env;
+    this.#deps = deps;
+    this.#options = options;
+  }
+
+  /** Returns whether the region is part of a merge, so that no other operator may move it. */
+  isReserved(id: RegionId): boolean {
+    return this.#reserved.has(id);
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const options = this.#options;
+    if (options === undefined || options.regionBytesMax === 0) return;
+    const run = async (): Promise<void> => {
+      if (!this.#deps.regions.isBootstrapped || !this.#deps.isEnabled()) return;
+      for (const merge of this.#merges) {
+        if (this.#regionsOf(merge) !== null) continue;
+        this.#merges.delete(merge);
+        this.#reserved.delete(merge.source);
+        this.#reserved.delete(merge.target);
+      }
+      this.#pickPairs(options);
+      for (const merge of this.#merges) await this.#advance(merge);
+    };
+    await runPeriodically(this.#env.clock, { intervalMs, delayMs: intervalMs, run }, signal);
+  }
+
+  #pickPairs(options: MergeOptions): void {
+    const all = this.#deps.regions.scan(Buffer.alloc(0), null, null);
+    this.#noteSplits(all);
+    const candidates = all.map((region) => (this.#isCandidate(region, options) ? region : null));
+    let moves = [...this.#merges].filter(({ needsMove }) => needsMove).length;
+    // Pairs that are already on the same stores come first.
+    for (const needsMove of [false, true]) {
+      for (const [at, source] of candidates.entries()) {
+        if (this.#merges.size >= mergesMax || (needsMove && moves >= movesMax)) return;
+        const target = candidates[at + 1] ?? null;
+        if (source === null || target === null) continue;
+        if (this.isReserved(source.id) || this.isReserved(target.id)) continue;
+        if (source.peers.length !== target.peers.length) continue;
+        if (needsMove === canMerge(source, target) || !this.#mayJoin(source, target)) continue;
+        if (!this.#deps.isSettled(source) || !this.#deps.isSettled(target)) continue;
+        const versions = source.epoch.version + target.epoch.version;
+        const endMs = this.#env.clock.monotonic() + mergeMsMax;
+        const pair = { source: source.id, target: target.id };
+        this.#merges.add({ ...pair, versions, needsMove, endMs, sent: null });
+        this.#reserved.add(source.id).add(target.id);
+        if (needsMove) moves += 1;
+        this.#env.log.info("scheduling a region merge", pair);
+      }
+    }
+  }
+
+  #noteSplits(all: readonly Region[]): void {
+    const now = this.#env.clock.monotonic();
+    const before = this.#splits;
+    this.#splits = new Map();
+    for (const { id, startKey } of all) {
+      const known = before.get(id);
+      const isSplit = known === undefined || Buffer.compare(startKey, known.startKey) > 0;
+      this.#splits.set(id, { startKey, atMs: isSplit ? now : known.atMs });
+    }
+  }
+
+  #isCandidate(region: Region, options: MergeOptions): boolean {
+    const { regions } = this.#deps;
+    const now = this.#env.clock.monotonic();
+    if (now - (this.#splits.get(region.id)?.atMs ?? now) < options.splitIntervalMs) return false;
+    const size = regions.smallSizeOf(region);
+    if (size === undefined || size.keys > options.regionKeysMax) return false;
+    if (size.mebibytes > Math.ceil(options.regionBytesMax / mebibyte)) return false;
+    const isCaughtUp = regions.reportedRegion(region)?.pending.length === 0;
+    return isCaughtUp && !isJoint(region.peers) && this.#hasUsableStores(region);
+  }
+
+  #hasUsableStores({ peers }: Region): boolean {
+    return peers.every(({ storeId }) => this.#deps.isUsable(storeId));
+  }
+
+  #mayJoin(source: Region, target: Region): boolean {
+    return this.#deps.rules.mayMerge(source, target) && !isKeyspaceBoundary(target.startKey);
+  }
+
+  /** Returns null if the merge has begun, or must be dropped. */
+  #regionsOf(merge: Merge): { readonly source: ReportedRegion; readonly target: Region } | null {
+    const { regions } = this.#deps;
+    const source = regions.byId(merge.source);
+    const target = regions.byId(merge.target);
+    if (source === null || target === null || this.#env.clock.monotonic() > merge.endMs)
+      return null;
+    if (source.epoch.version + target.epoch.version !== merge.versions) return null;
+    if (!this.#hasUsableStores(source) || !this.#hasUsableStores(target)) return null;
+    if (isJoint(target.peers) || !this.#mayJoin(source, target)) return null;
+    const reported = regions.reportedRegion(source);
+    return reported === null ? null : { source: reported, target };
+  }
+
+  async #advance(merge: Merge): Promise<void> {
+    const pair = this.#regionsOf(merge);
+    if (pair === null) return;
+    const { source, target } = pair;
+    const { leader, pending, region } = source;
+    const state = [region.epoch.confVersion, leader, ...pending].join(" ");
+    const atMs = this.#env.clock.monotonic();
+    if (merge.sent?.state === state && atMs - merge.sent.atMs < resendMs) return;
+    merge.sent = { state, atMs };
+    const commands = this.#deps.commands.get(leader);
+    const step = canMerge(region, target) ? "merge" : nextAlignment(source, target);
+    let sent: Promise<void> | undefined;
+    if (step === "merge") sent = commands?.merge?.(region, target);
+    else if (step?.type === "add") {
+      const [id = 0] = await this.#deps.ids.allocate(1);
+      sent = commands?.place?.(region, { type: "add", peer: { id, storeId: step.storeId } });
+    } else if (step !== null) sent = commands?.place?.(region, step);
+    sent?.catch((error: unknown) => {
+      if (!(error instanceof IoError)) throw error;
+      const what = { region: region.id, error: errorMessage(error) };
+      this.#env.log.debug("an operator for a region merge failed", what);
+    });
+  }
+}
+
+/**
+ * Returns whether an API V2 keyspace starts or ends at the region key. Such a key is `r` for raw or
+ * `x` for transactional data and a keyspace ID of three bytes, or the start or end of either mode.
+ */
+function isKeyspaceBoundary(regionKey: Uint8Array): boolean {
+  const key = decodeRegionKey("memcomparable", regionKey);
+  if (!key.ok) return false;
+  const mode = String.fromCharCode(key.value[0] ?? 0);
+  if (key.value.length === 4 && "rx".includes(mode)) return true;
+  const isModeOnly = key.value.length <= 4 && key.value.subarray(1).every((byte) => byte === 0);
+  return isModeOnly && "rsxy".includes(mode);
+}

@@ -1,0 +1,112 @@
+// Measures the regions that the store leads, so that PD can merge the small ones. A scan stops as
+// soon as its region is too large to merge, and a region that does not change is scanned ever less.
+
+import { type Env, errorMessage, IoError } from "@sampan/env";
+import { runPeriodically } from "@sampan/env/async";
+import type { HeldRegions, Region, RegionId, SmallSize, SplitLimits } from "../../core/index.ts";
+import type { Engine } from "../../engine/engine.ts";
+import { type CountedKeys, countRegion } from "../regions/region-count.ts";
+import type { RegionSize } from "../regions/region-growth.ts";
+
+const mebibyte = 1024 * 1024;
+/** Larger regions are never merged, whatever PD's settings are. */
+const smallMax: RegionSize = { bytes: 20 * mebibyte, rows: 200_000 };
+/** A region is small up to this share of the split limits, so a merged one is far from a split. */
+const splitShare = 1 / 4;
+const intervalMs = 200;
+const pauseMsMin = 2_000;
+const pauseMsMax = 10 * 60_000;
+/** A scan delays the region's next one by this much, which bounds the CPU time spent on scans. */
+const pauseMsPerRow = 5;
+const pauseMsPerMebibyte = 30_000;
+/** The limit of regions scanned per interval. */
+const scansMax = 200;
+
+export interface MeasureDeps {
+  readonly engine: Engine;
+  readonly held: HeldRegions;
+  readonly kind: () => CountedKeys;
+  readonly limits: SplitLimits | undefined;
+  readonly leads: (region: Region) => boolean;
+  /** Called when a region's size is first known, or has changed. */
+  readonly changed: (region: Region) => Promise<void>;
+}
+
+interface Measured {
+  readonly version: number;
+  readonly size: SmallSize | undefined;
+  readonly pauseMs: number;
+  readonly dueMs: number;
+}
+
+export class RegionSizes {
+  readonly #byId = new Map<RegionId, Measured>();
+
+  /** Returns undefined if the region is too large to merge, or this version is not measured yet. */
+  of({ epoch, id }: Region): SmallSize | undefined {
+    const measured = this.#byId.get(id);
+    return measured?.version === epoch.version ? measured.size : undefined;
+  }
+
+  /** Runs until the signal is aborted. A scan that fails is retried. */
+  async run(env: Env, deps: MeasureDeps, signal: AbortSignal): Promise<void> {
+    const { held, leads } = deps;
+    const isDue = (region: Region) => {
+      const known = this.#byId.get(region.id);
+      const isFresh =
+        known?.version === region.epoch.version && env.clock.monotonic() < known.dueMs;
+      return !isFresh && region.mergingInto === undefined && leads(region);
+    };
+    const run = async (): Promise<void> => {
+      for (const id of this.#byId.keys()) if (held.byId(id) === null) this.#byId.delete(id);
+      try {
+        for (const region of held.all.filter(isDue).slice(0, scansMax)) {
+          if (!signal.aborted) await this.#measure(env, deps, { region, signal });
+        }
+      } catch (error) {
+        if (signal.aborted) return;
+        if (!(error instanceof IoError)) throw error;
+        env.log.debug("cannot measure a region", { error: errorMessage(error) });
+      }
+    };
+    await runPeriodically(env.clock, { intervalMs, delayMs: intervalMs, run }, signal);
+  }
+
+  async #measure(
+    { clock }: Env,
+    { changed, engine, kind, limits }: MeasureDeps,
+    { region, signal }: { readonly region: Region; readonly signal: AbortSignal },
+  ): Promise<void> {
+    const bytesMax = Math.min(smallMax.bytes, (limits?.regionBytesMax ?? Infinity) * splitShare);
+    const rowsMax = Math.min(smallMax.rows, (limits?.regionRowsMax ?? Infinity) * splitShare);
+    let bytes = 0;
+    let rows = 0;
+    const isSmall = () => bytes <= bytesMax && rows <= rowsMax;
+    const add = (_key: Uint8Array, added: RegionSize): boolean => {
+      bytes += added.bytes;
+      rows += added.rows;
+      return isSmall();
+    };
+    await countRegion({ engine, clock }, { region, kind: kind(), signal }, { add });
+    if (signal.aborted) return;
+    const mebibytes = Math.max(1, Math.ceil(bytes / mebibyte));
+    const size = isSmall() ? { mebibytes, keys: roundUp(rows) } : undefined;
+    const { version } = region.epoch;
+    const before = this.#byId.get(region.id);
+    const isSame =
+      before?.version === version &&
+      before.size?.mebibytes === size?.mebibytes &&
+      before.size?.keys === size?.keys;
+    const pauseMs = isSame ? Math.min(2 * before.pauseMs, pauseMsMax) : pauseMsMin;
+    const costMs = Math.max(rows * pauseMsPerRow, (bytes / mebibyte) * pauseMsPerMebibyte);
+    const dueMs = clock.monotonic() + Math.max(pauseMs, costMs);
+    this.#byId.set(region.id, { version, size, pauseMs, dueMs });
+    if (!isSame) await changed(region);
+  }
+}
+
+/** Rounds up to one significant digit, so that few writes cause a new report to PD. */
+function roundUp(count: number): number {
+  const unit = 10 ** (String(count).length - 1);
+  return Math.ceil(count / unit) * unit;
+}
