@@ -10,7 +10,7 @@ import type { Envelope } from "../../multiraft/message-form.ts";
 import { FailingNode, keysOf } from "../../multiraft/testing/failing-node.ts";
 import { leaveRemoved } from "../replicas/leave-removed.ts";
 import { putFirstRegion, Replicas } from "../replicas/replicas.ts";
-import { first } from "../replicas/testing/failing-stores.ts";
+import { first, playStores } from "../replicas/testing/failing-stores.ts";
 import { isMergeNotice, MergeDriver } from "./merge-driver.ts";
 
 const sourceId = 20;
@@ -27,6 +27,8 @@ class Stores {
   readonly sent: { readonly from: StoreId; readonly to: StoreId; readonly envelope: Envelope }[] = [];
   /** While true, the third store neither sends nor receives. */
   isCut = false;
+  /** While false, PD cannot prove that a region was merged. */
+  hasPd = true;
   /** Cuts the third store off once it has said that it is ready. */
   cutsWhenReady = false;
   readonly #world: SimulatedWorld;
@@ -53,7 +55,7 @@ class Stores {
     const known = () => this.at(1).replicas.held;
     const placement = {
       region: async (region: number) => known().byId(region),
-      regionBefore: async (key: Uint8Array) => known().previous(key),
+      regionBefore: async (key: Uint8Array) => (this.hasPd ? known().previous(key) : null),
     };
     void replicas.run(signal);
     void driver.run(signal);
@@ -205,6 +207,7 @@ scenario("a store that skipped the commit does not call the merge aborted", asyn
   await stores.split("m", 30);
   await stores.compactLog();
   stores.isCut = false;
+  stores.hasPd = false;
   const { replicas } = stores.at(3);
   while (replicas.ingested !== 1) await stores.pass(1);
   const source = replicas.held.byId(sourceId);
@@ -226,4 +229,9 @@ scenario("a store that lost the target while it was away deletes the source", as
   await stores.pass(settleMs);
   assert.deepEqual(stores.regionIds(), [[first.id], [first.id], []]);
   assert.deepEqual(await keysOf(stores.at(3).node), []);
+});
+
+test("splits, moves and merges lose nothing while stores fail", async () => {
+  const stores = await playStores(1, { count: 4, isMoved: true, isMerged: true });
+  assert.ok(stores.merged.size > 0);
 });

@@ -7,6 +7,7 @@ import type { Env } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import {
   isJoint,
+  isMergedAway,
   type PeerChange,
   peerOnStore,
   type Region,
@@ -22,6 +23,7 @@ import {
   isDone,
   keysOf,
 } from "../../../multiraft/testing/failing-node.ts";
+import { isMergeNotice, MergeDriver } from "../../merge/merge-driver.ts";
 import { leaveRemoved } from "../leave-removed.ts";
 import { putFirstRegion, Replicas } from "../replicas.ts";
 
@@ -46,6 +48,7 @@ interface Store {
   readonly node: FailingNode;
   /** Null while the store is down. */
   replicas: Replicas | null;
+  merges?: MergeDriver;
 }
 
 export class FailingStores {
@@ -53,6 +56,8 @@ export class FailingStores {
   readonly network;
   readonly all: readonly Store[];
   readonly written = new Set<string>();
+  /** The regions that were merged away. */
+  readonly merged = new Set<number>();
   splits = 0;
   /** The splits that happened in a joint state. */
   jointSplits = 0;
@@ -110,6 +115,14 @@ export class FailingStores {
     return known.toSorted((a, b) => b.epoch.confVersion - a.epoch.confVersion)[0] ?? null;
   }
 
+  /** Returns the newest region on any store that has the keys just before this one. */
+  regionBefore(key: Uint8Array): Region | null {
+    const older = { ...first, id: 0, endKey: key, epoch: { confVersion: 0, version: 0 } };
+    const all = this.all.flatMap(({ replicas }) => replicas?.held.all ?? []);
+    const known = all.filter((region) => isMergedAway(older, region));
+    return known.toSorted((a, b) => b.epoch.version - a.epoch.version)[0] ?? null;
+  }
+
   end(): void {
     for (const { node } of this.all) node.life.kill();
   }
@@ -117,16 +130,22 @@ export class FailingStores {
   async #open(store: Store): Promise<void> {
     const { data, life, logs } = store.node;
     const send = (to: StoreId, envelope: Envelope) => {
-      this.network.carry(() => this.all[to - 1]?.replicas?.receive(envelope));
+      this.network.carry(() => {
+        const { merges, replicas } = this.all[to - 1] ?? {};
+        if (replicas != null) (isMergeNotice(envelope) ? merges : replicas)?.receive(envelope);
+      });
     };
     const options = { storeId: store.id, tickMs: 50, logBytesMax: 1_000, entriesKept: 5 };
     const replicas = await Replicas.open(life.env, { logs, data, send }, options);
     store.replicas = replicas;
     const { signal } = new AbortController();
     void replicas.run(signal);
+    store.merges = new MergeDriver(life.env, replicas, send);
+    void store.merges.run(signal);
+    replicas.onMerged = (source) => this.merged.add(source);
     const placement = {
-      region: async (id: number) => this.region(id),
-      regionBefore: async () => null,
+      region: async (id: number) => (this.merged.has(id) ? null : this.region(id)),
+      regionBefore: async (key: Uint8Array) => this.regionBefore(key),
     };
     void leaveRemoved(life.env, { placement, replicas }, signal);
   }
@@ -189,6 +208,19 @@ async function splitter(stores: FailingStores): Promise<void> {
   }
 }
 
+/** Asks for random merges. Most requests go to a follower or name regions that cannot merge. */
+async function merger(stores: FailingStores): Promise<void> {
+  const { clock, random } = stores.env;
+  while (clock.monotonic() < runMs) {
+    await clock.sleep(random.int(200));
+    const { merges, replicas } = stores.any();
+    const all = replicas?.held.all ?? [];
+    const [source, target] = all.slice(random.int(Math.max(1, all.length)));
+    if (merges === undefined || source === undefined || target === undefined) continue;
+    await isDone(stores.env, merges.begin(source, target));
+  }
+}
+
 /** Moves peers between random stores, with three or four peers per region. */
 async function mover(stores: FailingStores): Promise<void> {
   const { clock, random } = stores.env;
@@ -234,6 +266,8 @@ async function assertSettled(stores: FailingStores): Promise<void> {
     for (const held of replicas?.held.all ?? []) {
       const region = stores.region(held.id) ?? held;
       assert.deepEqual(held, region, `store ${storeId} has an old region`);
+      assert.equal(held.mergingInto, undefined, `region ${held.id} stays frozen`);
+      assert.ok(!stores.merged.has(held.id), `store ${storeId} has a merged region`);
       assert.ok(peerOnStore(region, storeId), `store ${storeId} has left region ${region.id}`);
       assertSameRoles(replicas, region);
       const own = keys.filter((key) => isIn(region, key));
@@ -262,10 +296,16 @@ function assertSameRoles(replicas: Replicas | null, { id, peers }: Region): void
   assert.deepEqual(roles, new Map(peers.map((peer) => [peer.id, peer.role])));
 }
 
+interface PlayOptions {
+  readonly count: number;
+  readonly isMoved: boolean;
+  readonly isMerged?: boolean;
+}
+
 /** Runs a seeded cluster with faults, lets it recover, and checks that nothing was lost. */
 export async function playStores(
   seed: number,
-  { count, isMoved }: { readonly count: number; readonly isMoved: boolean },
+  { count, isMerged = false, isMoved }: PlayOptions,
 ): Promise<FailingStores> {
   const stores = new FailingStores(seed, count);
   const { clock, random } = stores.env;
@@ -274,6 +314,7 @@ export async function playStores(
       await stores.start();
       const work = [splitter(stores), ...["a", "b", "c"].map((name) => client(stores, name))];
       if (isMoved) work.push(mover(stores), mover(stores));
+      if (isMerged) work.push(merger(stores), splitter(stores));
       while (clock.monotonic() < runMs) {
         await clock.sleep(random.int(4_000));
         const store = stores.any();
