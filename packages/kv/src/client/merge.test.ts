@@ -29,16 +29,28 @@ async function withNode(options: MergeOptions, body: (node: Node) => Promise<voi
   const run = async () => {
     const engine = createMemoryEngine(env, {});
     const clientUrls = ["http://node.test:1"];
-    const pd = await createPlacementDriver(env, { engine, clientUrls, placement: { merge: options } });
+    const pd = await createPlacementDriver(env, {
+      engine,
+      clientUrls,
+      placement: { merge: options },
+    });
     const store = await createStore(env, { engine, placement: pd }, { apiVersion: "v2" });
     await pd.register({ id: store.id, address: "node.test:1", statusAddress: "", labels: {} });
     pd.attach(store.id, store);
     const { signal } = new AbortController();
     void Promise.all([pd.run(signal), store.run(signal)]);
     const { handlers } = pd;
-    const all = [...routes(PD, handlers.PD), ...routes(Keyspace, handlers.Keyspace), ...routes(Tikv, store.tikv)];
+    const all = [
+      ...routes(PD, handlers.PD),
+      ...routes(Keyspace, handlers.Keyspace),
+      ...routes(Tikv, store.tikv),
+    ];
     const transport = createHandlerTransport(() => all);
-    const client = await openClient(env, { transport }, { endpoints: ["node.test:1"], keyspace: "DEFAULT" });
+    const client = await openClient(
+      env,
+      { transport },
+      { endpoints: ["node.test:1"], keyspace: "DEFAULT" },
+    );
     const boundariesAfter = async (ms: number) => {
       await env.clock.sleep(ms);
       const names = (await readRegions(engine)).flatMap(({ endKey }) => {

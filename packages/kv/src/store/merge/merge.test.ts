@@ -24,7 +24,8 @@ interface Running {
 class Stores {
   readonly nodes: readonly FailingNode[];
   readonly running: Running[] = [];
-  readonly sent: { readonly from: StoreId; readonly to: StoreId; readonly envelope: Envelope }[] = [];
+  readonly sent: { readonly from: StoreId; readonly to: StoreId; readonly envelope: Envelope }[] =
+    [];
   /** While true, the third store neither sends nor receives. */
   isCut = false;
   /** While false, PD cannot prove that a region was merged. */
@@ -155,23 +156,26 @@ function scenario(name: string, body: (stores: Stores) => Promise<void>): void {
   });
 }
 
-scenario("a merge survives a blackout, and old messages do not recreate the source", async (stores) => {
-  await stores.beginMerge();
-  await Promise.all([1, 2, 3].map((id) => stores.restart(id)));
-  await stores.pass(settleMs);
-  for (const { envelope, to } of stores.sent.splice(0)) stores.deliver(to, envelope);
-  await stores.write("b");
-  await stores.pass(1_000);
-  assert.deepEqual(stores.regionIds(), [[first.id], [first.id], [first.id]]);
-  await stores.assertKeys(["a", "b", "z"]);
-  for (const id of [1, 2, 3]) {
-    const { node, replicas } = stores.at(id);
-    assert.equal(replicas.group(sourceId), null);
-    const log = node.logs.iterate("raft", { ...logOf(sourceId), reverse: false, snapshot: null });
-    assert.equal(await log.next(), false);
-    log.close();
-  }
-});
+scenario(
+  "a merge survives a blackout, and old messages do not recreate the source",
+  async (stores) => {
+    await stores.beginMerge();
+    await Promise.all([1, 2, 3].map((id) => stores.restart(id)));
+    await stores.pass(settleMs);
+    for (const { envelope, to } of stores.sent.splice(0)) stores.deliver(to, envelope);
+    await stores.write("b");
+    await stores.pass(1_000);
+    assert.deepEqual(stores.regionIds(), [[first.id], [first.id], [first.id]]);
+    await stores.assertKeys(["a", "b", "z"]);
+    for (const id of [1, 2, 3]) {
+      const { node, replicas } = stores.at(id);
+      assert.equal(replicas.group(sourceId), null);
+      const log = node.logs.iterate("raft", { ...logOf(sourceId), reverse: false, snapshot: null });
+      assert.equal(await log.next(), false);
+      log.close();
+    }
+  },
+);
 
 scenario("a source refuses writes until a missing store has aborted its merge", async (stores) => {
   stores.isCut = true;
