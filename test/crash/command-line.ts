@@ -33,7 +33,7 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
        npm run crash -- kv-geo [--rounds N] [--seed N] [--time-limits off] [--json FILE]
        npm run crash -- kv-growth|kv-partition|registry-cluster|registry-postgres
                         [--rounds N] [--seed N] [--json FILE]
-       npm run crash -- backup|jobs|quota [--rounds N] [--seed N]
+       npm run crash -- backup|jobs|kv-upgrade|quota [--rounds N] [--seed N]
        npm run crash -- swarm [--rounds N] [--seed N] [--without-check X]
 
   registry           kill -9 a registry while clients push and delete
@@ -45,6 +45,8 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
   kv-growth          grow a cluster from one store to five and shrink it to three, under load
   kv-partition       drop all packets on links between three nodes in network namespaces;
                      skipped without root
+  kv-upgrade         upgrade a cluster from release 0.1.0 node by node, under load; odd seeds
+                     upgrade PD first, even ones the stores; skipped in a shallow clone
   registry-cluster   run a registry on three stores, kill any process or pause a store while
                      clients push with retries, and report how long they waited
   registry-postgres  the same with two registries on PostgreSQL and SeaweedFS; any three rounds
@@ -90,6 +92,7 @@ const plainNames = [
   "kv-geo",
   "kv-growth",
   "kv-partition",
+  "kv-upgrade",
   "quota",
   "registry-cluster",
   "registry-postgres",

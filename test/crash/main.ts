@@ -17,6 +17,7 @@ import { whyNoNamespaces } from "./kv/network.ts";
 import { type PartitionReport, runPartitionSeries } from "./kv/partition-series.ts";
 import { runRegistryClusterSeries } from "./kv/registry-series.ts";
 import { type KvRoundReport, type KvSeriesResult, runKvSeries } from "./kv/series.ts";
+import { runUpgradeSeries } from "./kv/upgrade/series.ts";
 import { isPowerLossSupported } from "./powerloss/library.ts";
 import type { RegistryRoundReport } from "./registry/deployment-series.ts";
 import { type JobSeriesOptions, runJobSeries } from "./registry/jobs.ts";
@@ -67,7 +68,7 @@ function runPlain(command: PlainCommand): Promise<number> {
   const { type, series, line } = command;
   switch (type) {
     case "backup":
-      return crashBackups(command);
+      return crashNoted(command, runBackupSeries);
     case "jobs":
       return crashJobs(series, line);
     case "kv-cluster":
@@ -78,6 +79,8 @@ function runPlain(command: PlainCommand): Promise<number> {
       return growCluster(command);
     case "kv-partition":
       return inNamespaces(command, cutLinks);
+    case "kv-upgrade":
+      return crashNoted(command, runUpgradeSeries);
     case "registry-cluster":
       return crashDeployment(command, runRegistryClusterSeries);
     case "registry-postgres":
@@ -91,8 +94,12 @@ function runPlain(command: PlainCommand): Promise<number> {
   }
 }
 
-async function crashBackups({ series, line }: PlainCommand): Promise<number> {
-  const { passed, left } = await runBackupSeries(series, ({ round, seed, notes, failures }) => {
+/** For the suites whose reports are lines of text. */
+async function crashNoted(
+  { series, line }: PlainCommand,
+  runRounds: typeof runBackupSeries,
+): Promise<number> {
+  const { passed, left } = await runRounds(series, ({ round, seed, notes, failures }) => {
     const verdict = `${failures.length === 0 ? "ok  " : "FAIL"} round ${round} · seed ${seed}`;
     process.stdout.write(`${[verdict, ...notes, ...failures].join("\n     ")}\n`);
   });

@@ -29,7 +29,7 @@ export const releasedNeed: PreparedNeed = {
     await run("git", ["-C", rootFolder(), "archive", "--output", archive, commit]);
     await run("tar", ["-xf", archive], { directory });
     await rm(archive);
-    // Agents and standalone supernodes do not load the RocksDB addon, so it is not compiled.
+    // Agents and standalone supernodes do not load the RocksDB addon, so it is compiled on demand.
     const quiet = ["--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier"];
     await run("npm", ["ci", "--prefix", directory, "--include=dev", ...quiet], { directory });
     const compiler = join(directory, "node_modules", ".bin", "tsc");
@@ -39,4 +39,10 @@ export const releasedNeed: PreparedNeed = {
 
 export function releasedProgram(): string {
   return join(programFolder(releasedNeed), "packages", "cli", "bin", "sampan.cjs");
+}
+
+/** Compiles the RocksDB addon, which stores and PD members need, unless it is up to date. */
+export async function buildReleasedAddon(): Promise<void> {
+  const directory = programFolder(releasedNeed);
+  await run(process.execPath, [join("packages", "rocksdb", "build.mjs")], { directory });
 }

@@ -16,7 +16,15 @@ export interface Host {
 
 const loopback: Host = { address: "127.0.0.1", through: [] };
 
+/** The release that a node starts as, and its additional settings. */
+export interface Release {
+  /** See `ProgramOptions.program`. */
+  readonly program?: string;
+  readonly pdEnvironment?: Readonly<Record<string, string>>;
+}
+
 interface StartOptions {
+  readonly release?: Release;
   /** The number of stores to start. Defaults to all. */
   readonly atFirst?: number;
   /** Host N runs store N and PD member N. Defaults to loopback. */
@@ -70,6 +78,8 @@ const pdStartMsMax = 60_000;
 export class LocalCluster {
   readonly pdMembers: readonly ClusterPdMember[];
   readonly stores: readonly ClusterStore[];
+  /** Applies to the nodes that start from now on. */
+  release: Release = {};
   readonly #directory: string;
   readonly #replicas: number;
 
@@ -94,7 +104,7 @@ export class LocalCluster {
   static async start(
     directory: string,
     count: number,
-    { atFirst = count, hosts = [], replicas = replicasDefault }: StartOptions = {},
+    { atFirst = count, hosts = [], release = {}, replicas = replicasDefault }: StartOptions = {},
   ): Promise<LocalCluster> {
     const stores: ClusterStore[] = [];
     for (let at = 1; at <= count; at += 1) {
@@ -108,6 +118,7 @@ export class LocalCluster {
       pdMembers.push({ host, name: `pd-${at}`, port: await freePort(), server: null });
     }
     const cluster = new LocalCluster(directory, pdMembers, stores, replicas);
+    cluster.release = release;
     mkdirSync(directory, { recursive: true });
     try {
       await Promise.all(pdMembers.map((pd) => cluster.startPd(pd)));
@@ -124,6 +135,7 @@ export class LocalCluster {
   async start(store: ClusterStore): Promise<void> {
     const status = `${store.host.address}:${store.statusPort}`;
     const server = startProgram({
+      ...this.release,
       args: ["serve", "kv"],
       through: store.host.through,
       environment: {
@@ -217,6 +229,7 @@ export class LocalCluster {
     const data = join(this.#directory, name);
     const members = this.pdMembers.map((each) => `${each.name}=${addressOf(each)}`);
     pd.server = startProgram({
+      ...this.release,
       args: ["serve", "pd"],
       through: host.through,
       environment: {
@@ -226,6 +239,7 @@ export class LocalCluster {
         SAMPAN_NAME: name,
         SAMPAN_REPLICAS: `${this.#replicas}`,
         SAMPAN_INITIAL_CLUSTER: members.join(","),
+        ...this.release.pdEnvironment,
       },
       logFile: `${data}.log`,
       origin: `http://${listen}`,

@@ -5,13 +5,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Env, errorMessage } from "@sampan/env";
-import { createNodeEnv } from "@sampan/env/node";
-import { createGrpcTransport, type KvClient, openClient } from "@sampan/kv/client";
+import { errorMessage } from "@sampan/env";
 import { Count, startClients } from "@sampan/sim/kv-node";
 import type { PlainOptions } from "../command-line.ts";
 import { LocalCluster } from "./cluster.ts";
 import { openRoundClients } from "./cluster-series.ts";
+import { RetryingWriters } from "./retrying-writers.ts";
 import { inTime, type KvSeriesResult, wrongIn } from "./series.ts";
 
 export interface GrowthReport {
@@ -29,8 +28,6 @@ const storesMax = 5;
 const clients = { clients: 4, pauseMsMax: 20, tideMs: 1_000, quietShare: 0 };
 /** Enough for several regions at LocalCluster's split limits. */
 const rowsAtFirst = 5_000;
-const writers = 4;
-const retryTimeoutMs = 30_000;
 const pollMs = 200;
 
 /** Stops at the first round that fails. */
@@ -57,14 +54,14 @@ async function runRound(cluster: LocalCluster, round: number, seed: number): Pro
   const failures: string[] = [];
   const operations = new Count();
   const steps: { what: string; ms: number }[] = [];
-  const retrying = await RetryingWriters.open(cluster, failures);
+  const retrying = await RetryingWriters.open(cluster, failures, { rows: rowsAtFirst, pauseMs: 0 });
   const step = async (what: string, work: () => Promise<void>): Promise<void> => {
     const beganMs = performance.now();
     await inTime(work());
     steps.push({ what, ms: performance.now() - beganMs });
   };
   try {
-    await step(`${rowsAtFirst} rows on one store`, () => retrying.fill(rowsAtFirst));
+    await step(`${rowsAtFirst} rows on one store`, () => retrying.fill());
     const problem = (text: string) => void failures.push(text);
     const { close, ...roundClients } = await openRoundClients(cluster, seed, problem);
     const { client, workloads } = roundClients;
@@ -106,69 +103,5 @@ async function spread(cluster: LocalCluster, count: number): Promise<void> {
     const regions = await cluster.regionsOfStores();
     if (regions.size === count && [...regions.values()].every((each) => each > 0)) return;
     await sleep(pollMs);
-  }
-}
-
-/** Writers that use the production client and read back each write. Any error is a failure. */
-class RetryingWriters {
-  readonly #client: KvClient;
-  readonly #failures: string[];
-  #running: Promise<void>[] = [];
-  #isOver = false;
-  longestMs = 0;
-
-  private constructor(client: KvClient, failures: string[]) {
-    this.#client = client;
-    this.#failures = failures;
-  }
-
-  static async open({ endpoints }: LocalCluster, failures: string[]): Promise<RetryingWriters> {
-    const log = { level: "error", format: "json", stream: process.stderr } as const;
-    const env: Env = createNodeEnv({ service: "crash-kv", log });
-    const options = { endpoints, retryTimeoutMs, keyspace: "DEFAULT" };
-    const client = await openClient(env, { transport: createGrpcTransport() }, options);
-    return new RetryingWriters(client, failures);
-  }
-
-  async fill(rows: number): Promise<void> {
-    const value = Buffer.alloc(100, "v");
-    await Promise.all(
-      Array.from({ length: 50 }, async (_, lane) => {
-        for (let row = lane; row < rows; row += 50) {
-          await this.#client.raw.put(Buffer.from(`row/${row}`), value);
-        }
-      }),
-    );
-  }
-
-  start(): void {
-    this.#running = Array.from({ length: writers }, (_, writer) => this.#write(writer));
-  }
-
-  async stop(): Promise<void> {
-    this.#isOver = true;
-    await Promise.all(this.#running);
-  }
-
-  async close(): Promise<void> {
-    await this.stop();
-    await this.#client.close();
-  }
-
-  async #write(writer: number): Promise<void> {
-    for (let count = 0; !this.#isOver; count += 1) {
-      const key = Buffer.from(`row/${(count * writers + writer) % rowsAtFirst}`);
-      const value = Buffer.from(`${writer}/${count}`);
-      const beganMs = performance.now();
-      try {
-        await this.#client.raw.put(key, value);
-        const found = await this.#client.raw.get(key);
-        if (found?.equals(value) !== true) this.#failures.push(`${key}: another value was read`);
-      } catch (error) {
-        this.#failures.push(`a retrying client failed: ${errorMessage(error)}`);
-        return;
-      }
-      this.longestMs = Math.max(this.longestMs, performance.now() - beganMs);
-    }
   }
 }

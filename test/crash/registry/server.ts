@@ -52,6 +52,8 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 }
 
 export interface ProgramOptions {
+  /** The launcher of another release. Defaults to this tree's. */
+  readonly program?: string;
   /** The arguments of `sampan`. */
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
@@ -63,9 +65,9 @@ export interface ProgramOptions {
 }
 
 export function startProgram(options: ProgramOptions): Server {
-  const { args, environment, logFile, origin } = options;
+  const { args, environment, logFile, origin, program = launcher() } = options;
   const log = createWriteStream(logFile, { flags: "a" });
-  const [file = "", ...rest] = [...(options.through ?? []), process.execPath, launcher(), ...args];
+  const [file = "", ...rest] = [...(options.through ?? []), process.execPath, program, ...args];
   const child = spawn(file, rest, {
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, ...environment },

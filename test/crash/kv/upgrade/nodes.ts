@@ -1,0 +1,99 @@
+// Restarts a cluster's nodes as another release, in the way that the upgrade guide describes.
+
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ClusterPdMember, ClusterStore, LocalCluster, Release } from "../cluster.ts";
+
+export interface ClusterNode {
+  /** As `sampan kv cluster status` names a node that a feature waits for. */
+  readonly name: string;
+  /** Resolves when the next node may be restarted. */
+  restartAs(release: Release): Promise<void>;
+}
+
+type Health = readonly { readonly health: boolean }[];
+
+const evictLeader = "evict-leader-scheduler";
+const pollMs = 200;
+const waitMsMax = 60_000;
+
+export function clusterNodes(cluster: LocalCluster): {
+  readonly members: readonly ClusterNode[];
+  readonly stores: readonly ClusterNode[];
+} {
+  const nodeOf = (
+    name: string,
+    node: ClusterPdMember | ClusterStore,
+    start: () => Promise<void>,
+  ) => ({
+    name,
+    async restartAs(release: Release): Promise<void> {
+      assert.equal(await node.server?.stop(), 0, `${name} did not stop cleanly`);
+      cluster.release = release;
+      await start();
+      await until("all PD members are healthy", async () => {
+        return ((await cluster.page("health")) as Health).every(({ health }) => health);
+      });
+    },
+  });
+  return {
+    members: cluster.pdMembers.map((pd) =>
+      nodeOf(`PD member ${pd.name}`, pd, () => cluster.startPd(pd)),
+    ),
+    stores: cluster.stores.map((store) => {
+      const node = nodeOf(`store ${store.id}`, store, () => cluster.start(store));
+      return {
+        ...node,
+        restartAs: (release) => whileEvicted(cluster, store, () => node.restartAs(release)),
+      };
+    }),
+  };
+}
+
+/** Does what `sampan kv cluster evict` and `unevict` do. */
+async function whileEvicted(
+  cluster: LocalCluster,
+  { id }: ClusterStore,
+  restart: () => Promise<void>,
+): Promise<void> {
+  const eviction = { name: evictLeader, store_id: id };
+  await until(
+    `store ${id} is evicted`,
+    async () => (await callPd(cluster, "POST", "schedulers", eviction)).ok,
+  );
+  await until(`store ${id} has no leaders`, async () => {
+    return (await cluster.leaders()).every((leader) => leader !== id && leader !== 0);
+  });
+  await restart();
+  await until(`store ${id} may lead again`, async () => {
+    const { ok, status } = await callPd(cluster, "DELETE", `schedulers/${evictLeader}-${id}`);
+    return ok || status === 404;
+  });
+}
+
+export function callPd(
+  { endpoints }: LocalCluster,
+  method: "DELETE" | "POST",
+  path: string,
+  value: object = {},
+): Promise<Response> {
+  const request = method === "POST" ? { method, body: JSON.stringify(value) } : { method };
+  return fetch(`http://${endpoints[0]}/pd/api/v1/${path}`, request);
+}
+
+/** Polls until the condition holds. It may throw meanwhile, such as during a PD election. */
+export async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
+  let cause: unknown = "it never held";
+  for (
+    const endMs = performance.now() + waitMsMax;
+    performance.now() < endMs;
+    await sleep(pollMs)
+  ) {
+    try {
+      if (await holds()) return;
+    } catch (error) {
+      cause = error;
+    }
+  }
+  throw new Error(`timed out waiting until ${what}: ${cause}`);
+}
