@@ -1,6 +1,6 @@
 // Checks and prepares the cluster that a backup is restored into.
 
-import { type Env, IoError } from "@sampan/env";
+import { type Env, errorMessage, IoError } from "@sampan/env";
 import { barrierIdOf, type RestoreMark, readRestoreMarks } from "../client/restore-marks.ts";
 import { Backoffer } from "../client/routing/backoffer.ts";
 import { statusOf, unimplemented } from "../client/transport.ts";
@@ -67,7 +67,7 @@ export async function checkCompatible(
   try {
     await hasTransactionalRows(env, access, signal);
   } catch (error) {
-    throw error instanceof Error && /V1TTL/.test(error.message) ? needs("v1") : error;
+    throw /V1TTL/.test(errorMessage(error)) ? needs("v1") : error;
   }
 }
 

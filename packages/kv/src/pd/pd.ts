@@ -6,6 +6,7 @@ import type { Env } from "@sampan/env";
 import {
   type Feature,
   type Leading,
+  physicalMs,
   type Region,
   type RegionId,
   type StoreId,
@@ -182,7 +183,9 @@ export async function createPlacementDriver(
   );
   const nowMs = () => oracle.wallMs();
   const heardAtMs = ({ id }: Pick<StoreMessage, "id">) => {
-    return options.replicas === 1 ? null : nowMs() - scheduler.silenceMs(Number(id));
+    // Clients compare this with a timestamp, which may be ahead of the clock after a restore.
+    const latestMs = Math.max(nowMs(), physicalMs(oracle.last));
+    return options.replicas === 1 ? null : latestMs - scheduler.silenceMs(Number(id));
   };
   const headers = new Headers(clusterId);
   const etcd = { clusterId, members };

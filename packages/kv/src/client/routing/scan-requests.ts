@@ -21,7 +21,7 @@ export function scanBounds(
 
 const responseBytesTarget = 8 * 2 ** 20;
 /** The limit until the size of entries is known. */
-const firstEntries = 32;
+const firstEntries = 4;
 
 /**
  * The protocol limits a scan only by its number of entries, so the client derives that number from
