@@ -332,6 +332,11 @@ export const areas: readonly Area[] = [
     values: ["packages/cli", "packages/env", "packages/kv/src/client"],
     why: "these commands must work with any TiKV cluster",
   },
+  {
+    path: "packages/cli/src/kv/backup-actions.ts",
+    values: ["packages/backup", "packages/cli", "packages/env", "packages/kv/src/backup"],
+    why: "it connects a cluster to a backup destination",
+  },
   { path: "packages/sim", values: ["packages"], why: "a composition root" },
   { path: "bench", values: ["packages"], why: "a composition root" },
   { path: "test", values: ["packages"], why: "a composition root" },
