@@ -36,7 +36,7 @@ const MiB = 1024 * 1024;
 /** Scales files and memtables down so that a compaction and a flush fit in the spare space. */
 function sizesFor(spareBytes: number) {
   const fileBytes = Math.floor(Math.max(2 * MiB, spareBytes / 8));
-  if (fileBytes >= 64 * MiB) return {};
+  if (fileBytes >= 64 * MiB) return { fileBytes: 64 * MiB };
   return { fileBytes, walBytesMax: fileBytes, writeBufferBytes: Math.floor(fileBytes / 4) };
 }
 
@@ -48,6 +48,7 @@ function sizesFor(spareBytes: number) {
  */
 export async function openRocksEngine(env: Env, options: RocksEngineOptions): Promise<DiskEngine> {
   const { directory, cacheBytes, spareBytes = Number.POSITIVE_INFINITY } = options;
+  const sizes = sizesFor(spareBytes);
   const started = env.clock.monotonic();
   let isOpen = false;
   // Once the database is open, an invalid call is a bug in this program, not an IO failure.
@@ -58,13 +59,13 @@ export async function openRocksEngine(env: Env, options: RocksEngineOptions): Pr
     families,
     createIfMissing: true,
     createError,
-    ...sizesFor(spareBytes),
+    ...sizes,
     ...(cacheBytes === undefined ? {} : { blockCacheBytes: cacheBytes }),
   });
   await checkFamilyIds(database, directory);
   isOpen = true;
   env.log.debug("engine opened", { directory, ms: env.clock.monotonic() - started });
-  return new RocksEngine(env, database);
+  return new RocksEngine(env, database, sizes.fileBytes);
 }
 
 async function checkFamilyIds(database: Database, directory: string): Promise<void> {
@@ -84,10 +85,12 @@ async function checkFamilyIds(database: Database, directory: string): Promise<vo
 class RocksEngine implements DiskEngine {
   readonly #env: Env;
   readonly #database: Database;
+  readonly #fileBytes: number;
   #refusesWrites = false;
   #reclaimer: SpaceReclaimer | null = null;
 
-  constructor(env: Env, database: Database) {
+  constructor(env: Env, database: Database, fileBytes: number) {
+    this.#fileBytes = fileBytes;
     this.#env = env;
     this.#database = database;
   }
@@ -127,7 +130,11 @@ class RocksEngine implements DiskEngine {
   async reclaimSpace(options: ReclaimOptions, signal: AbortSignal): Promise<void> {
     // RocksDB must not flush after a failed write.
     const isWritable = () => !this.#refusesWrites && !this.#database.isClosed;
-    this.#reclaimer = new SpaceReclaimer(this.#env, { database: this.#database, isWritable });
+    this.#reclaimer = new SpaceReclaimer(this.#env, {
+      database: this.#database,
+      isWritable,
+      pieceBytes: 2 * this.#fileBytes,
+    });
     try {
       await this.#reclaimer.run(options, signal);
     } finally {

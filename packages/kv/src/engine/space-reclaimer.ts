@@ -17,6 +17,8 @@ export interface ReclaimOptions {
 export interface ReclaimerDeps {
   readonly database: Database;
   readonly isWritable: () => boolean;
+  /** How much to compact at once. */
+  readonly pieceBytes: number;
 }
 
 const MiB = 1024 * 1024;
@@ -34,6 +36,7 @@ const fullGarbageShareMin = 0.02;
 const fullCheapBytes = 4096 * MiB;
 /** The limit of recorded range deletes per column family. Later ones widen the last. */
 const rangesMax = 4096;
+const middleKeyBytesMax = 16_384;
 /** Above every key that a store writes. */
 const everything: EngineBounds = { lower: Buffer.alloc(0), upper: Buffer.of(0xff) };
 
@@ -49,11 +52,13 @@ export class SpaceReclaimer {
   readonly #env: Env;
   readonly #database: Database;
   readonly #isWritable: () => boolean;
+  readonly #pieceBytes: number;
   readonly #deleted = new Map<Family, Deleted>();
   /** The number of deletes observed. */
   #count = 0;
 
-  constructor(env: Env, { database, isWritable }: ReclaimerDeps) {
+  constructor(env: Env, { database, isWritable, pieceBytes }: ReclaimerDeps) {
+    this.#pieceBytes = pieceBytes;
     this.#env = env;
     this.#database = database;
     this.#isWritable = isWritable;
@@ -76,7 +81,7 @@ export class SpaceReclaimer {
       } else return;
       this.#count += 1;
     });
-    return hasRanges ? withRangeStarts(encoded) : encoded;
+    return hasRanges ? withRangeEnds(encoded) : encoded;
   }
 
   /** Runs until the signal is aborted. Closing the database ends a compaction in progress. */
@@ -166,13 +171,29 @@ export class SpaceReclaimer {
     const isSpanWorthIt = isFull
       ? spanBytes <= fullCheapBytes || share >= fullGarbageShareMin
       : Math.min(garbageBytes, spanBytes) >= garbageBytesMin && share >= garbageShareMin;
-    for (const bounds of isSpanWorthIt ? [deleted.span] : large) {
-      if (!this.#isWritable()) return null;
-      await this.#database.flush();
-      await this.#database.compact(family, bounds);
-      this.#env.log.debug("deleted rows compacted", { family });
+    if (!this.#isWritable()) return null;
+    if (isSpanWorthIt || large.length > 0) await this.#database.flush();
+    // These come first, because they free space and need almost none.
+    for (const bounds of large) await this.#compact(family, bounds);
+    if (!isSpanWorthIt) return { ...deleted, ranges: small };
+    await this.#compactInPieces(family, deleted.span);
+    this.#env.log.debug("deleted rows compacted", { family });
+    return null;
+  }
+
+  /** RocksDB would join distant files in one compaction, and copy everything between them. */
+  async #compactInPieces(family: Family, span: EngineBounds): Promise<void> {
+    const pieces = [span];
+    for (let piece = pieces.pop(); piece !== undefined; piece = pieces.pop()) {
+      const isLarge = (await this.#database.approximateSize(family, piece)) > this.#pieceBytes;
+      const middle = isLarge ? middleOf(piece) : null;
+      if (middle === null) await this.#compact(family, piece);
+      else pieces.push({ ...piece, lower: middle }, { ...piece, upper: middle });
     }
-    return isSpanWorthIt ? null : { ...deleted, ranges: small };
+  }
+
+  async #compact(family: Family, bounds: EngineBounds): Promise<void> {
+    if (this.#isWritable()) await this.#database.compact(family, bounds);
   }
 
   /** Counts the entries in a column family's files. */
@@ -207,6 +228,16 @@ function widen(bounds: EngineBounds, other: EngineBounds): EngineBounds {
   };
 }
 
+/** Returns the key halfway between the bounds, or null if they are too close. */
+function middleOf({ lower, upper }: EngineBounds): Buffer | null {
+  const length = Math.max(lower.length, upper.length) + 1;
+  if (length > middleKeyBytesMax) return null;
+  const numberOf = (key: Uint8Array) => BigInt(`0x${Buffer.concat([key], length).toString("hex")}`);
+  const digits = ((numberOf(lower) + numberOf(upper)) / 2n).toString(16).padStart(2 * length, "0");
+  const middle = Buffer.from(digits.replace(/(00)+$/, ""), "hex");
+  return middle.compare(lower) > 0 && middle.compare(upper) < 0 ? middle : null;
+}
+
 function joinTouching(ranges: readonly EngineBounds[]): EngineBounds[] {
   const joined: EngineBounds[] = [];
   for (const range of ranges.toSorted((a, b) => Buffer.compare(a.lower, b.lower))) {
@@ -218,11 +249,11 @@ function joinTouching(ranges: readonly EngineBounds[]): EngineBounds[] {
 }
 
 /**
- * Follows each range delete with a delete of its first key, which changes no data. RocksDB 7 starts
- * a new file only at a key. Without one, distant range tombstones share a file, and compacting it
- * rewrites everything between them at once, which a full disk has no room for.
+ * Follows each range delete with deletes of a key at either end of it, which change no data. RocksDB
+ * 7 starts a new file only at a key. Without one, distant range tombstones share a file, and
+ * compacting it rewrites everything between them at once, which a full disk has no room for.
  */
-function withRangeStarts(encoded: Buffer): Buffer {
+function withRangeEnds(encoded: Buffer): Buffer {
   const batch = createWriteBatch();
   for (const change of decodeWriteBatch(encoded)) {
     if (change.type === "put") batch.put(change.family, change.key, change.value);
@@ -230,7 +261,15 @@ function withRangeStarts(encoded: Buffer): Buffer {
     else if (Buffer.compare(change.from, change.to) < 0) {
       batch.deleteRange(change.family, change.from, change.to);
       batch.delete(change.family, change.from);
+      const last = keyShortlyBefore(change.to);
+      if (last.compare(change.from) > 0) batch.delete(change.family, last);
     }
   }
   return batch.encoded();
+}
+
+/** `key` must not be empty. */
+function keyShortlyBefore(key: Uint8Array): Buffer {
+  const last = key.at(-1) ?? 0;
+  return Buffer.concat([key.subarray(0, -1), last === 0 ? Buffer.of() : Buffer.of(last - 1, 0xff)]);
 }
