@@ -329,7 +329,8 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/cli/src/kv",
-    values: ["packages/cli", "packages/env", "packages/kv/src/client"],
+    values: ["packages/cli", "packages/env", "packages/kv/src/client", "packages/kv/src/core"],
+    types: ["packages/kv/src/pd"],
     why: "these commands must work with any TiKV cluster",
   },
   {

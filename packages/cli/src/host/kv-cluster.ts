@@ -69,7 +69,8 @@ export function addCluster(kv: Command, terminal: Terminal): void {
     )
     .addHelpText(
       "after",
-      "\nExamples:\n  sampan kv cluster up\n  sampan kv cluster up --nodes 5\n  sampan kv cluster up --sites paris,oslo,rome",
+      "\nExamples:\n  sampan kv cluster up\n  sampan kv cluster up --nodes 5\n" +
+        "  sampan kv cluster up --sites paris,oslo,rome",
     )
     .action((options: UpOptions) => runCluster(terminal, options));
   addStores(cluster, terminal);
