@@ -56,7 +56,7 @@ test("replicated stores: a follower's full disk stops puts but not deletes, whil
       cluster.full = id;
       return clock.sleep(1_000);
     };
-    const rejection = { code: "disk-full", message: new RegExp(`store ${follower.id} is full`) };
+    const rejection = { code: "disk-full", message: new RegExp(`store ${follower.id}'s disk`) };
     await setFull(follower.id);
     await assert.rejects(raw.put("b", "1"), rejection);
     await raw.delete("a");

@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
-import type { Database } from "@sampan/rocksdb";
 import type { WriteBatch } from "./engine.ts";
 import { openRocksEngine } from "./rocksdb.ts";
+import type { Database } from "./space-reclaimer.ts";
 import { createWriteBatch } from "./write-batch.ts";
 
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });

@@ -4,7 +4,6 @@
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import type { Database } from "@sampan/rocksdb";
 import { type EngineBounds, type Family, families } from "./engine.ts";
 import { createWriteBatch, decodeWriteBatch, eachDeletion } from "./write-batch.ts";
 
@@ -12,6 +11,14 @@ export interface ReclaimOptions {
   readonly isDiskFull: () => boolean;
   /** How often to look for space to free. */
   readonly intervalMs?: number;
+}
+
+/** The calls of the RocksDB addon that this needs. */
+export interface Database {
+  flush(): Promise<void>;
+  compact(family: Family, bounds: EngineBounds): Promise<void>;
+  approximateSize(family: Family, bounds: EngineBounds): Promise<number>;
+  property(name: string, family?: Family): Promise<string | null>;
 }
 
 export interface ReclaimerDeps {

@@ -41,6 +41,6 @@ export function checkWriteLimits(
   if (!hasValues) return null;
   const full = isDiskFull() ? storeId : (fullPeer?.(Number(regionId)) ?? null);
   if (full === null) return null;
-  const reason = `the disk of store ${full} is full: free some space, or delete keys`;
+  const reason = `store ${full}'s disk is full: free some space, or delete keys`;
   return { message: reason, diskFull: { storeId: [BigInt(full)], reason } };
 }
