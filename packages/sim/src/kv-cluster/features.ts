@@ -7,7 +7,7 @@ import { createSiteLoss } from "./site-loss.ts";
 
 export const features: Readonly<Record<string, CreateFeature>> = {
   rules: createRuleChanges,
-  // This is last, because its check leaves a site cut off.
   merges: createMerges,
+  // This is last, because its check leaves a site cut off.
   "site-loss": createSiteLoss,
 };

@@ -178,7 +178,7 @@ export class Cluster {
         backoffer.signal?.throwIfAborted();
         if (cause instanceof RequestTimeout) backoffer.timeouts += 1;
         this.#stores.lose(leader.storeId);
-        this.regions.drop(region);
+        this.regions.loseLeader(region, leader);
         await backoffer.backoff("the store cannot be reached", { cause });
         return null;
       }

@@ -213,3 +213,25 @@ for (const mode of ["raw", "transactional"] as const) {
       await client.close();
     }));
 }
+
+test("after a store has not responded, all of its regions are looked up again", () =>
+  withSimulatedCluster({}, async (cluster) => {
+    let lookups = 0;
+    let toWithhold = 0;
+    const GetRegion = (call: Call): Call => {
+      return (request, options) => {
+        lookups += 1;
+        return call(request, options);
+      };
+    };
+    const onRequest = ({ type }: CommandRequest) => type !== "rawGet" || toWithhold-- <= 0;
+    const client = await connectWith(cluster, { calls: { GetRegion }, onRequest });
+    await client.regions("raw").split(["m"]);
+    await client.raw.get("z");
+    toWithhold = 1;
+    await client.raw.get("a");
+    const before = lookups;
+    await client.raw.get("z");
+    await client.close();
+    assert.equal(lookups, before + 1);
+  }));

@@ -84,6 +84,11 @@ export class RegionCache {
     if (this.#regions[position] === region) this.#regions.splice(position, 1);
   }
 
+  /** Removes the regions that the store leads. */
+  dropLedBy(storeId: bigint): void {
+    this.#regions = this.#regions.filter(({ leader }) => leader.storeId !== storeId);
+  }
+
   /** Returns the index after the last region that starts at or before the key. */
   #indexAfter(key: Uint8Array): number {
     let low = 0;

@@ -41,6 +41,16 @@ export class Regions {
     this.#cache.drop(region);
   }
 
+  /**
+   * Drops a region whose leader did not respond, and the others that its store leads. Each of them
+   * would otherwise cost a timeout of its own.
+   */
+  loseLeader(region: KnownRegion, { storeId }: metapb.Peer): void {
+    // When many requests fail together, only the first one searches the cache.
+    if (this.#cache.find(region.start)?.leader.storeId === storeId) this.#cache.dropLedBy(storeId);
+    this.#cache.drop(region);
+  }
+
   /** Replaces a stale region with those that a store returned. With none, it is looked up again. */
   replace(region: KnownRegion, current: readonly metapb.Region[]): void {
     this.#cache.drop(region);
