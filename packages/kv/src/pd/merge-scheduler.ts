@@ -52,6 +52,8 @@ interface Merge {
 }
 
 const intervalMs = 200;
+/** While nothing merges, all regions are checked only this often. */
+const idleIntervalMs = 1_000;
 /** The limit of merges at once, and of those among them that move peers. */
 const mergesMax = 64;
 const movesMax = 8;
@@ -84,7 +86,11 @@ export class MergeScheduler {
   async run(signal: AbortSignal): Promise<void> {
     const options = this.#options;
     if (options === undefined || options.regionBytesMax === 0) return;
+    const { clock } = this.#env;
+    let dueMs = 0;
     const run = async (): Promise<void> => {
+      if (this.#merges.size === 0 && clock.monotonic() < dueMs) return;
+      dueMs = clock.monotonic() + idleIntervalMs;
       if (!this.#deps.regions.isBootstrapped || !this.#deps.isEnabled()) return;
       for (const merge of this.#merges) {
         if (this.#regionsOf(merge) !== null) continue;
@@ -95,7 +101,7 @@ export class MergeScheduler {
       this.#pickPairs(options);
       for (const merge of this.#merges) await this.#advance(merge);
     };
-    await runPeriodically(this.#env.clock, { intervalMs, delayMs: intervalMs, run }, signal);
+    await runPeriodically(clock, { intervalMs, delayMs: intervalMs, run }, signal);
   }
 
   #pickPairs(options: MergeOptions): void {

@@ -70,8 +70,9 @@ async function splitOnce(
     const size = await countRegion({ engine, clock: env.clock }, walk, check);
     const keys = check.splitKeys();
     if (keys.length > 0) {
-      const split = await changes.split(() => held.byId(id) ?? region, keys);
-      // The split can fail harmlessly if a client has split the region meanwhile.
+      const locate = () => held.byId(id) ?? { code: "region-not-found" as const, regionId: id };
+      const split = await changes.split(locate, keys);
+      // The split can fail harmlessly if the region was split or merged meanwhile.
       if (split.ok) env.log.debug("region split", { region: id, parts: split.value.length });
     }
     counted = size;
