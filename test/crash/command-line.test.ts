@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { parseCommandLine, usage } from "./command-line.ts";
 
 const names =
-  "registry, kv, backup, jobs, kv-cluster, kv-geo, kv-growth, kv-partition, kv-upgrade, quota, " +
-  "registry-cluster, registry-postgres, swarm";
+  "registry, kv, backup, jobs, kv-cluster, kv-geo, kv-growth, kv-merge, kv-partition, " +
+  "kv-upgrade, quota, registry-cluster, registry-postgres, swarm";
 
 function check(line: string, expected: string | Record<string, unknown>): void {
   test(`crash ${line}`, () => {

@@ -22,6 +22,9 @@ const roundsDefault = 20;
 const roundsMax = 1_000_000;
 const seedDefault = 1;
 const seedMax = 2 ** 31 - 1;
+const regionsMin = 40;
+const regionsDefault = 1_000;
+const regionsMax = 10_000;
 const storesMin = 3;
 const storesMax = 5;
 
@@ -31,6 +34,7 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
                            [--without-fsync log] [--json FILE]
        npm run crash -- kv-cluster [--rounds N] [--seed N] [--stores N] [--json FILE]
        npm run crash -- kv-geo [--rounds N] [--seed N] [--time-limits off] [--json FILE]
+       npm run crash -- kv-merge [--rounds N] [--seed N] [--regions N]
        npm run crash -- kv-growth|kv-partition|registry-cluster|registry-postgres
                         [--rounds N] [--seed N] [--json FILE]
        npm run crash -- backup|jobs|kv-upgrade|quota [--rounds N] [--seed N]
@@ -43,6 +47,7 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
   kv-geo             cut off each of three sites, with a round trip of 40 ms between them;
                      report the times of writes and stale reads; skipped without root
   kv-growth          grow a cluster from one store to five and shrink it to three, under load
+  kv-merge           emptied regions must merge to fewer than 10, under load and kills
   kv-partition       drop all packets on links between three nodes in network namespaces;
                      skipped without root
   kv-upgrade         upgrade a cluster from release 0.1.0 node by node, under load; odd seeds
@@ -61,6 +66,7 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
   --rounds N         number of rounds, 1 to ${roundsMax} (${roundsDefault})
   --seed N           seed of the first round, 0 to ${seedMax}; later rounds count up (${seedDefault})
   --stores N         number of stores, ${storesMin} to ${storesMax}; above 3, regions also move (${storesMin})
+  --regions N        number of regions to merge, ${regionsMin} to ${regionsMax} (${regionsDefault})
   --time-limits X    on: fail unless writes resume within 10 s and the median stale read takes
                      under 10 ms; off: only report the times, for a busy machine (on)
   --power-loss       discard unsynced writes at each kill
@@ -91,6 +97,7 @@ const plainNames = [
   "kv-cluster",
   "kv-geo",
   "kv-growth",
+  "kv-merge",
   "kv-partition",
   "kv-upgrade",
   "quota",
@@ -118,6 +125,8 @@ export interface PlainOptions {
   readonly withoutCheck: Check | null;
   /** Only for `kv-cluster`. */
   readonly stores: number;
+  /** Only for `kv-merge`. */
+  readonly regions: number;
   /** Only for `kv-geo`. */
   readonly isTimed: boolean;
 }
@@ -139,6 +148,7 @@ const valued = [
   "--rounds",
   "--seed",
   "--stores",
+  "--regions",
   "--time-limits",
   "--without-fsync",
   "--without-check",
@@ -149,6 +159,7 @@ type Valued = (typeof valued)[number];
 /** Options that only one series has. */
 const owned = [
   { option: "--stores", series: "kv-cluster" },
+  { option: "--regions", series: "kv-merge" },
   { option: "--time-limits", series: "kv-geo" },
   { option: "--without-check", series: "swarm" },
 ] as const;
@@ -209,6 +220,9 @@ function plainOf(name: PlainName, given: ReadonlyMap<Valued, string>): Parsed {
   }
   const stores = readNumber(given.get("--stores") ?? String(storesMin), storesMin, storesMax);
   if (stores === null) return outOfRange("--stores", given, `${storesMin} to ${storesMax}`);
+  const asked = given.get("--regions") ?? String(regionsDefault);
+  const regions = readNumber(asked, regionsMin, regionsMax);
+  if (regions === null) return outOfRange("--regions", given, `${regionsMin} to ${regionsMax}`);
   const limits = given.get("--time-limits") ?? "on";
   if (limits !== "on" && limits !== "off") return wrong(`--time-limits ${limits}: give on or off`);
   const more = owned.flatMap(({ option }) =>
@@ -218,7 +232,7 @@ function plainOf(name: PlainName, given: ReadonlyMap<Valued, string>): Parsed {
   const json = given.get("--json") ?? null;
   return {
     type: name,
-    series: { ...numbers, withoutCheck, stores, isTimed: limits === "on" },
+    series: { ...numbers, withoutCheck, stores, regions, isTimed: limits === "on" },
     line,
     json,
   };

@@ -13,6 +13,7 @@ import { whyNoDelay } from "./kv/geo/delay.ts";
 import { describeGeo } from "./kv/geo/describe.ts";
 import { type GeoReport, runGeoSeries } from "./kv/geo/series.ts";
 import { type GrowthReport, runGrowthSeries } from "./kv/growth-series.ts";
+import { runMergeSeries } from "./kv/merge-series.ts";
 import { whyNoNamespaces } from "./kv/network.ts";
 import { type PartitionReport, runPartitionSeries } from "./kv/partition-series.ts";
 import { runRegistryClusterSeries } from "./kv/registry-series.ts";
@@ -77,6 +78,8 @@ function runPlain(command: PlainCommand): Promise<number> {
       return inNamespaces(command, cutSites, whyNoDelay);
     case "kv-growth":
       return growCluster(command);
+    case "kv-merge":
+      return crashNoted(command, (_, report) => runMergeSeries(series, report));
     case "kv-partition":
       return inNamespaces(command, cutLinks);
     case "kv-upgrade":
