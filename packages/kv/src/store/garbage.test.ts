@@ -152,3 +152,36 @@ test("GC reads only the rows near a version that the safe point has newly passed
     stop.abort();
     await running;
   }));
+
+test("GC retains the commit record that an unresolved lock depends on", () =>
+  withStore({}, async (world) => {
+    const context = firstContext(world);
+    const { store } = world;
+    const [primaryKey, secondary] = [Buffer.from("a"), Buffer.from("b")];
+    const prewrite = (startVersion: bigint, keys: readonly Buffer[]) => {
+      const mutations = keys.map((key) => ({ key, value: Buffer.from("v") }));
+      const request = { context, mutations, primaryLock: primaryKey, startVersion };
+      return call(store, "KvPrewrite", request);
+    };
+    const commit = (startVersion: bigint, key: Buffer) => {
+      const commitVersion = startVersion + 1n;
+      return call(store, "KvCommit", { context, keys: [key], startVersion, commitVersion });
+    };
+    await prewrite(10n, [primaryKey, secondary]);
+    await commit(10n, primaryKey);
+    await prewrite(20n, [primaryKey]);
+    await commit(20n, primaryKey);
+
+    const stop = new AbortController();
+    const running = store.run(stop.signal, async () => false);
+    world.moveSafePoint(100n);
+    await world.world.env.clock.sleep(30_000);
+    const status = await call(store, "KvCheckTxnStatus", { context, primaryKey, lockTs: 10n });
+    assert.equal(status.commitVersion, 11n);
+
+    await commit(10n, secondary);
+    await world.world.env.clock.sleep(30_000);
+    assert.equal(await rowsOf(world, "write"), 2);
+    stop.abort();
+    await running;
+  }));

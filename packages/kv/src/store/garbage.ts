@@ -6,6 +6,8 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import {
   type ApiVersion,
+  dataRange,
+  earliest,
   readInvertedTimestamp,
   type Timestamp,
   timestampBytes,
@@ -15,6 +17,7 @@ import type { PlacementDriver } from "./placement.ts";
 import type { ExpiredRows } from "./raw/expired-rows.ts";
 import type { KeyMode } from "./regions/region-guard.ts";
 import { collectVersions, type LocalRows } from "./transactional/collect-versions.ts";
+import { walkLocks } from "./transactional/read-view.ts";
 
 /** How often the store polls PD for the safe point, and looks for expired values. */
 const intervalMs = 10_000;
@@ -32,6 +35,8 @@ export interface GarbageDeps extends LocalRows {
   readonly expiry: ExpiredRows;
   readonly apiVersion: ApiVersion;
   readonly mode: () => KeyMode;
+  /** If true, GC stops at the oldest lock. Set it only if the store resolves abandoned locks. */
+  readonly waitsForLocks: boolean;
 }
 
 /** Runs until the signal is aborted. A round that fails is retried at the next interval. */
@@ -45,7 +50,9 @@ export async function collectGarbage(
   let collected: Timestamp = 0n;
   const removeVersions = async () => {
     if (apiVersion !== "v2" && mode() === "raw") return;
-    const safePoint = await deps.placement.safePoint();
+    const allowed = await deps.placement.safePoint();
+    if (allowed <= collected) return;
+    const safePoint = deps.waitsForLocks ? await limitToLocks(env, deps, allowed) : allowed;
     if (safePoint <= collected) return;
     const counts = await sweepVersions(env, deps, { safePoint, signal });
     if (!signal.aborted) collected = safePoint;
@@ -64,6 +71,25 @@ export async function collectGarbage(
     repeat(env, signal, removeVersions),
     apiVersion === "v1" ? undefined : repeat(env, signal, removeExpired),
   ]);
+}
+
+/**
+ * Lowers the safe point to the oldest lock on this store. client-go resolves only the locks of its
+ * own keyspace before it advances the safe point of all, and a lock whose primary's commit record
+ * has been collected would be rolled back.
+ */
+async function limitToLocks(
+  { clock }: Env,
+  { engine }: LocalRows,
+  safePoint: Timestamp,
+): Promise<Timestamp> {
+  let oldest = safePoint;
+  const range = { ...dataRange(Buffer.alloc(0), null), reverse: false, snapshot: null };
+  await walkLocks({ engine, clock }, range, ({ lock }) => {
+    oldest = earliest(oldest, lock.startTs);
+    return true;
+  });
+  return oldest;
 }
 
 /**

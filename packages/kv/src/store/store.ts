@@ -193,6 +193,7 @@ export async function createStore(
         expiry,
         apiVersion,
         mode,
+        waitsForLocks: resolveLocks != null,
       };
       const splits =
         limits === undefined

@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { composeTimestamp, physicalMs } from "../../core/index.ts";
 import { pdpb } from "../../proto/index.ts";
+import { APIVersion } from "../../proto/kvrpcpb.ts";
+import { Tikv } from "../../proto/tikvpb.ts";
 import { withSimulatedCluster } from "../testing/simulated-cluster.ts";
 
 test("any client advances the safe point, resolving the locks of dead clients", () =>
@@ -68,4 +70,29 @@ test("a transaction that began before the safe point can neither read nor commit
     writing.put("a", "3");
     await assert.rejects(writing.commit(), { code: "too-old" });
     await store.close();
+  }));
+
+test("GC resolves the locks of other keyspaces too", () =>
+  withSimulatedCluster({ keyspace: "DEFAULT" }, async ({ client, pass, transport }) => {
+    const store = transport.connect("store.test:20160").client(Tikv);
+    const pd = transport.connect("pd.test:2379").client(pdpb.PD);
+    const key = Buffer.from("x\0\0\x07a");
+    const header = { clusterId: client.clusterId };
+    const { region, leader: peer } = await pd.GetRegion({ header, regionKey: key });
+    assert.ok(region);
+    const { id: regionId, regionEpoch } = region;
+    const context = { regionId, regionEpoch, peer, apiVersion: APIVersion.v2, keyspaceId: 7 };
+    const startVersion = await client.timestamp();
+    const mutations = [{ key, value: Buffer.from("v") }];
+    await store.KvPrewrite({ context, mutations, primaryLock: key, startVersion, lockTtl: 1n });
+    const isLocked = async () => (await store.MvccGetByKey({ context, key })).info?.lock != null;
+    await pass(13 * 60_000);
+    assert.equal(await isLocked(), true);
+
+    const stop = new AbortController();
+    const running = client.store().run(stop.signal);
+    await pass(3 * 60_000);
+    stop.abort();
+    await running;
+    assert.equal(await isLocked(), false);
   }));
