@@ -20,6 +20,9 @@ test("PD moves timestamps forward only as requested, and heartbeat times move wi
     for (const body of [null, { tso: 1 }, { tso: "-1" }, { tso: "9".repeat(19) }]) {
       assert.equal(await reset(body), 400);
     }
+    // Nanoseconds since 1970 would overflow an int64, as which PD reports heartbeats.
+    const overflowing = composeTimestamp(Date.UTC(2263, 0), 0);
+    assert.equal(await reset({ tso: `${overflowing}`, "force-use-larger": true }), 400);
     assert.equal(await reset({ tso: "1" }), 403);
     assert.equal(await reset({ tso: `${inHours(25)}` }), 403);
     assert.equal(await reset({ tso: "1", "force-use-larger": true }), 200);

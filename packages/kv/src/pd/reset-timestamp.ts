@@ -11,8 +11,8 @@ import {
 
 /** PD's default `max-gap-reset-ts`. A jump cannot be undone, so a larger one must be forced. */
 const gapMsMax = 24 * 3_600_000;
-/** This leaves room for centuries of timestamps that fit a signed 64-bit integer. */
-const timestampLimit = 2n ** 62n;
+/** The year 2109. From 2262 on, PD's heartbeat times would overflow their 64 bits of nanoseconds. */
+const timestampLimit = 2n ** 60n;
 
 /** Returns null for any other request. */
 export async function handleResetTimestamp(
@@ -22,9 +22,12 @@ export async function handleResetTimestamp(
   if (method !== "POST" || path !== "/pd/api/v1/admin/reset-ts") return null;
   const { tso, "force-use-larger": isForced = false } = parseFields(body);
   const timestamp = typeof tso === "string" && /^\d{1,19}$/.test(tso) ? BigInt(tso) : null;
-  if (timestamp === null || timestamp >= timestampLimit || typeof isForced !== "boolean") {
+  if (timestamp === null || typeof isForced !== "boolean") {
     const example = '{"tso":"463000000000000000","force-use-larger":true}';
     return errorResponse(400, `cannot reset the timestamp: the body must be like ${example}`);
+  }
+  if (timestamp >= timestampLimit) {
+    return errorResponse(400, `cannot reset the timestamp to ${timestamp}: it must be below 2^60`);
   }
   const aheadMs = physicalMs(timestamp) - Math.max(physicalMs(oracle.last), oracle.wallMs());
   if (!isForced && (aheadMs < 0 || aheadMs >= gapMsMax)) {
