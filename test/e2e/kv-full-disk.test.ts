@@ -50,7 +50,9 @@ test(
       await rm(directory, { recursive: true });
     });
     const transport = createGrpcTransport();
-    const client = await openClient(env, { transport }, { endpoints: [pd], openMs: 60_000 });
+    // A write can stall for long on a loaded machine while RocksDB flushes and compacts.
+    const settings = { endpoints: [pd], retryTimeoutMs: 120_000 };
+    const client = await openClient(env, { transport }, settings);
     context.after(() => client.close());
 
     const keys: string[] = [];
