@@ -339,3 +339,21 @@ scenario(
     assert.equal((await client.status()).unfinishedRestore, null);
   },
 );
+
+scenario("keys above 8 KiB, which release 0.1.0 stored, are restored", async ({ env, start }) => {
+  const source = await start("v2");
+  const key = Buffer.alloc(9_000, "k");
+  const rowOf = <Kind extends string>(kind: Kind, prefix: string) => {
+    const wireKey = Buffer.concat([Buffer.from(`${prefix}\0\0\0`), key]);
+    return { kind, key: wireKey, value: Buffer.from("v"), expiresAtS: 0n };
+  };
+  await writeTransactionalRows(env, source.access, [rowOf("transactional", "x")], signal);
+  await writeRawRows(source.access, { family: "default", rows: [rowOf("default", "r")] }, signal);
+  const target = await start("v2");
+  await target.restore((await source.backUp()).destination);
+
+  const client = await target.connect("DEFAULT");
+  assert.equal(`${await client.raw.get(key)}`, "v");
+  assert.deepEqual(await dump(client), { [`${key}`]: "v" });
+  await assert.rejects(client.raw.put(key, "w"), /KeyTooLarge/);
+});

@@ -2,18 +2,19 @@
 // its keys include their keyspace prefixes.
 
 import { type Env, IoError } from "@sampan/env";
-import { KeyCommands } from "../client/routing/key-commands.ts";
-import { BackgroundTasks } from "../client/txn/background-tasks.ts";
-import type { CommitDeps } from "../client/txn/commit-plan.ts";
-import { LockResolver } from "../client/txn/lock-resolver.ts";
-import { Timestamps } from "../client/txn/timestamps.ts";
 import { readApiVersion } from "../client/cluster-status.ts";
 import { KeySpace } from "../client/key-space.ts";
 import { RawRequests } from "../client/raw/raw-requests.ts";
 import { Backoffer } from "../client/routing/backoffer.ts";
 import { Cluster } from "../client/routing/cluster.ts";
+import { KeyCommands } from "../client/routing/key-commands.ts";
 import { Placement } from "../client/routing/placement.ts";
 import type { Transport } from "../client/transport.ts";
+import { BackgroundTasks } from "../client/txn/background-tasks.ts";
+import type { CommitDeps } from "../client/txn/commit-plan.ts";
+import { LockResolver } from "../client/txn/lock-resolver.ts";
+import { Timestamps } from "../client/txn/timestamps.ts";
+import { restoreSource } from "../core/index.ts";
 import type { KeyspaceRecord } from "./records.ts";
 
 /** Long enough for an election or a store's restart, since starting over is expensive. */
@@ -47,11 +48,14 @@ export async function openClusterAccess(
     const apiVersion = await readApiVersion(env, { cluster, retryTimeoutMs });
     if (apiVersion === null) throw new IoError("unavailable", "no store responds");
     const keyspace = apiVersion === "v2" ? "all" : null;
-    const commands = new KeyCommands({ cluster, space: new KeySpace("transactional", keyspace) });
+    const commands = new KeyCommands({
+      cluster,
+      space: new KeySpace("transactional", keyspace, restoreSource),
+    });
     const timestamps = new Timestamps(env, placement, { retryTimeoutMs });
     const background = new BackgroundTasks(env.log);
     const locks = new LockResolver(env, { commands, timestamps, background });
-    const rawScope = { cluster, space: new KeySpace("raw", keyspace) };
+    const rawScope = { cluster, space: new KeySpace("raw", keyspace, restoreSource) };
     return {
       clusterId: header.clusterId,
       apiVersion,

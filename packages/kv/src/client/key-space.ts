@@ -29,21 +29,26 @@ export class KeySpace {
   /** The range of all wire keys in this space. */
   readonly all: Keys;
   /** The fields to add to each request's context. */
-  readonly context: { readonly apiVersion: number; readonly keyspaceId?: number };
+  readonly context: {
+    readonly apiVersion: number;
+    readonly keyspaceId?: number;
+    readonly requestSource?: string;
+  };
 
   /** A null `keyspace` selects API V1. */
-  constructor(face: KeyMode, keyspace: KeyspaceId | "all" | null) {
+  constructor(face: KeyMode, keyspace: KeyspaceId | "all" | null, requestSource?: string) {
+    const source = requestSource === undefined ? {} : { requestSource };
     this.#coding = keyCoding(keyspace === null ? "v1" : "v2", face);
     if (keyspace === null) {
       this.#prefix = Buffer.alloc(0);
       this.all = { start: this.#prefix, end: null };
-      this.context = { apiVersion: APIVersion.v1 };
+      this.context = { apiVersion: APIVersion.v1, ...source };
       return;
     }
     if (keyspace === "all") {
       this.#prefix = Buffer.alloc(0);
       this.all = { start: Buffer.of(prefixes[face]), end: Buffer.of(prefixes[face] + 1) };
-      this.context = { apiVersion: APIVersion.v2 };
+      this.context = { apiVersion: APIVersion.v2, ...source };
       return;
     }
     this.#prefix = Buffer.alloc(prefixBytes);
@@ -52,7 +57,7 @@ export class KeySpace {
     const end = Buffer.alloc(prefixBytes);
     end.writeUInt32BE(this.#prefix.readUInt32BE() + 1);
     this.all = { start: this.#prefix, end };
-    this.context = { apiVersion: APIVersion.v2, keyspaceId: keyspace.id };
+    this.context = { apiVersion: APIVersion.v2, keyspaceId: keyspace.id, ...source };
   }
 
   /** Returns the transactional space that spans all keyspaces and adds no prefix. */

@@ -195,6 +195,7 @@ export { RegionReports, type ReportOutcome } from "./region/region-reports.ts";
 export type { SmallSize } from "./region/small-size.ts";
 export { type SplitError, type SplitIds, splitRegion } from "./region/split.ts";
 export { SplitCheck, type SplitLimits } from "./region/split-check.ts";
+export { restoreSource } from "./restore-source.ts";
 export {
   collectedMessage,
   type ResolvedTs,

@@ -56,7 +56,7 @@ test("health feedback has a rising sequence number, and is also attached to its 
     assert.deepEqual(frame.healthFeedback, { ...first, feedbackSeqNo: first.feedbackSeqNo + 1n });
   }));
 
-test("every kind of write rejects a key above 8 KiB, and a delete accepts it", () =>
+test("a key above 8 KiB cannot be written, but can be locked and deleted", () =>
   withStore({ apiVersion: "v2" }, async ({ store, regions }) => {
     const [region] = regions();
     assert.ok(region);
@@ -69,17 +69,19 @@ test("every kind of write rejects a key above 8 KiB, and a delete accepts it", (
         return { context, startVersion, primaryLock: key, mutations: [{ op, key, value }] };
       };
       const lock = { ...txn(Op.pessimisticLock), forUpdateTs: startVersion };
-      const prewrite = { ...txn(Op.put), forUpdateTs: startVersion, pessimisticActions: [1] };
+      const prewrite = (op: number) => ({ ...lock, ...txn(op), pessimisticActions: [1] });
       return [
         (await call(store, "RawPut", raw)).error,
         (await call(store, "RawBatchPut", { context, pairs: [raw] })).error,
         (await call(store, "RawCompareAndSwap", raw)).error,
         (await call(store, "KvPessimisticLock", lock)).errors[0]?.abort ?? "",
-        (await call(store, "KvPrewrite", prewrite)).errors[0]?.abort ?? "",
+        (await call(store, "KvPrewrite", prewrite(Op.put))).errors[0]?.abort ?? "",
+        (await call(store, "KvPrewrite", prewrite(Op.del))).errors[0]?.abort ?? "",
         (await call(store, "RawDelete", raw)).error,
       ];
     };
-    assert.deepEqual(await errorsOf(keyBytesMax, 10n), Array(6).fill(""));
+    assert.deepEqual(await errorsOf(keyBytesMax, 10n), Array(7).fill(""));
     const tooLong = "KeyTooLarge: the key has 8193 bytes; the limit is 8192";
-    assert.deepEqual(await errorsOf(keyBytesMax + 1, 20n), [...Array(5).fill(tooLong), ""]);
+    const errors = [tooLong, tooLong, tooLong, "", tooLong, "", ""];
+    assert.deepEqual(await errorsOf(keyBytesMax + 1, 20n), errors);
   }));

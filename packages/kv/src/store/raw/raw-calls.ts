@@ -29,7 +29,8 @@ export function createRawCalls(deps: RawWriteDeps, version: ApiVersion) {
   async function compareAndSwap(request: RawCASRequest): Promise<Draft<RawCASResponse>> {
     const { key, value, ttl } = request;
     const keys = [key];
-    const wrong = ttlError(version, [ttl], 1) ?? (request.delete ? null : keySizeError(key));
+    const wrong =
+      ttlError(version, [ttl], 1) ?? (request.delete ? null : keySizeError(key, request.context));
     if (wrong !== null) return refuse(wrong);
     return requests.onKeys<Draft<RawCASResponse>>(request, keys, refuse, (family) =>
       latches.hold(keys, async () => {

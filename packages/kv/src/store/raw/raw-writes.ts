@@ -46,7 +46,7 @@ export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
     const wrong = ttlError(version, ttls, pairs.length);
     if (wrong !== null) return refuse(wrong);
     for (const key of keys) {
-      const tooLong = keySizeError(key);
+      const tooLong = keySizeError(key, request.context);
       if (tooLong !== null) return refuse(tooLong);
     }
     return write(request, { keys, isPut: true }, (batch, family) => {

@@ -20,7 +20,6 @@ import {
 import type { Draft } from "../../proto/message.ts";
 import type { Call } from "../../rpc/handlers.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
-import { keySizeError } from "../key-size.ts";
 import { deadlockError, keyError } from "./key-errors.ts";
 import type { Decision, KeyWriter } from "./key-writer.ts";
 import { resolveRegionLocks } from "./lock-commands.ts";
@@ -132,8 +131,6 @@ function lockAll(reader: MvccReader, request: Request): LockDecision {
     if (op !== Op.pessimisticLock) {
       return refused({ abort: `pessimistic lock operation ${op} is not supported` });
     }
-    const abort = keySizeError(key);
-    if (abort !== null) return refused({ abort });
     const result = acquirePessimisticLock(reader, key, {
       primary: request.primaryLock,
       startTs: request.startVersion,

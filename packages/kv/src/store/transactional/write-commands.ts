@@ -15,7 +15,7 @@ export function createWriteCommands(store: KeyWriter) {
   async function prewrite(request: RequestOf<"prewrite">): Promise<Draft<ResponseOf<"prewrite">>> {
     const { context, mutations } = request;
     for (const { op, key } of mutations) {
-      const abort = op === Op.del ? null : keySizeError(key);
+      const abort = op === Op.put || op === Op.insert ? keySizeError(key, context) : null;
       if (abort !== null) return { errors: [{ abort }] };
     }
     const keys = mutations.map(({ key }) => key);
