@@ -4,9 +4,12 @@ import type { CreateFeature } from "./feature.ts";
 import { createMerges } from "./merges.ts";
 import { createRuleChanges } from "./rule-changes.ts";
 import { createSiteLoss } from "./site-loss.ts";
+import { createStaleBank } from "./stale-bank.ts";
 
 export const features: Readonly<Record<string, CreateFeature>> = {
   rules: createRuleChanges,
+  "stale-reads": createStaleBank,
+  // This is last, because its check leaves a site cut off.
   merges: createMerges,
   // This is last, because its check leaves a site cut off.
   "site-loss": createSiteLoss,

@@ -3,6 +3,7 @@
 
 import { assert, type Env, errorCode } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
+import { createLockCleaner } from "@sampan/kv/client";
 import type { StoreId } from "@sampan/kv/core";
 import type { Engine } from "@sampan/kv/engine";
 import type { HttpApiRequest } from "@sampan/kv/pd";
@@ -200,7 +201,12 @@ export class Stores {
     const crash = () => this.#machines.get(id)?.crash(env.random.int(downMsMax));
     wire.to(storeAddress(id)).serve(routes(tikvpb.Tikv, store.tikv), env);
     links.serve(id, { host: hostOf(id), clock: env.clock, store, crash });
-    const running = Promise.all([store.run(signal), placement.run(this.#counted(store), signal)]);
+    const options = { endpoints: this.#parts.pd.endpoints, ...this.#settings.node };
+    const resolveLocks = createLockCleaner(env, wire.transportOf(env, hostOf(id)), options);
+    const running = Promise.all([
+      store.run(signal, resolveLocks),
+      placement.run(this.#counted(store), signal),
+    ]);
     return {
       stop: async () => {
         this.#unplug(id);

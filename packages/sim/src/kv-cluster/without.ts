@@ -14,6 +14,7 @@ export const checks = {
   lease: "a leader's lease lasts too long",
   "split-locks": "a region loses its locks in a split",
   "merge-write": "a merge drops a write",
+  "safe-ts": "a safe timestamp passes a lock",
 } as const;
 
 export type Check = keyof typeof checks;
@@ -47,9 +48,18 @@ export function partsWithout(
       };
     case "merge-write":
       return { ...parts, data: withoutWriteOfMerges(data) };
+    case "safe-ts":
+      return { ...parts, send: (to, envelope) => send(to, withoutLags(envelope)) };
     case "split-locks":
       return { ...parts, data: withoutLocksOfSplits(data) };
   }
+}
+
+/** Tells the replicas the round's timestamp, as if the leader had found no locks. */
+function withoutLags(envelope: Envelope): Envelope {
+  const { safeTs } = envelope;
+  if (safeTs === undefined) return envelope;
+  return { ...envelope, safeTs: { ...safeTs, lags: safeTs.lags.map(() => 0n) } };
 }
 
 const slowness = 20;
