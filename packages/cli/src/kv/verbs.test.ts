@@ -56,6 +56,15 @@ test("kv: keys are put, got, listed and deleted, in the kind that the cluster ha
   assert.match((await kv("get", "b", "--raw")).err, /keeps transactional data/);
 });
 
+test("kv: --stale reads a snapshot within the bound", async () => {
+  assert.equal((await kv("put", "stale", "1", "--txn")).code, 0);
+  assert.equal((await kv("get", "stale", "--stale", "10s")).out, "1\n");
+  assert.equal((await kv("scan", "sta", "--stale", "0")).out, "KEY     VALUE\nstale   1\n");
+  assert.match((await kv("get", "stale", "--stale", "10")).err, /has no unit/);
+  assert.match((await kv("get", "stale", "--stale", "1m", "--raw")).err, /cannot be used with/);
+  assert.equal((await kv("delete", "stale")).code, 0);
+});
+
 test("kv: a value is returned exactly, and a binary one as hexadecimal", async () => {
   const value = '{"path":"C:\\\\dir","text":"a\\nb\\x00"}\u202e\r\n';
   assert.equal((await kv("put", "file", value)).code, 0);

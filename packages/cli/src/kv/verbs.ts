@@ -5,6 +5,7 @@ import { CommandFailure } from "../failure.ts";
 import { openTable, printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { addKeyOptions, type KeyOptions, keyModeOf, withClient, withKeys } from "./cluster.ts";
+import { type ReadOptions, staleOption, withReader } from "./stale.ts";
 import { parseBytes, parseKey, parseValue, showBytes, valueText } from "./text.ts";
 
 const keyHelp = "the key; write arbitrary bytes as \\xNN";
@@ -16,8 +17,9 @@ export function addKeyVerbs(kv: Command, terminal: Terminal): void {
       "Print the value of a key. The exit code is 1 if the key does not exist, and 3 if the " +
         "cluster is unreachable.",
     )
+    .addOption(staleOption())
     .addHelpText("after", "\nExamples:\n  sampan kv get hello\n  sampan kv get 68656c6c6f --hex")
-    .action((key: string, options: KeyOptions) => get(terminal, key, options));
+    .action((key: string, options: ReadOptions) => get(terminal, key, options));
   addKeyOptions(
     kv.command("put").argument("<KEY>", keyHelp).argument("<VALUE>", "the value, taken literally"),
   )
@@ -39,6 +41,7 @@ export function addKeyVerbs(kv: Command, terminal: Terminal): void {
     .option("--to <KEY>", "end key (exclusive)")
     .option("--limit <N>", "maximum number of keys", parseLimit, 100)
     .option("--reverse", "list in descending order")
+    .addOption(staleOption())
     .addHelpText("after", "\nExamples:\n  sampan kv scan user/\n  sampan kv scan --from b --to d")
     .action((prefix: string | undefined, options: ScanOptions) => scan(terminal, prefix, options));
   addRegionVerbs(kv, terminal);
@@ -64,7 +67,7 @@ function addRegionVerbs(kv: Command, terminal: Terminal): void {
     .action((keys: string[], options: KeyOptions) => splitRegions(terminal, keys, options));
 }
 
-interface ScanOptions extends KeyOptions {
+interface ScanOptions extends ReadOptions {
   readonly from?: string;
   readonly to?: string;
   readonly limit: number;
@@ -79,10 +82,10 @@ function parseLimit(text: string): number {
   throw new InvalidArgumentError(`expected a number from 1 to ${scanLimitMax}`);
 }
 
-async function get(terminal: Terminal, text: string, options: KeyOptions): Promise<void> {
+async function get(terminal: Terminal, text: string, options: ReadOptions): Promise<void> {
   const key = parseKey(text, options);
   const value = await withClient(terminal, options, (client) =>
-    withKeys(client, options, (keys) => keys.get(key)),
+    withReader(client, options, (keys) => keys.get(key)),
   );
   if (value === null) throw new CommandFailure(`key ${text} not found`);
   const shown = valueText(value, options);
@@ -132,7 +135,7 @@ async function scan(
       : { prefix: parseBytes(prefix, options) };
   const rows: { readonly key: string; readonly value: Uint8Array }[] = [];
   await withClient(terminal, options, (client) =>
-    withKeys(client, options, async (keys) => {
+    withReader(client, options, async (keys) => {
       const pageEntries = Math.min(limit + 1, 256);
       for await (const { key, value } of keys.scan(range, { reverse, pageEntries })) {
         rows.push({ key: showBytes(key, options), value });
