@@ -17,6 +17,7 @@ var transactionChecks = []check{
 	{"commits asynchronously", withTransactions(commitAsynchronously)},
 	{"reads what was when a transaction began", withTransactions(readSnapshot)},
 	{"reads from followers what was just committed", withTransactions(readFromFollowers)},
+	{"reads stale data from any replica", withTransactions(readStale)},
 	{"goes on when regions are split under it", splitUnder},
 	{"sees a conflict of two transactions", withTransactions(conflict)},
 	{"counts right with optimistic transactions that conflict", withTransactions(countOptimistic)},
