@@ -58,6 +58,12 @@ async function movesMoney(client: KvClient): Promise<void> {
   }
 }
 
+async function readsStale(client: KvClient): Promise<void> {
+  const snapshot = await client.staleSnapshot({ maxStalenessMs: 10_000 });
+  const [first, second] = await snapshot.getMany(["account/1", "account/2"]);
+  assert.deepEqual([String(first), second], ["40", null]);
+}
+
 async function secures() {
   const tls = { authorities: await readFile("ca.pem") };
   const secured = createGrpcTransport({ tls });
@@ -69,7 +75,8 @@ test("every example of the README is one of these", () => {
   const here = lines(readFileSync(new URL(import.meta.url), "utf8")).join("\n");
   const readme = readFileSync(new URL("README.md", import.meta.url), "utf8");
   const examples = [...readme.matchAll(/```ts\n(.*?)```/gs)].map(([, code = ""]) => code);
-  assert.equal(examples.length, [connects, usesRawKeys, transacts, movesMoney, secures].length);
+  const functions = [connects, usesRawKeys, transacts, movesMoney, readsStale, secures];
+  assert.equal(examples.length, functions.length);
   for (const example of examples) {
     const code = lines(example).filter((line) => !line.startsWith("import "));
     assert.ok(here.includes(code.join("\n").trim()), example);
@@ -90,6 +97,7 @@ test("the examples work over sockets and in a keyspace", async () => {
     await transacts(client);
     await movesMoney(client);
     assert.equal(String(await (await client.begin()).get("account/1")), "40");
+    await readsStale(client);
   });
   assert.deepEqual(printed.splice(0), ["shop/1 tea", "sold", "sold out"]);
 });
