@@ -1,5 +1,6 @@
 // Stale reads of a bank whose accounts span two regions. The ordinary clients transfer, and are
-// killed while they hold locks. Readers beside the stores, cut off along with them, audit it.
+// killed while they hold locks, and one client is slow to commit. Readers beside the stores, cut
+// off along with them, audit it.
 // Afterwards every store's safe timestamp must catch up, past any lock that was left behind.
 
 import { errorCode } from "@sampan/env";
@@ -7,9 +8,9 @@ import {
   type KvClient,
   openClient,
   type StaleOptions,
-  type StaleSnapshot,
+  type StaleSnapshot, type Transport,
 } from "@sampan/kv/client";
-import type { Timestamp } from "@sampan/kv/txn";
+import type { Store, Timestamp } from "@sampan/kv/txn";
 import {
   type CommittedTransfer,
   checkStaleReads,
@@ -21,13 +22,17 @@ import { attempt } from "../workloads/attempt.ts";
 import type { Client, StepResult } from "../workloads/workload.ts";
 import type { ClusterFeature, SimulatedCluster } from "./feature.ts";
 import { siteOf } from "./sites.ts";
+import { withSlowCommits } from "./slow-commits.ts";
 
 interface Transfer extends Omit<CommittedTransfer, "commitTs"> {
   outcome: Timestamp | "aborted" | "unknown";
 }
 
-const accounts = ["stale/a/0", "stale/a/1", "stale/a/2", "stale/a/3"];
-const splitKey = "stale/a/2";
+const accounts = Array.from({ length: 6 }, (_, number) => `stale/a/${number}`);
+const splitKey = "stale/a/3";
+/** Only the slow client uses the first and the last account, so nobody resolves its locks early. */
+const busyAccounts = accounts.length - 2;
+const slowCommitMs = 1_500;
 const readers = 2;
 const pauseMsMax = 800;
 const retryTimeoutMs = 3_000;
@@ -43,7 +48,7 @@ class StaleBank implements ClusterFeature {
     {
       name: "stale bank",
       setUp: async () => undefined,
-      step: (client: Client<NodeTarget>, isQuiet: boolean) => this.#transfer(client, isQuiet),
+      step: (client: Client<NodeTarget>, isQuiet: boolean) => this.#step(client, isQuiet),
       check: async () => [],
     },
   ];
@@ -54,6 +59,7 @@ class StaleBank implements ClusterFeature {
   readonly #audits: string[] = [];
   #running: Promise<void>[] = [];
   #isStopped = false;
+  #clients = 0;
 
   constructor(cluster: SimulatedCluster) {
     this.#cluster = cluster;
@@ -61,13 +67,13 @@ class StaleBank implements ClusterFeature {
 
   start(): void {
     const { problem, random, stores } = this.#cluster;
+    const fail = (error: Error) => problem(`a client of the stale bank failed: ${error.stack}`);
     const first = random.int(stores.hosts.length);
     this.#running = Array.from({ length: readers }, (_, at) => {
       const host = stores.hosts[(first + at) % stores.hosts.length] ?? "";
-      return this.#audit(host, at === 0).catch((error: unknown) => {
-        problem(`a stale reader failed: ${(error as Error).stack}`);
-      });
+      return this.#audit(host).catch(fail);
     });
+    this.#running.push(this.#transferSlowly().catch(fail));
   }
 
   async stop(): Promise<void> {
@@ -98,17 +104,35 @@ class StaleBank implements ClusterFeature {
     return checkStaleReads(history, this.#reads).slice(0, problemsMax);
   }
 
-  async #transfer({ env, target }: Client<NodeTarget>, isQuiet: boolean): Promise<StepResult> {
+  async #step({ env, target }: Client<NodeTarget>, isQuiet: boolean): Promise<StepResult> {
     const operation = "transfer";
     if (isQuiet) return { operation, outcome: "skipped" };
-    const from = env.random.int(accounts.length);
-    const to = (from + 1 + env.random.int(accounts.length - 1)) % accounts.length;
-    const transfer: Transfer = { from, to, amount: 1 + env.random.int(50), outcome: "unknown" };
+    const from = env.random.int(busyAccounts);
+    const to = (from + 1 + env.random.int(busyAccounts - 1)) % busyAccounts;
+    return { operation, outcome: await this.#transfer(target.store, 1 + from, 1 + to) };
+  }
+
+  /** Keeps locks in place for a while after their transaction has got its commit timestamp. */
+  async #transferSlowly(): Promise<void> {
+    const { clock } = this.#cluster.world.env;
+    const client = await this.#connect(null, (transport) => withSlowCommits(clock, transport, slowCommitMs));
+    const store = client.store();
+    await client.regions("transactional").split([splitKey]).catch(outcomeOf);
+    while (!this.#isStopped) {
+      await this.#transfer(store, 0, accounts.length - 1);
+      await clock.sleep(2 * slowCommitMs);
+    }
+    await store.close();
+    await client.close();
+  }
+
+  async #transfer(store: Store, from: number, to: number): Promise<string> {
+    const transfer: Transfer = { from, to, amount: 1 + this.#cluster.random.int(50), outcome: "unknown" };
     const id = this.#transfers.push(transfer) - 1;
     const payer = Buffer.from(accounts[from] ?? "");
     const payee = Buffer.from(accounts[to] ?? "");
     const done = await attempt(() =>
-      target.store.transact(async (transaction) => {
+      store.transact(async (transaction) => {
         const [paid, got] = await transaction.getMany([payer, payee]);
         transaction.put(payer, Buffer.from(`${balanceOf(paid) - transfer.amount}`));
         transaction.put(payee, Buffer.from(`${balanceOf(got) + transfer.amount}`));
@@ -117,13 +141,12 @@ class StaleBank implements ClusterFeature {
     );
     if (done.type === "committed") transfer.outcome = done.commitTs ?? "unknown";
     if (done.type === "aborted") transfer.outcome = "aborted";
-    return { operation, outcome: done.type };
+    return done.type;
   }
 
-  async #audit(host: string, splits: boolean): Promise<void> {
+  async #audit(host: string): Promise<void> {
     const { random, world } = this.#cluster;
     const client = await this.#connect(host);
-    if (splits) await client.regions("transactional").split([splitKey]).catch(outcomeOf);
     while (!this.#isStopped) {
       await world.env.clock.sleep(random.fraction() * pauseMsMax);
       const earlier = this.#reads[random.int(8 * this.#reads.length + 1)];
@@ -141,10 +164,11 @@ class StaleBank implements ClusterFeature {
   }
 
   /** A client without a host reaches every machine. */
-  async #connect(host: string | null): Promise<KvClient> {
+  async #connect(host: string | null, wrap = (transport: Transport) => transport): Promise<KvClient> {
     const { pd, random, settings, wire, world } = this.#cluster;
-    const { env } = world.process(`stale-reader-${host}`);
-    const transport = host === null ? wire.transport(env) : wire.transportOf(env, host);
+    this.#clients += 1;
+    const { env } = world.process(`stale-client-${this.#clients}`);
+    const transport = wrap(host === null ? wire.transport(env) : wire.transportOf(env, host));
     const zone = host === null || random.int(2) === 0 ? null : siteOf(host);
     const options = {
       endpoints: pd.endpoints,
