@@ -8,7 +8,8 @@ import {
   type KvClient,
   openClient,
   type StaleOptions,
-  type StaleSnapshot, type Transport,
+  type StaleSnapshot,
+  type Transport,
 } from "@sampan/kv/client";
 import type { Store, Timestamp } from "@sampan/kv/txn";
 import {
@@ -115,7 +116,9 @@ class StaleBank implements ClusterFeature {
   /** Keeps locks in place for a while after their transaction has got its commit timestamp. */
   async #transferSlowly(): Promise<void> {
     const { clock } = this.#cluster.world.env;
-    const client = await this.#connect(null, (transport) => withSlowCommits(clock, transport, slowCommitMs));
+    const client = await this.#connect(null, (transport) =>
+      withSlowCommits(clock, transport, slowCommitMs),
+    );
     const store = client.store();
     await client.regions("transactional").split([splitKey]).catch(outcomeOf);
     while (!this.#isStopped) {
@@ -127,7 +130,12 @@ class StaleBank implements ClusterFeature {
   }
 
   async #transfer(store: Store, from: number, to: number): Promise<string> {
-    const transfer: Transfer = { from, to, amount: 1 + this.#cluster.random.int(50), outcome: "unknown" };
+    const transfer: Transfer = {
+      from,
+      to,
+      amount: 1 + this.#cluster.random.int(50),
+      outcome: "unknown",
+    };
     const id = this.#transfers.push(transfer) - 1;
     const payer = Buffer.from(accounts[from] ?? "");
     const payee = Buffer.from(accounts[to] ?? "");
@@ -164,7 +172,10 @@ class StaleBank implements ClusterFeature {
   }
 
   /** A client without a host reaches every machine. */
-  async #connect(host: string | null, wrap = (transport: Transport) => transport): Promise<KvClient> {
+  async #connect(
+    host: string | null,
+    wrap = (transport: Transport) => transport,
+  ): Promise<KvClient> {
     const { pd, random, settings, wire, world } = this.#cluster;
     this.#clients += 1;
     const { env } = world.process(`stale-client-${this.#clients}`);
