@@ -9,7 +9,6 @@ import { createStaleBank } from "./stale-bank.ts";
 export const features: Readonly<Record<string, CreateFeature>> = {
   rules: createRuleChanges,
   "stale-reads": createStaleBank,
-  // This is last, because its check leaves a site cut off.
   merges: createMerges,
   // This is last, because its check leaves a site cut off.
   "site-loss": createSiteLoss,
