@@ -97,13 +97,17 @@ export class MergeDriver {
     }
   }
 
-  /** A store is ready if the frozen source is on its disk, and it has the expected target. */
+  /**
+   * A store is ready if the frozen source is on its disk, and it has the expected target. A crash
+   * must not lose that target, or the store would no longer keep the source for it.
+   */
   #stateOf(source: Region): number | null {
     const replicas = this.#replicas;
     const group = replicas.group(source.id);
     if (replicas.hasFailed || group === null || source.mergingInto === undefined) return null;
     if (replicas.isMergeAborted(source)) return aborted;
-    const isDurable = !group.isRestoring && group.shown >= group.applied.index;
+    const isRestoring = group.isRestoring || replicas.group(source.mergingInto.id)?.isRestoring;
+    const isDurable = !isRestoring && group.shown >= group.applied.index;
     return isDurable && this.#targetOf(source) !== null ? ready : null;
   }
 

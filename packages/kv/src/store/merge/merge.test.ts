@@ -32,6 +32,8 @@ class Stores {
   hasPd = true;
   /** Cuts the third store off once it has said that it is ready. */
   cutsWhenReady = false;
+  /** The peer whose messages are dropped. */
+  dropsTo: number | null = null;
   readonly #world: SimulatedWorld;
 
   constructor(world: SimulatedWorld) {
@@ -126,6 +128,7 @@ class Stores {
 
   #send(from: StoreId, to: StoreId, envelope: Envelope): void {
     if (this.isCut && (from === 3 || to === 3)) return;
+    if (envelope.message.to === this.dropsTo) return;
     this.sent.push({ from, to, envelope });
     this.#world.env.clock.timer(1, () => this.deliver(to, envelope));
     if (from !== 3 || !this.cutsWhenReady || !isMergeNotice(envelope)) return;
@@ -189,6 +192,31 @@ scenario("a source refuses writes until a missing store has aborted its merge", 
   assert.equal(stores.at(3).replicas.held.size, 2);
   await stores.assertKeys(["a", "c", "z"]);
 });
+
+scenario(
+  "a store is not ready until its first snapshot of the target is on disk",
+  async (stores) => {
+    const { driver, replicas } = stores.at(1);
+    await replicas.changePeers(await stores.lead("z"), { type: "remove", peer: 13 });
+    await stores.compactLog();
+    await replicas.changePeers(await stores.lead("z"), {
+      type: "add",
+      peer: { id: 40, storeId: 3 },
+    });
+    // The third store applies the freeze, and then its disk stalls.
+    stores.dropsTo = 40;
+    await driver.begin(await stores.lead("a"), await stores.lead("z"));
+    const third = stores.at(3);
+    while (third.replicas.sources.frozen.length === 0) await stores.pass(1);
+    await stores.pass(20);
+    third.node.data.write = () => new Promise(() => undefined);
+    stores.dropsTo = null;
+    await stores.pass(3_000);
+    assert.equal(third.replicas.group(first.id)?.isRestoring, true);
+    assert.deepEqual(stores.regionIds()[0], [sourceId, first.id]);
+    await stores.write("b");
+  },
+);
 
 scenario("a snapshot of the merged target replaces the source", async (stores) => {
   stores.cutsWhenReady = true;
