@@ -51,6 +51,15 @@ interface Merge {
   sent: { readonly state: string; readonly atMs: number } | null;
 }
 
+/** How long a region must wait before it may merge. */
+interface Wait {
+  /** The region as last seen. */
+  readonly region: Region;
+  readonly untilMs: number;
+  /** The last pause after an aborted merge, or 0. */
+  readonly pauseMs: number;
+}
+
 const intervalMs = 200;
 /** While nothing merges, all regions are checked only this often. */
 const idleIntervalMs = 1_000;
@@ -60,6 +69,9 @@ const movesMax = 8;
 /** A merge that has not begun after this long is dropped. The scheduler then repairs its source. */
 const mergeMsMax = 30_000;
 const resendMs = 1_000;
+/** Every attempt makes the source unavailable, so the pause after an aborted one doubles. */
+const abortPauseMsMin = 3_000;
+const abortPauseMsMax = 10 * 60_000;
 const mebibyte = 1024 * 1024;
 
 export class MergeScheduler {
@@ -68,8 +80,7 @@ export class MergeScheduler {
   readonly #options: MergeOptions | undefined;
   readonly #merges = new Set<Merge>();
   readonly #reserved = new Set<RegionId>();
-  /** Each region's start key, and when it last moved right. */
-  #splits = new Map<RegionId, { readonly startKey: Uint8Array; readonly atMs: number }>();
+  #waits = new Map<RegionId, Wait>();
 
   /** Without options, nothing is merged. */
   constructor(env: Env, deps: MergeDeps, options: MergeOptions | undefined) {
@@ -106,7 +117,7 @@ export class MergeScheduler {
 
   #pickPairs(options: MergeOptions): void {
     const all = this.#deps.regions.scan(Buffer.alloc(0), null, null);
-    this.#noteSplits(all);
+    this.#updateWaits(all, options);
     const candidates = all.map((region) => (this.#isCandidate(region, options) ? region : null));
     let moves = [...this.#merges].filter(({ needsMove }) => needsMove).length;
     // Pairs that are already on the same stores come first.
@@ -130,21 +141,27 @@ export class MergeScheduler {
     }
   }
 
-  #noteSplits(all: readonly Region[]): void {
+  #updateWaits(all: readonly Region[], { splitIntervalMs }: MergeOptions): void {
     const now = this.#env.clock.monotonic();
-    const before = this.#splits;
-    this.#splits = new Map();
-    for (const { id, startKey } of all) {
-      const known = before.get(id);
-      const isSplit = known === undefined || Buffer.compare(startKey, known.startKey) > 0;
-      this.#splits.set(id, { startKey, atMs: isSplit ? now : known.atMs });
-    }
+    const waitOf = (region: Region, known: Wait | undefined): Wait => {
+      if (known === undefined || Buffer.compare(region.startKey, known.region.startKey) > 0) {
+        return { region, untilMs: now + splitIntervalMs, pauseMs: 0 };
+      }
+      const hasMerged = Buffer.compare(region.startKey, known.region.startKey) < 0;
+      if (hasMerged) return { ...known, region, pauseMs: 0 };
+      if (region.epoch.version === known.region.epoch.version) return known;
+      // Only a freeze, an abort or a rollback raises the version and leaves the range as it is.
+      const pauseMs = Math.min(Math.max(2 * known.pauseMs, abortPauseMsMin), abortPauseMsMax);
+      return { region, untilMs: Math.max(known.untilMs, now + pauseMs), pauseMs };
+    };
+    const before = this.#waits;
+    this.#waits = new Map(all.map((region) => [region.id, waitOf(region, before.get(region.id))]));
   }
 
   #isCandidate(region: Region, options: MergeOptions): boolean {
     const { regions } = this.#deps;
     const now = this.#env.clock.monotonic();
-    if (now - (this.#splits.get(region.id)?.atMs ?? now) < options.splitIntervalMs) return false;
+    if (now < (this.#waits.get(region.id)?.untilMs ?? Infinity)) return false;
     const size = regions.smallSizeOf(region);
     if (size === undefined || size.keys > options.regionKeysMax) return false;
     if (size.mebibytes > Math.ceil(options.regionBytesMax / mebibyte)) return false;
