@@ -3,10 +3,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { IoError } from "@sampan/env";
 import { physicalMs, type Timestamp } from "../../core/index.ts";
 import { Op } from "../../proto/kvrpcpb.ts";
 import { PD } from "../../proto/pdpb.ts";
 import { Tikv } from "../../proto/tikvpb.ts";
+import { readRegions } from "../../store/store.ts";
 import type { KvClient } from "../client.ts";
 import {
   first,
@@ -211,6 +213,33 @@ check("a client that is cut off keeps reading, also after its writes failed", as
   assert.equal(await valuesOf(await remote.staleSnapshot({ maxStalenessMs: 10_000 })), "1,new,3");
   await clock.sleep(10_000);
   assert.equal(await valuesOf(await remote.staleSnapshot()), "1,new,3");
+});
+
+check("a client that is cut off finds the region that its own was merged into", async (scene) => {
+  const { client, clock, cluster, remote } = scene;
+  await client.regions("transactional").split(["b"]);
+  await clock.sleep(2 * settleMs);
+  assert.equal(await valuesOf(await remote.staleSnapshot()), "1,old,3");
+  const { data } = scene.leader.store.node;
+  const regions = await readRegions(data);
+  const source = regions.find(({ id }) => id !== first.id) ?? assert.fail();
+  const target = regions.find(({ id }) => id === first.id) ?? assert.fail();
+  for (const { running } of cluster.stores) await running?.store.merge(source, target);
+  await clock.sleep(settleMs);
+  assert.equal((await readRegions(data)).length, 1);
+  scene.cutOff();
+  assert.equal(`${await (await remote.staleSnapshot()).get("a")}`, "1");
+});
+
+check("a leader that cannot reach PD returns a region error", async (scene) => {
+  const { clock, cluster, leader, oldTs } = scene;
+  const pd = cluster.pd ?? assert.fail();
+  pd.safePoint = () => Promise.reject(new IoError("busy", "PD is unreachable"));
+  await Promise.all(cluster.stores.map((store) => cluster.losePower(store, 100)));
+  await clock.sleep(2 * settleMs);
+  const led = (await cluster.leader()) ?? leader.store;
+  const { regionError } = await peerOn(cluster, led).get(oldTs);
+  assert.ok(regionError?.dataIsNotReady);
 });
 
 check("a client uses other replicas while its nearest is down", async (scene) => {

@@ -21,6 +21,7 @@ import type { Call } from "../../rpc/handlers.ts";
 import type { Command, Commands, RequestOf, ResponseOf } from "../commands.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
+import { regionErrorToWire } from "../regions/region-message.ts";
 import type { KeyWriter } from "../transactional/key-writer.ts";
 import { AbandonedLocks, type ResolveLocks } from "./abandoned-locks.ts";
 import { type Round, resolveTimestamps } from "./resolved-ts.ts";
@@ -185,14 +186,32 @@ export class StaleReads {
     } else {
       response = await handlers.onLeader(request, call);
       if (response.regionError?.notLeader != null) return notReady;
+      if (response.regionError?.regionNotFound != null) return this.#redirect(request) ?? response;
       if (response.regionError != null) return response;
-      if (!this.#knowsGc(id)) await this.gcSafePoint();
+      // An exception would end the client's whole stream of commands.
+      if (!this.#knowsGc(id)) await this.gcSafePoint().catch(ignoreIoError);
+      if (!this.#knowsGc(id)) return notReady;
     }
     // This is checked last, because garbage collection may have started during the read.
     if (response.regionError != null || readTs >= this.#gcSafePoint) return response;
     const error = { abort: `${collectedMessage}: ${readTs} is before ${this.#gcSafePoint}` };
     // Clients look for the error of a batch get or scan in either place.
     return Object.assign({ error }, { pairs: [{ error }] });
+  }
+
+  /**
+   * Returns the newer region that has the keys of a merged one, or null. A client that is cut off
+   * cannot ask PD for it.
+   */
+  #redirect(request: RequestOf<"get" | "batchGet" | "scan">): Response | null {
+    const key = encodeRegionKey("memcomparable", firstKeyOf(request));
+    const region = this.#deps.backend.held.byKey(key);
+    const { context } = request;
+    if (region === null || region.id === Number(context?.regionId)) return null;
+    if (region.epoch.version <= Number(context?.regionEpoch?.version)) return null;
+    return {
+      regionError: regionErrorToWire({ code: "epoch-not-match", currentRegions: [region] }),
+    };
   }
 
   /** Returns 0 if the replica cannot serve stale reads. */
@@ -219,6 +238,12 @@ export class StaleReads {
     this.#ingested = ingested;
     this.#safe.setRegions(this.#regions, this.#gcRequests.started, mayBeRestored);
   }
+}
+
+function firstKeyOf(request: RequestOf<"get" | "batchGet" | "scan">): Uint8Array {
+  if ("key" in request) return request.key;
+  if ("keys" in request) return request.keys[0] ?? Buffer.alloc(0);
+  return request.reverse ? request.endKey : request.startKey;
 }
 
 /** The next round makes up for one that failed. */
