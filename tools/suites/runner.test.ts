@@ -107,13 +107,20 @@ test("a runner that is killed with SIGKILL leaves no suite running", async (cont
   deepEqual(await closed, [false]);
 });
 
-test("CI starts with npm test and leaves only image builds and variants of its suites to soak", () => {
+test("CI starts with npm test and leaves only the listed suites to soak", () => {
   const ci = jobsFor("ci");
   deepEqual(ci[0]?.command, ["npm", "test"]);
   const missing = jobsFor("soak").filter((job) => !ci.some(({ name }) => name === job.name));
   deepEqual(
     missing.map(({ name }) => name),
-    ["image", "kubernetes", "crash-kv-cluster-moves", "crash-swarm-crowd", "crash-collect"],
+    [
+      "image",
+      "kubernetes",
+      "crash-kv-upgrade",
+      "crash-kv-cluster-moves",
+      "crash-swarm-crowd",
+      "crash-collect",
+    ],
   );
 });
 

@@ -45,7 +45,7 @@ export const seedTests = [
 /** @type {(ci: number, soak: number) => Pick<Suite, "ci" | "soak">} */
 const rounds = (ci, soak) => ({ ci: `--rounds ${ci}`, soak: `--rounds ${soak}` });
 /**
- * For a variant of a suite that CI runs in another form.
+ * For a suite that CI has no time for, or runs in another form.
  *
  * @type {(soak: number) => Pick<Suite, "soak" | "soakOnly">}
  */
@@ -114,6 +114,10 @@ const suites = [
   // The first rounds kill a registry and the database. Skipped if a server cannot be installed.
   { name: "crash-registry-postgres", command: `${crash} registry-postgres`, ...rounds(2, 12) },
   { name: "crash-backup", command: `${crash} backup`, ...rounds(1, 4) },
+  // Emptied regions merge while stores are killed.
+  { name: "crash-kv-merge", command: `${crash} kv-merge --rounds 1`, ci: "--regions 40", soak: "" },
+  // A cluster of release 0.1.0 is upgraded node by node under load.
+  { name: "crash-kv-upgrade", command: `${crash} kv-upgrade`, ...soakRounds(4) },
   { name: "crash-kv-cluster", command: `${crash} kv-cluster`, ...rounds(2, 7) },
   // With a fourth store, regions also move.
   { name: "crash-kv-cluster-moves", command: `${crash} kv-cluster --stores 4`, ...soakRounds(3) },
