@@ -272,6 +272,15 @@ check("a read below the GC safe point fails, also after a restart", async (scene
   assert.match((await follower.get(oldTs)).error?.abort ?? "", /below the GC safe point/);
 });
 
+check("a GC request raises the safe point only if it is accepted", async (scene) => {
+  const { client, follower, leader, oldTs } = scene;
+  const safePoint = await client.timestamp();
+  assert.ok((await follower.tikv.KvGC({ context: follower.context, safePoint })).regionError);
+  assert.equal(`${(await follower.get(oldTs)).value}`, "old");
+  await leader.tikv.KvGC({ context: leader.context, safePoint });
+  assert.match((await leader.get(oldTs)).error?.abort ?? "", /below the GC safe point/);
+});
+
 check("bad options are refused", async ({ client }) => {
   const timestamp = await client.timestamp();
   await assert.rejects(client.staleSnapshot({ timestamp: timestamp * 2n }), /in the future/);

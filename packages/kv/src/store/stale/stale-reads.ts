@@ -53,6 +53,8 @@ export class StaleReads {
   #ingested: number | null = null;
   /** No version that a read at or above this needs has been collected from this store's data. */
   #gcSafePoint: Timestamp = 0n;
+  /** The GC requests in progress. They may already have removed versions. */
+  readonly #collecting = new Set<RequestOf<"gc">>();
   /**
    * The requests for the GC safe point that have started, and the latest that has succeeded. Data
    * from a snapshot or from before a restart was collected up to an unknown point, so its replica
@@ -91,9 +93,16 @@ export class StaleReads {
       };
       return [name, read];
     });
-    const gc: Command<"gc"> = (request, call) => {
-      this.#gcSafePoint = latest(this.#gcSafePoint, request.safePoint);
-      return (onLeader.gc as Command<"gc">)(request, call);
+    const gc: Command<"gc"> = async (request, call) => {
+      this.#collecting.add(request);
+      try {
+        const response = await (onLeader.gc as Command<"gc">)(request, call);
+        const isRejected = response.regionError != null || response.error != null;
+        if (!isRejected) this.#gcSafePoint = latest(this.#gcSafePoint, request.safePoint);
+        return response;
+      } finally {
+        this.#collecting.delete(request);
+      }
     };
     return { ...Object.fromEntries(reads), gc };
   }
@@ -193,8 +202,10 @@ export class StaleReads {
       if (!this.#knowsGc(id)) return notReady;
     }
     // This is checked last, because garbage collection may have started during the read.
-    if (response.regionError != null || readTs >= this.#gcSafePoint) return response;
-    const error = { abort: `${collectedMessage}: ${readTs} is before ${this.#gcSafePoint}` };
+    let collected = this.#gcSafePoint;
+    for (const { safePoint } of this.#collecting) collected = latest(collected, safePoint);
+    if (response.regionError != null || readTs >= collected) return response;
+    const error = { abort: `${collectedMessage}: ${readTs} is before ${collected}` };
     // Clients look for the error of a batch get or scan in either place.
     return Object.assign({ error }, { pairs: [{ error }] });
   }
