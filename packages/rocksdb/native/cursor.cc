@@ -245,7 +245,7 @@ void Cursor::SetBounds(rocksdb_readoptions_t* options) const {
 rocksdb_iterator_t* Cursor::Iterator(ReadTier tier) {
   Walk& walk = tier == ReadTier::kCached ? cached_ : full_;
   if (walk.iterator != nullptr) return walk.iterator;
-  walk.options = CreateReadOptions(tier, snapshot_->Handle());
+  walk.options = CreateReadOptions(tier, snapshot_->View());
   rocksdb_readoptions_set_background_purge_on_iterator_cleanup(walk.options, 1);
   rocksdb_readoptions_set_ignore_range_deletions(walk.options, range_deleted_ ? 0 : 1);
   SetBounds(walk.options);

@@ -105,7 +105,7 @@ class Database : public std::enable_shared_from_this<Database> {
   CommitQueue queue_;
   ReadPool pool_;
   Store store_;
-  const ReadTiers newest_{nullptr};
+  const ReadTiers newest_{ReadView()};
   CommitCounts commits_;
   std::string directory_identity_;
 

@@ -49,8 +49,8 @@ class Search {
  public:
   Search(const ReadTarget& place, Key upper)
       : options_(CreateReadOptions(ReadTier::kCached, place.snapshot == nullptr
-                                                          ? nullptr
-                                                          : place.snapshot->Handle())) {
+                                                          ? ReadView()
+                                                          : place.snapshot->View())) {
     Store& store = place.database->Rocks();
     rocksdb_readoptions_set_background_purge_on_iterator_cleanup(options_, 1);
     rocksdb_readoptions_set_ignore_range_deletions(options_, 1);
@@ -276,13 +276,14 @@ napi_value GetManyFull(napi_env env, napi_callback_info info) {
       });
 }
 
-// snapshot(database): SnapshotHandle
+// snapshot(database, fillCache): SnapshotHandle
 napi_value TakeSnapshot(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
   const auto database = arguments.Object<Database>(0);
+  const bool fill_cache = arguments.Flag(1);
   if (!arguments.Ok()) return nullptr;
   if (const Failure closed = database->Usable()) return Throw(env, *database, closed);
-  return Box(env, std::make_shared<Snapshot>(database));
+  return Box(env, std::make_shared<Snapshot>(database, fill_cache));
 }
 
 // releaseSnapshot(snapshot): void. Idempotent.

@@ -4,15 +4,15 @@
 
 namespace sampan {
 
-Snapshot::Snapshot(std::shared_ptr<Database> database)
+Snapshot::Snapshot(std::shared_ptr<Database> database, bool fill_cache)
     : database_(std::move(database)),
-      snapshot_(rocksdb_create_snapshot(database_->Rocks().Handle())),
-      tiers_(snapshot_) {
+      view_{rocksdb_create_snapshot(database_->Rocks().Handle()), fill_cache},
+      tiers_(view_) {
   database_->Add(this);
 }
 
 Snapshot::~Snapshot() { database_->Free(this); }
 
-void Snapshot::Free() { rocksdb_release_snapshot(database_->Rocks().Handle(), snapshot_); }
+void Snapshot::Free() { rocksdb_release_snapshot(database_->Rocks().Handle(), view_.snapshot); }
 
 }  // namespace sampan

@@ -13,20 +13,20 @@ class Snapshot : public Resource {
   static constexpr uint32_t kHandleKind = 0x736e6170;
 
   // JavaScript thread.
-  explicit Snapshot(std::shared_ptr<Database> database);
+  explicit Snapshot(std::shared_ptr<Database> database, bool fill_cache = true);
   // Runs on the thread that releases the last reference.
   ~Snapshot() override;
   Snapshot(const Snapshot&) = delete;
   Snapshot& operator=(const Snapshot&) = delete;
 
   const ReadTiers& Tiers() const { return tiers_; }
-  const rocksdb_snapshot_t* Handle() const { return snapshot_; }
+  ReadView View() const { return view_; }
 
   void Free() override;
 
  private:
   const std::shared_ptr<Database> database_;
-  const rocksdb_snapshot_t* const snapshot_;
+  const ReadView view_;
   const ReadTiers tiers_;
 };
 

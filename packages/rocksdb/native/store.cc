@@ -14,9 +14,10 @@ constexpr uint64_t kSkippedCachedMax = 256;
 
 }  // namespace
 
-rocksdb_readoptions_t* CreateReadOptions(ReadTier tier, const rocksdb_snapshot_t* snapshot) {
+rocksdb_readoptions_t* CreateReadOptions(ReadTier tier, ReadView view) {
   rocksdb_readoptions_t* options = rocksdb_readoptions_create();
-  if (snapshot != nullptr) rocksdb_readoptions_set_snapshot(options, snapshot);
+  if (view.snapshot != nullptr) rocksdb_readoptions_set_snapshot(options, view.snapshot);
+  if (!view.fill_cache) rocksdb_readoptions_set_fill_cache(options, 0);
   if (tier == ReadTier::kCached) {
     rocksdb_readoptions_set_read_tier(options, kBlockCacheTier);
     rocksdb_readoptions_set_max_skippable_internal_keys(options, kSkippedCachedMax);
@@ -24,9 +25,9 @@ rocksdb_readoptions_t* CreateReadOptions(ReadTier tier, const rocksdb_snapshot_t
   return options;
 }
 
-ReadTiers::ReadTiers(const rocksdb_snapshot_t* snapshot)
-    : cached_(CreateReadOptions(ReadTier::kCached, snapshot)),
-      full_(CreateReadOptions(ReadTier::kFull, snapshot)) {}
+ReadTiers::ReadTiers(ReadView view)
+    : cached_(CreateReadOptions(ReadTier::kCached, view)),
+      full_(CreateReadOptions(ReadTier::kFull, view)) {}
 
 ReadTiers::~ReadTiers() {
   rocksdb_readoptions_destroy(cached_);

@@ -23,13 +23,20 @@ struct Key {
 // kCached reads only memory and may fail with kIncomplete. kFull may block on the disk.
 enum class ReadTier { kCached, kFull };
 
-// A null `snapshot` reads the latest data. The caller destroys the result.
-rocksdb_readoptions_t* CreateReadOptions(ReadTier tier, const rocksdb_snapshot_t* snapshot);
+// What a read sees, and whether the blocks that it loads are added to the block cache.
+struct ReadView {
+  // Null reads the latest data.
+  const rocksdb_snapshot_t* snapshot = nullptr;
+  bool fill_cache = true;
+};
+
+// The caller destroys the result.
+rocksdb_readoptions_t* CreateReadOptions(ReadTier tier, ReadView view);
 
 // Read options for both tiers. They are immutable, so any thread may use them.
 class ReadTiers {
  public:
-  explicit ReadTiers(const rocksdb_snapshot_t* snapshot);
+  explicit ReadTiers(ReadView view);
   ~ReadTiers();
   ReadTiers(const ReadTiers&) = delete;
   ReadTiers& operator=(const ReadTiers&) = delete;

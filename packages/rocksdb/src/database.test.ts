@@ -14,6 +14,7 @@ import {
   put,
   remove,
   removeRange,
+  rest,
   withColdDatabase,
   withDatabase,
   withDirectory,
@@ -343,3 +344,20 @@ test("createError creates the errors", () =>
     await database.close();
     assert.throws(() => database.get("default", bytes("a"), null), OwnError);
   }));
+
+test("reads from a snapshot with fillCache: false do not fill the block cache", () => {
+  const names = Array.from({ length: 2_000 }, (_, index) => numbered(index));
+  const rows = names.map((name) => put(name, "v".repeat(1_000)));
+  return withColdDatabase(rows, async (database) => {
+    const cachedAfterReading = async (options?: { fillCache: boolean }): Promise<number> => {
+      const snapshot = database.snapshot(options);
+      const all = { lower: bytes(""), upper: null, reverse: false, snapshot };
+      assert.equal((await rest(database.iterate("default", all))).length, names.length);
+      assert.ok(!(await database.getMany("default", names.map(bytes), snapshot)).includes(null));
+      snapshot.release();
+      return Number(await database.property("rocksdb.block-cache-usage"));
+    };
+    assert.ok((await cachedAfterReading({ fillCache: false })) < 200_000);
+    assert.ok((await cachedAfterReading()) > 2_000_000);
+  });
+});

@@ -194,9 +194,13 @@ export class Database {
     return { key: row.subarray(keyLengthBytes, valueStart), value: row.subarray(valueStart) };
   }
 
-  /** Takes a snapshot without blocking. The caller must release it. */
-  snapshot(): Snapshot {
-    return new Snapshot(this, this.#native, this.#native.snapshot(this.#handle));
+  /**
+   * Takes a snapshot without blocking. The caller must release it. With `fillCache: false`, its
+   * reads use the block cache but do not add data to it.
+   */
+  snapshot(options?: { readonly fillCache?: boolean }): Snapshot {
+    const handle = this.#native.snapshot(this.#handle, options?.fillCache ?? true);
+    return new Snapshot(this, this.#native, handle);
   }
 
   /** Opens a cursor over [lower, upper) in bytewise order. The caller must close it. */

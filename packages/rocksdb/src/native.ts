@@ -52,7 +52,7 @@ export interface Native {
   firstCached(
     ...args: [...ReadTarget, scratch: Buffer, lowerBytes: number, upperBytes: number]
   ): number | null | undefined;
-  snapshot(database: DatabaseHandle): SnapshotHandle;
+  snapshot(database: DatabaseHandle, fillCache: boolean): SnapshotHandle;
   releaseSnapshot(snapshot: SnapshotHandle): void;
 
   openCursor(

@@ -39,7 +39,7 @@ import { NewestValues } from "./newest-values.ts";
 import { PointReader } from "./point-reader.ts";
 import { RecentCommits } from "./recent-commits.ts";
 import { EmbeddedTransaction, type TransactionDeps } from "./transaction.ts";
-import { View } from "./view.ts";
+import { View, type ViewSources } from "./view.ts";
 import { VisibleScans } from "./visible-scans.ts";
 
 export interface EmbeddedStoreOptions {
@@ -145,8 +145,9 @@ class OpenStore implements EmbeddedStore {
   readonly #parts: StoreDeps;
   readonly #recent: RecentCommits;
   readonly #hotLocks = new LockQueue();
-  readonly #points: PointReader;
-  readonly #scans: VisibleScans;
+  readonly #sources: ViewSources;
+  /** For long snapshots, whose scans would otherwise replace everything in the engine's cache. */
+  readonly #bulkSources: ViewSources;
   readonly #committer: Committer;
   readonly #room = new CommitBudget();
   readonly #transactionParts: TransactionDeps;
@@ -162,8 +163,12 @@ class OpenStore implements EmbeddedStore {
     this.#env = env;
     this.#parts = parts;
     this.#recent = new RecentCommits(parts.oracle.last);
-    this.#points = new PointReader(parts.engine, parts.writer);
-    this.#scans = new VisibleScans(parts.engine, parts.writer);
+    const { engine, writer, newest, counts } = parts;
+    const points = new PointReader(engine, writer);
+    const shared = { clock: env.clock, newest, counts, recent: this.#recent, points };
+    const bulk = engine.bulkReader?.() ?? engine;
+    this.#sources = { ...shared, engine, scans: new VisibleScans(engine, writer) };
+    this.#bulkSources = { ...shared, engine: bulk, scans: new VisibleScans(bulk, writer) };
     this.#committer = new Committer({ ...parts, recent: this.#recent });
     this.#metrics = createMetrics(env);
     this.#transactionParts = {
@@ -201,13 +206,14 @@ class OpenStore implements EmbeddedStore {
   async snapshot(at?: Timestamp): Promise<Snapshot> {
     this.#checkOpen();
     if (at !== undefined) this.#checkMoment(at);
-    return this.#open(at === undefined ? this.#newView() : this.#view(at), snapshotAgeMsMax);
+    const view = at === undefined ? this.#newView() : new View(this.#sources, at);
+    return this.#open(view, snapshotAgeMsMax);
   }
 
   /** GC never passes a live reader, so the snapshot only needs to stay one. */
   async longSnapshot(): Promise<Snapshot> {
     this.#checkOpen();
-    return this.#open(this.#newView(), Number.POSITIVE_INFINITY);
+    return this.#open(this.#newView(this.#bulkSources), Number.POSITIVE_INFINITY);
   }
 
   #open(view: View, ageMsMax: number): Snapshot {
@@ -347,8 +353,9 @@ class OpenStore implements EmbeddedStore {
   }
 
   #dropIterators(): void {
-    this.#points.drop();
-    this.#scans.drop();
+    this.#sources.points.drop();
+    this.#sources.scans.drop();
+    this.#bulkSources.scans.drop();
   }
 
   #checkOpen(): void {
@@ -375,23 +382,9 @@ class OpenStore implements EmbeddedStore {
   }
 
   /** After a write failure nothing can commit, so a reader does not need a unique timestamp. */
-  #newView(): View {
+  #newView(sources: ViewSources = this.#sources): View {
     const { writer, oracle } = this.#parts;
-    return this.#view(writer.hasFailed ? oracle.last : oracle.next());
-  }
-
-  #view(readTs: Timestamp): View {
-    const { engine, newest, counts } = this.#parts;
-    const sources = {
-      clock: this.#env.clock,
-      engine,
-      newest,
-      counts,
-      recent: this.#recent,
-      points: this.#points,
-      scans: this.#scans,
-    };
-    return new View(sources, readTs);
+    return new View(sources, writer.hasFailed ? oracle.last : oracle.next());
   }
 
   #count<T>(outcome: Outcome<T>): Outcome<T> {

@@ -15,10 +15,10 @@ import {
 } from "../core/index.ts";
 import type {
   CountedKeys,
-  Engine,
   JoinedKeys,
   Latin1Rows,
   Maybe,
+  RowReader,
   VisibleIterator,
   VisibleOptions,
 } from "../engine/engine.ts";
@@ -37,7 +37,7 @@ const empty = Buffer.alloc(0);
 
 /** The source of the rows, and the clock that is used to yield. */
 export interface ScanDeps {
-  readonly engine: Engine;
+  readonly engine: RowReader;
   readonly clock: Clock;
   readonly scans: VisibleScans;
 }

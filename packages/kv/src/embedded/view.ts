@@ -5,7 +5,7 @@
 
 import { type Clock, IoError } from "@sampan/env";
 import { dataKey, type Timestamp, type VisibleRow } from "../core/index.ts";
-import type { Engine, Latin1Rows, Maybe } from "../engine/engine.ts";
+import type { Latin1Rows, Maybe, RowReader } from "../engine/engine.ts";
 import { countByScan } from "../txn/count-by-scan.ts";
 import type {
   CountedKeys,
@@ -34,7 +34,7 @@ import type { VisibleScans } from "./visible-scans.ts";
 
 export interface ViewSources {
   readonly clock: Clock;
-  readonly engine: Engine;
+  readonly engine: RowReader;
   readonly recent: RecentCommits;
   readonly newest: NewestValues;
   readonly counts: CountedRanges;

@@ -1,15 +1,15 @@
 // Provides `VisibleIterator`s, if the engine has them, and caches one for the next scan.
 // hot path
 
-import type { Engine, VisibleIterator, VisibleOptions } from "../engine/engine.ts";
+import type { RowReader, VisibleIterator, VisibleOptions } from "../engine/engine.ts";
 import { CachedIterator, type Opened } from "./cached-iterator.ts";
 import type { EngineWriter } from "./engine-writer.ts";
 
 export class VisibleScans {
-  readonly #engine: Engine;
+  readonly #engine: RowReader;
   readonly #cached: CachedIterator<VisibleIterator>;
 
-  constructor(engine: Engine, writer: Pick<EngineWriter, "answered">) {
+  constructor(engine: RowReader, writer: Pick<EngineWriter, "answered">) {
     this.#engine = engine;
     this.#cached = new CachedIterator(writer);
   }

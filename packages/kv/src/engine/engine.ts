@@ -57,6 +57,12 @@ export interface Engine {
   iterateVisible?(options: VisibleOptions): VisibleIterator;
 
   /**
+   * Returns a reader for one pass over much data. Its reads of the latest state do not fill the
+   * engine's cache. An engine without a cache does not implement this.
+   */
+  bulkReader?(): RowReader;
+
+  /**
    * Applies the batch atomically. Batches are applied and acknowledged in call order. With `sync`,
    * the batch is neither acknowledged nor visible to readers until it is on disk, and concurrent
    * writers share one fsync.
@@ -74,6 +80,9 @@ export interface Engine {
 
 /** The read-only part of an engine. */
 export type EngineReader = Pick<Engine, "first" | "get" | "getMany" | "iterate" | "snapshot">;
+
+/** The reads that scans and value lookups need. */
+export type RowReader = Pick<Engine, "get" | "getMany" | "iterate" | "iterateVisible">;
 
 /** The keys [lower, upper), in byte order. */
 export interface EngineBounds {

@@ -10,6 +10,7 @@ import {
   type Family,
   families,
   type IterateOptions,
+  type RowReader,
   type VisibleIterator,
   type VisibleOptions,
   type WriteBatch,
@@ -116,10 +117,31 @@ class RocksEngine implements DiskEngine {
     return this.#database.iterate(family, { ...options, snapshot });
   }
 
-  iterateVisible(options: VisibleOptions): VisibleIterator {
-    const cursor = this.#database.iterate("write", { ...options, reverse: false, snapshot: null });
+  iterateVisible(options: VisibleOptions, snapshot: Snapshot | null = null): VisibleIterator {
+    const cursor = this.#database.iterate("write", { ...options, reverse: false, snapshot });
     if (options.joining !== undefined || options.counting !== undefined) cursor.aim(options);
     return cursor;
+  }
+
+  bulkReader(): RowReader {
+    // A read or a cursor retains its snapshot for as long as it needs it.
+    const inBulk = <T>(read: (latest: Snapshot) => T): T => {
+      const latest = this.#database.snapshot({ fillCache: false });
+      try {
+        return read(latest);
+      } finally {
+        latest.release();
+      }
+    };
+    return {
+      get: (family, key, at) => inBulk((latest) => this.get(family, key, at ?? latest)),
+      getMany: (family, keys, at) => inBulk((latest) => this.getMany(family, keys, at ?? latest)),
+      iterate: (family, options) =>
+        inBulk((latest) =>
+          this.iterate(family, { ...options, snapshot: options.snapshot ?? latest }),
+        ),
+      iterateVisible: (options) => inBulk((latest) => this.iterateVisible(options, latest)),
+    };
   }
 
   write(batch: WriteBatch, options: { readonly sync: boolean }): Promise<void> {
