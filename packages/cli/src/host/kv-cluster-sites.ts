@@ -1,5 +1,6 @@
 // The sites of `sampan kv cluster up --sites`, and the numbers of processes that follow from them.
 
+import type { RuleJson } from "@sampan/kv/core";
 import { CommandFailure } from "../failure.ts";
 
 const sitesMax = 9;
@@ -33,4 +34,19 @@ export function trialSites(text: string | undefined): TrialSites {
   }
   const nodes = Math.ceil(replicas / names.length) * names.length;
   return { names, nodes, drivers: names.length, replicas };
+}
+
+/** Throws if `--nodes` would leave a site without a store. */
+export function expectStorePerSite({ names }: TrialSites, stores: number): void {
+  if (stores >= names.length) return;
+  const way = `pass --nodes ${names.length} or more, or omit it`;
+  throw new CommandFailure(`--nodes ${stores} leaves a site without a store; ${way}`, 2);
+}
+
+/** The voters to wait for in every region. The rules of an earlier run may ask for fewer. */
+export function votersToAwait(
+  copies: number,
+  rules: readonly Pick<RuleJson, "count" | "role">[],
+): number {
+  return Math.min(copies, ...rules.flatMap(({ count, role }) => (role === "voter" ? count : [])));
 }

@@ -15,11 +15,17 @@ import { type Address, formatAddress, parseAddress } from "@sampan/env/parse";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { expectParsed } from "../input.ts";
+import { readRules } from "../kv/rules.ts";
 import { addStores, readVoters, storeIds } from "../kv/stores.ts";
 import { printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { clusterDataPath } from "./data-path.ts";
-import { type TrialSites, trialSites } from "./kv-cluster-sites.ts";
+import {
+  expectStorePerSite,
+  type TrialSites,
+  trialSites,
+  votersToAwait,
+} from "./kv-cluster-sites.ts";
 
 interface UpOptions {
   readonly nodes?: string;
@@ -82,6 +88,7 @@ async function runCluster(terminal: Terminal, options: UpOptions): Promise<void>
   const drivers = pdProcesses(terminal, directory, options, sites);
   const pd = drivers.map(({ address }) => address).join(",");
   const stores = storeProcesses(terminal, directory, { ...options, pd }, sites);
+  expectStorePerSite(sites, stores.length);
   await mkdir(directory, { recursive: true });
   await expectAllStores(directory, stores.length);
   const signal = terminal.stopSignal();
@@ -96,7 +103,8 @@ async function runCluster(terminal: Terminal, options: UpOptions): Promise<void>
     if (failures.length === stores.length) throw failures[0];
     for (const error of failures) terminal.err(`${errorMessage(error)}\n`);
     await nameStores(terminal, pd, stores);
-    const copies = Math.min(sites.replicas, stores.length - failures.length);
+    const most = Math.min(sites.replicas, stores.length - failures.length);
+    const copies = votersToAwait(most, await readRules(terminal, { pd }));
     await untilReplicated(terminal, { pd, copies }, signal);
     if (!signal.aborted) terminal.out(welcome(parts, { pdListen: options.pdListen, directory }));
     const running = parts.map((part) => part.supervise(signal));

@@ -80,7 +80,7 @@ async function call(terminal: Terminal, options: ClusterOptions, request: PdRequ
   return JSON.parse(required(response).text) as unknown;
 }
 
-async function readRules(terminal: Terminal, options: ClusterOptions) {
+export async function readRules(terminal: Terminal, options: ClusterOptions) {
   const rules = await call(terminal, options, { method: "GET", path: "config/rules" });
   return rules as readonly RuleJson[];
 }
