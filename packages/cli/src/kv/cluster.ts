@@ -98,6 +98,11 @@ export async function withClient<Value>(
     if (code === "unavailable") {
       throw new CommandFailure(`${why}; check the stores with \`sampan kv cluster status\``, 3);
     }
+    if (/API version 2, but this cluster serves 0/.test(why)) {
+      throw new CommandFailure(
+        "cannot use --keyspace: the cluster was not started with --api-version v2",
+      );
+    }
     const isUnnamed = /API version 0, but this cluster serves 2/.test(why);
     const way = "; select a keyspace, such as --keyspace DEFAULT";
     throw new CommandFailure(`${why}${isUnnamed ? way : ""}`);

@@ -42,7 +42,8 @@ async function create(terminal: Terminal, name: string, options: ClusterOptions)
   const response = await callPd(terminal, options, { ...keyspaces, method: "POST", body });
   const created = JSON.parse(required(response).text) as KeyspacePage;
   if (options.json === true) return printJson(terminal, created);
-  terminal.out(`created keyspace ${name} with ID ${created.id}; select it with --keyspace\n`);
+  const use = "select it with --keyspace if the cluster runs API V2";
+  terminal.out(`created keyspace ${name} with ID ${created.id}; ${use}\n`);
 }
 
 async function list(terminal: Terminal, options: ClusterOptions): Promise<void> {

@@ -41,13 +41,31 @@ export async function rulesFromFile(path: string, flags: RuleFlags): Promise<rea
   try {
     const text = decodeText(await readSmallFile(path));
     if (!text.ok) throw new Error(`it ${text.error}`);
-    parsed = JSON.parse(text.value);
+    parsed = parseJson(text.value);
   } catch (error) {
     throw new CommandFailure(`cannot read rules from ${path}: ${errorMessage(error)}`, 2);
   }
   const items = Array.isArray(parsed) ? parsed : [parsed];
   if (items.length === 0) throw new CommandFailure(`${path} contains no rules`, 2);
   return await Promise.all(items.map((item) => checked(item, `${path}: `)));
+}
+
+/** Trims names as `parseRuleName` does: `kv rule delete` could not name the rule otherwise. */
+function parseJson(text: string): unknown {
+  if (text.trim() === "") return [];
+  try {
+    return JSON.parse(text, (key, value: unknown) => {
+      return (key === "group_id" || key === "id") && typeof value === "string"
+        ? value.trim()
+        : value;
+    });
+  } catch (error) {
+    // The parser's message may quote several lines of the file.
+    const detail = errorMessage(error)
+      .replace(/ is not valid JSON$/, "")
+      .replace(/\s+/g, " ");
+    throw new Error(`it is not valid JSON: ${detail}`);
+  }
 }
 
 export async function ruleFromFlags(
@@ -58,6 +76,9 @@ export async function ruleFromFlags(
   const { defaultLocationLabels } = await import("@sampan/kv/core");
   const role = flags.role?.trim().toLowerCase() ?? "voter";
   if (flags.count === undefined && role === "voter") {
+    if (/\.json$/i.test(name)) {
+      throw new CommandFailure(`to read rules from ${name}, pass it with --file`, 2);
+    }
     throw new CommandFailure("specify the number of voters with --count, or another --role", 2);
   }
   const sites = flags.site === undefined ? [] : [`zone=${flags.site.join(",")}`];

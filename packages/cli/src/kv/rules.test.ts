@@ -81,10 +81,35 @@ test("kv rule: a listed rule can be set from a file, and deleted once", async ()
   assert.equal((await kv("rule list --json")).out, listed);
 });
 
+test("kv rule: a mistyped label is shown beside the labels of the stores", async () => {
+  const { err } = await kv("rule set typo --role learner --site A --label zone:a");
+  assert.match(err, /requires; they have zone=a,b; none has a label named "zone:a"\n/);
+  assert.equal((await kv("rule delete typo")).code, 0);
+});
+
+test("kv rule: a file's names are trimmed, and its syntax errors take one line", async () => {
+  const file = join(root, "typed.json");
+  const rule = '{"group_id": " g ", "id": "padded ", "role": "learner", "count": 1}';
+  await writeFile(file, `[\n${rule},\n]\n`);
+  assert.match((await kv("rule set --file", file)).err, /^.*it is not valid JSON: .*'\]'.*\n$/);
+  await writeFile(file, "\n");
+  assert.match((await kv("rule set --file", file)).err, /contains no rules/);
+  await writeFile(file, rule);
+  await kv("rule set --file", file);
+  assert.equal((await kv("rule delete g/padded")).out, "deleted g/padded\n");
+});
+
+test("kv get: a keyspace on an API V1 cluster is explained", async () => {
+  const { code, err } = await kv("get a --txn --keyspace DEFAULT");
+  assert.equal(code, 1);
+  assert.match(err, /cannot use --keyspace: .* not started with --api-version v2/);
+});
+
 test("kv rule: wrong usage is explained", async () => {
   const cases = {
     "rule set": /either a rule name or --file/,
     "rule set x": /--count/,
+    "rule set rules.json": /pass it with --file/,
     "rule set a/b/c --count 1": /expected ID or GROUP\/ID/,
     "rule set x --count 1 --label zone=": /invalid label condition/,
     "rule set x --count 1 --start b --end a": /--end must come after --start/,

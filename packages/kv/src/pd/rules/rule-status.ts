@@ -68,10 +68,28 @@ function warningsFor(
 
 function shortage(rule: PlacementRule, stores: readonly LabeledStore[]): string {
   const matching = stores.filter(({ labels }) => matchesLabels(rule, labels)).length;
-  if (matching === 0) return "no available store has the labels that it requires";
+  if (matching === 0) {
+    return `no available store has the labels that it requires${labelsInUse(rule, stores)}`;
+  }
   if (matching < rule.count) return `it needs ${rule.count} stores, but can use only ${matching}`;
   const alone = bestLayout({ rules: [rule], stores, peers: [], mayBalance: false });
   return alone.size < rule.count
     ? `it needs stores in ${rule.count} different values of the label ${rule.isolationLevel}`
     : "other rules need the same stores, and a store holds only one replica of a region";
+}
+
+const valuesShownMax = 8;
+
+/** Shows what the stores have for each label that none matches, so that a typo is easy to see. */
+function labelsInUse(rule: PlacementRule, stores: readonly LabeledStore[]): string {
+  const hints = rule.labelConstraints.flatMap((constraint) => {
+    const alone = { ...rule, labelConstraints: [constraint] };
+    if (stores.some(({ labels }) => matchesLabels(alone, labels))) return [];
+    const { key } = constraint;
+    const values = [...new Set(stores.flatMap(({ labels }) => labels.get(key) || []))].sort();
+    if (values.length === 0) return `; none has a label named "${key}"`;
+    const more = values.length > valuesShownMax ? ",…" : "";
+    return `; they have ${key}=${values.slice(0, valuesShownMax).join(",")}${more}`;
+  });
+  return hints.join("");
 }
