@@ -8,14 +8,14 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { errorCode } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { freePort } from "@sampan/env/testing/ports";
 import { createGrpcTransport, openClient } from "@sampan/kv/client";
+import { workspaceRoot } from "../crash/workspace.ts";
 
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
-const program = fileURLToPath(new URL("../../../packages/cli/bin/sampan.cjs", import.meta.url));
+const program = join(workspaceRoot(), "packages/cli/bin/sampan.cjs");
 
 /** The arguments of `unshare` that run a command with a small disk of its own at `directory`. */
 function onSmallDisk(directory: string, command: readonly string[]): string[] {
@@ -42,7 +42,9 @@ test(
       join(directory, "kv"),
       ...ports,
     ];
-    const node = spawn("unshare", onSmallDisk(directory, command), { stdio: "ignore" });
+    const node = spawn("unshare", onSmallDisk(directory, command), {
+      stdio: ["ignore", "ignore", "inherit"],
+    });
     const exited = once(node, "exit");
     context.after(async () => {
       node.kill("SIGKILL");
