@@ -1,6 +1,5 @@
 // The sites of `sampan kv cluster up --sites`, and the numbers of processes that follow from them.
 
-import type { RuleJson } from "@sampan/kv/core";
 import { CommandFailure } from "../failure.ts";
 
 const sitesMax = 9;
@@ -46,7 +45,7 @@ export function expectStorePerSite({ names }: TrialSites, stores: number): void 
 /** The voters to wait for in every region. The rules of an earlier run may ask for fewer. */
 export function votersToAwait(
   copies: number,
-  rules: readonly Pick<RuleJson, "count" | "role">[],
+  rules: readonly { readonly count: number; readonly role: string }[],
 ): number {
   return Math.min(copies, ...rules.flatMap(({ count, role }) => (role === "voter" ? count : [])));
 }
