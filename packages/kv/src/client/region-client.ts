@@ -70,6 +70,13 @@ export class RegionClient {
 
   /** Splits regions so that each key starts one. */
   async split(keys: readonly Bytes[]): Promise<void> {
+    // Concurrent splits of one region would fail each other, and each step needs its own timeout.
+    for (let at = 0; at < keys.length; at += splitKeysMax) {
+      await this.#split(keys.slice(at, at + splitKeysMax));
+    }
+  }
+
+  async #split(keys: readonly Bytes[]): Promise<void> {
     const { cluster, space } = this.#scope;
     const wanted = {
       items: keys.map((key) => space.toWire(bytesOf(key))),
