@@ -3,6 +3,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
+import { supportedFeatures } from "../core/features.ts";
 import { createMemoryEngine } from "../engine/memory.ts";
 import { createPlacementDriver } from "../pd/pd.ts";
 import { PD } from "../proto/pdpb.ts";
@@ -33,11 +34,17 @@ test("reports disks, leaders, disconnected stores and a lost quorum", async () =
     const client = await openClient(env, { transport }, { endpoints: ["pd-1:2379"] });
 
     await env.clock.sleep(30_000);
-    const header = { clusterId: pd.clusterId };
+    const heartbeat = {
+      header: { clusterId: pd.clusterId },
+      supportedFeatures: [...supportedFeatures],
+    };
     const wire = transport.connect("pd-1:2379").client(PD);
-    await wire.StoreHeartbeat({ header, stats: { storeId: 1n, capacity: 100n, available: 40n } });
-    // Older stores send only their ID.
-    await wire.StoreHeartbeat({ header, stats: { storeId: 2n } });
+    await wire.StoreHeartbeat({
+      ...heartbeat,
+      stats: { storeId: 1n, capacity: 100n, available: 40n },
+    });
+    // A store may report no disk.
+    await wire.StoreHeartbeat({ ...heartbeat, stats: { storeId: 2n } });
     const { members, regions, stores } = await client.health();
     deepEqual(
       members.map(({ isReachable }) => isReachable),
