@@ -45,6 +45,8 @@ interface Merge {
   readonly target: RegionId;
   /** The sum of both versions. It changes when the merge begins, or can no longer begin. */
   readonly versions: number;
+  /** The source's version while it is frozen. A rollback raises it again. */
+  readonly frozenVersion: number;
   readonly needsMove: boolean;
   readonly endMs: number;
   /** The state of the source when the last command was sent, and the time. */
@@ -64,9 +66,9 @@ const intervalMs = 200;
 /** While nothing merges, all regions are checked only this often. */
 const idleIntervalMs = 1_000;
 /** The limit of merges at once, and of those among them that move peers. */
-const mergesMax = 64;
+const mergesMax = 16;
 const movesMax = 8;
-/** A merge that has not begun after this long is dropped. The scheduler then repairs its source. */
+/** A merge that has not ended after this long is dropped. The scheduler then repairs its source. */
 const mergeMsMax = 30_000;
 const resendMs = 1_000;
 /** Every attempt makes the source unavailable, so the pause after an aborted one doubles. */
@@ -104,7 +106,7 @@ export class MergeScheduler {
       dueMs = clock.monotonic() + idleIntervalMs;
       if (!this.#deps.regions.isBootstrapped || !this.#deps.isEnabled()) return;
       for (const merge of this.#merges) {
-        if (this.#regionsOf(merge) !== null) continue;
+        if (this.#regionsOf(merge) !== null || this.#isUnderWay(merge)) continue;
         this.#merges.delete(merge);
         this.#reserved.delete(merge.source);
         this.#reserved.delete(merge.target);
@@ -131,9 +133,10 @@ export class MergeScheduler {
         if (needsMove === canMerge(source, target) || !this.#mayJoin(source, target)) continue;
         if (!this.#deps.isSettled(source) || !this.#deps.isSettled(target)) continue;
         const versions = source.epoch.version + target.epoch.version;
+        const frozenVersion = source.epoch.version + 1;
         const endMs = this.#env.clock.monotonic() + mergeMsMax;
         const pair = { source: source.id, target: target.id };
-        this.#merges.add({ ...pair, versions, needsMove, endMs, sent: null });
+        this.#merges.add({ ...pair, versions, frozenVersion, needsMove, endMs, sent: null });
         this.#reserved.add(source.id).add(target.id);
         if (needsMove) moves += 1;
         this.#env.log.info("scheduling a region merge", pair);
@@ -189,6 +192,16 @@ export class MergeScheduler {
     if (isJoint(target.peers) || !this.#mayJoin(source, target)) return null;
     const reported = regions.reportedRegion(source);
     return reported === null ? null : { source: reported, target };
+  }
+
+  /**
+   * Returns whether the source is frozen. Its merge still counts against the limit, and its target
+   * stays reserved, because another merge or a move of the target would abort it.
+   */
+  #isUnderWay({ endMs, frozenVersion, source }: Merge): boolean {
+    const region = this.#deps.regions.byId(source);
+    if (region?.epoch.version !== frozenVersion) return false;
+    return this.#env.clock.monotonic() <= endMs && this.#hasUsableStores(region);
   }
 
   async #advance(merge: Merge): Promise<void> {
