@@ -5,11 +5,19 @@ import { nextVersion, type Region, standaloneLeading } from "../core/index.ts";
 import { createMemoryEngine } from "../engine/memory.ts";
 import { createPlacementDriver } from "./pd.ts";
 
-test("a merge that keeps being aborted is retried ever less often", async () => {
+/**
+ * Runs PD over empty regions with the IDs 10, 20 and so on, and returns the merges that it asks for.
+ * `respond` returns the regions that the store reports after each.
+ */
+async function mergesOf(
+  splitKeys: readonly string[],
+  forMs: number,
+  respond: (source: Region, target: Region) => readonly Region[],
+) {
   const world = createSimulatedWorld(1);
   const life = world.process("pd");
   const { env } = life;
-  const attemptsMs: number[] = [];
+  const asked: string[] = [];
   const run = async () => {
     const merge = { regionBytesMax: 1 << 20, regionKeysMax: 10, splitIntervalMs: 0 };
     const engine = createMemoryEngine(env, {});
@@ -18,24 +26,40 @@ test("a merge that keeps being aborted is retried ever less often", async () => 
     const report = (regions: readonly Region[]) => {
       return pd.report(regions, 1, { ...standaloneLeading, size: { mebibytes: 1, keys: 0 } });
     };
-    const regionOf = (id: number, start: string, endKey: Buffer | null): Region => {
-      const peers = [{ id: id + 1, storeId: 1, role: "voter" }] as const;
-      const epoch = { confVersion: 1, version: 2 };
-      return { id, startKey: Buffer.from(start), endKey, epoch, peers };
-    };
-    await report([regionOf(10, "", Buffer.from("m")), regionOf(20, "m", null)]);
+    await report(
+      ["", ...splitKeys].map((start, at): Region => {
+        const id = 10 * (at + 1);
+        const end = splitKeys[at];
+        const endKey = end === undefined ? null : Buffer.from(end);
+        const peers = [{ id: id + 1, storeId: 1, role: "voter" }] as const;
+        const epoch = { confVersion: 1, version: 2 };
+        return { id, startKey: Buffer.from(start), endKey, epoch, peers };
+      }),
+    );
     pd.attach(1, {
       place: null,
       split: async () => undefined,
       merge: (source, target) => {
-        attemptsMs.push(env.clock.monotonic());
-        return report([nextVersion(source), nextVersion(target)]);
+        asked.push(`${source.id} into ${target.id}`);
+        return report(respond(source, target));
       },
     });
     void pd.run(new AbortController().signal);
-    await env.clock.sleep(60_000);
+    await env.clock.sleep(forMs);
   };
   await world.drive(run());
   life.kill();
-  assert.ok(attemptsMs.length >= 3 && attemptsMs.length <= 5, `attempts at ${attemptsMs} ms`);
+  return asked;
+}
+
+test("a merge that keeps being aborted is retried ever less often", async () => {
+  const { length } = await mergesOf(["m"], 60_000, (source, target) => {
+    return [nextVersion(nextVersion(source)), nextVersion(target)];
+  });
+  assert.ok(length >= 3 && length <= 5, `${length} attempts`);
+});
+
+test("the target of a frozen region joins no other merge", async () => {
+  const asked = await mergesOf(["h", "p"], 10_000, (source) => [nextVersion(source)]);
+  assert.deepEqual(asked, ["10 into 20"]);
 });
