@@ -29,6 +29,8 @@ const pollMs = 200;
 const writePauseMs = 50;
 
 const keyOf = (region: number) => `merge/${String(region).padStart(6, "0")}`;
+/** How PD shows those keys: the raw keyspace's prefix and the rest of the first eight bytes, in hex. */
+const regionKeyStart = Buffer.from("r\0\0\0merg").toString("hex").toUpperCase();
 
 export function runMergeSeries(
   options: Pick<PlainOptions, "regions" | "rounds" | "seed">,
@@ -94,7 +96,7 @@ async function splitAndEmpty(client: KvClient, regions: number): Promise<void> {
   const keys = Array.from({ length: regions }, (_, at) => keyOf(at));
   await client.raw.batchPut(keys.map((key) => [key, "deleted"] as const));
   await client.regions("raw").split(keys);
-  await client.raw.deleteRange({ start: "merge/", end: "merge0" });
+  await client.raw.batchDelete(keys);
 }
 
 /** Restarts the members one by one, with another split-merge interval. */
@@ -149,7 +151,9 @@ async function untilRegions(
   }
 }
 
-/** Every store has a peer of every region. */
+/** Counts the regions of the emptied range. The workloads fill and split others. */
 async function countRegions(cluster: LocalCluster): Promise<number> {
-  return Math.max(...(await cluster.regionsOfStores()).values());
+  const { regions } = (await cluster.page("regions")) as { regions: { start_key: string }[] };
+  // The first region of the range starts before it.
+  return 1 + regions.filter(({ start_key }) => start_key.startsWith(regionKeyStart)).length;
 }
