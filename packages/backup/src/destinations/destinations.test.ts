@@ -58,6 +58,8 @@ test("a directory with other files is refused and left as it was", async (t) => 
     message: /contains "notes.txt"/,
   });
   const file = createDirectoryDestination(join(folder, "notes.txt"));
-  await assert.rejects(backUp(createMemorySource(), file), { message: /part of the path is a file/ });
+  await assert.rejects(backUp(createMemorySource(), file), {
+    message: /part of the path is a file/,
+  });
   assert.deepEqual(await readdir(folder), ["notes.txt"]);
 });
