@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { connect } from "node:http2";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { Client as Connection, credentials, status } from "@grpc/grpc-js";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
@@ -72,6 +71,15 @@ async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
   const all: Item[] = [];
   for await (const item of items) all.push(item);
   return all;
+}
+
+/** A promise for an event, and the function that reports the event. */
+function createEvent(): { readonly happened: Promise<void>; readonly report: () => void } {
+  let report = () => {};
+  const happened = new Promise<void>((resolve) => {
+    report = resolve;
+  });
+  return { happened, report };
 }
 
 const sized: Handlers<typeof Health.methods> = {
@@ -165,24 +173,23 @@ test("rpc: an exception is INTERNAL, is logged but not sent, and the next call w
 });
 
 test("rpc: an aborted call ends at once, and the server sees the cancellation", () => {
-  let heard = () => {};
-  const aborted = new Promise<void>((resolve) => {
-    heard = resolve;
-  });
+  const started = createEvent();
+  const aborted = createEvent();
   const health: Handlers<typeof Health.methods> = {
     async Check(_request, { signal }) {
-      signal.addEventListener("abort", heard);
-      await aborted;
+      signal.addEventListener("abort", aborted.report);
+      started.report();
+      await aborted.happened;
       return { status: 1 };
     },
   };
   return withPair({ health }, async (pair) => {
     const caller = new AbortController();
     const checking = pair.health.Check({}, { signal: caller.signal });
-    await sleep(20);
+    await started.happened;
     caller.abort();
     await assert.rejects(checking, hasStatus(status.CANCELLED));
-    await aborted;
+    await aborted.happened;
     await assert.rejects(pair.health.Check({}, { signal: caller.signal }), hasStatus(1));
   });
 });
@@ -261,9 +268,12 @@ test("rpc: a connection without calls may ping as often as it likes", () =>
   }));
 
 test("rpc: draining lets a call finish, and cuts what does not end by itself", () => {
+  const started = createEvent();
+  const draining = createEvent();
   const health: Handlers<typeof Health.methods> = {
     Check: async () => {
-      await sleep(100);
+      started.report();
+      await draining.happened;
       return { status: 1 };
     },
   };
@@ -280,11 +290,11 @@ test("rpc: draining lets a call finish, and cuts what does not end by itself", (
     const talk = pair.echo.Talk(endless())[Symbol.asyncIterator]();
     await talk.next();
     const call = pair.health.Check({});
-    await sleep(30);
-    const start = performance.now();
+    await started.happened;
     const cut = assert.rejects(Promise.resolve(talk.next()));
-    await pair.server.drain(400);
-    assert.ok(performance.now() - start < 2_000);
+    const drained = pair.server.drain(1_000);
+    draining.report();
+    await drained;
     assert.deepEqual(await call, { status: 1 });
     await cut;
   });
