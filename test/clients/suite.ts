@@ -1,5 +1,6 @@
 // Runs each client's checks over each way to connect, and counts the results.
 
+import { existsSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -99,6 +100,9 @@ function whyNotWay(way: Way): string | null {
 
 function whyNot(client: Client): string | null {
   if (client.needsRoot && process.getuid?.() !== 0) return "needs root";
+  if (client.dataFolder !== undefined && !existsSync(client.dataFolder)) {
+    return `needs ${client.dataFolder}`;
+  }
   return notInstalled(client.needs);
 }
 

@@ -116,6 +116,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
     [
       "image",
       "kubernetes",
+      "crash-kv-geo",
       "crash-kv-upgrade",
       "crash-kv-cluster-moves",
       "crash-swarm-crowd",

@@ -103,8 +103,8 @@ const suites = [
   { name: "crash-kv-growth", command: `${crash} kv-growth`, ...rounds(1, 1) },
   // Round 1 isolates a region's leader, round 2 the placement driver's. Skipped without root.
   { name: "crash-kv-partition", command: `${crash} kv-partition`, ...rounds(2, 2) },
-  // Other suites run beside it, so it only reports its times. Skipped without root.
-  { name: "crash-kv-geo", command: `${crash} kv-geo --time-limits off`, ...rounds(1, 3) },
+  // Three sites are cut off in turn. It checks times, so it runs alone. Skipped without root.
+  { name: "crash-kv-geo", command: `${crash} kv-geo`, ...soakRounds(3), alone: true },
   // These seeds kill the registry, kill a store, pause a store and kill the placement driver.
   {
     name: "crash-registry-cluster",

@@ -32,6 +32,7 @@ export const scan: Client = {
   needsRoot: true,
   onlyWay: "http",
   mayBeMissing: true,
+  dataFolder: advisoryFolder,
   prepare,
 };
 

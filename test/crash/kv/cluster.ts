@@ -69,6 +69,7 @@ interface StoresPage {
 }
 
 const apiVersion = "v2";
+const pageRetryMs = 30_000;
 /** PD's default number of replicas per region. */
 const replicasDefault = 3;
 const pdMemberCount = 3;
@@ -181,10 +182,16 @@ export class LocalCluster {
     return this.stores.find((store) => store.id === id && store.server !== null) ?? null;
   }
 
-  /** Gets a path under `/pd/api/v1/`, as pd-ctl does. */
+  /** Gets a path under `/pd/api/v1/`, as pd-ctl does. It outlasts an election in PD. */
   async page(path: string): Promise<unknown> {
-    const up = this.pdMembers.find(({ server }) => server !== null) ?? this.pdMembers[0];
-    return await pageOf(up === undefined ? "" : addressOf(up), path);
+    for (const endMs = performance.now() + pageRetryMs; ; await sleep(pollMs)) {
+      const up = this.pdMembers.find(({ server }) => server !== null) ?? this.pdMembers[0];
+      try {
+        return await pageOf(up === undefined ? "" : addressOf(up), path);
+      } catch (error) {
+        if (performance.now() > endMs) throw error;
+      }
+    }
   }
 
   /** Posts JSON to a path under `/pd/api/v1/`. Returns false if PD is unavailable for now. */
