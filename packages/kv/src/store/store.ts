@@ -101,8 +101,9 @@ export interface Store {
   /**
    * Runs the background work until the signal is aborted. May fail with the `IoError` `stale-disk`.
    * Without `resolveLocks`, an abandoned lock holds the safe timestamp back until a client meets it.
+   * `lockGraceMs` overrides how long the store waits before it resolves an expired lock.
    */
-  run(signal: AbortSignal, resolveLocks?: ResolveLocks): Promise<void>;
+  run(signal: AbortSignal, resolveLocks?: ResolveLocks, lockGraceMs?: number): Promise<void>;
   /** Returns true if a write has failed. The engine then rejects writes until a restart. */
   hasFailed(): boolean;
   /**
@@ -184,7 +185,7 @@ export async function createStore(
   const gauges = stateGauges(env, { regions, writer });
   return {
     id: record.id,
-    run: async (signal, resolveLocks) => {
+    run: async (signal, resolveLocks, lockGraceMs) => {
       const mode = () => admission.mode;
       const garbage = {
         ...writer.local,
@@ -204,7 +205,7 @@ export async function createStore(
         collectGarbage(env, garbage, signal),
         splits,
         backend.run(signal),
-        stale.run(signal, resolveLocks ?? null),
+        stale.run(signal, resolveLocks ?? null, lockGraceMs),
         measureRegions(env, measured, signal),
       ]);
     },

@@ -204,7 +204,8 @@ export class Stores {
     const options = { endpoints: this.#parts.pd.endpoints, ...this.#settings.node };
     const resolveLocks = createLockCleaner(env, wire.transportOf(env, hostOf(id)), options);
     const running = Promise.all([
-      store.run(signal, resolveLocks),
+      // A seed is too short for the default grace period.
+      store.run(signal, resolveLocks, 10_000),
       placement.run(this.#counted(store), signal),
     ]);
     return {

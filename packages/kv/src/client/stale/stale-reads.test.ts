@@ -182,15 +182,18 @@ check("a deposed leader does not advance", async ({ client, clock, cluster, lead
   assert.ok((await leader.safeTs()) < newTs);
 });
 
-check("an abandoned lock is resolved without a reader", async (scene) => {
-  const { client, clock, follower } = scene;
-  const startVersion = await client.timestamp();
-  await scene.prewrite(startVersion);
-  await clock.sleep(9_000);
-  assert.ok((await follower.safeTs()) < startVersion);
-  await clock.sleep(6_000);
-  assert.equal(`${(await follower.get(startVersion + 1n)).value}`, "old");
-});
+check(
+  "an abandoned lock is resolved without a reader, but not while its client may be retrying",
+  async (scene) => {
+    const { client, clock, follower } = scene;
+    const startVersion = await client.timestamp();
+    await scene.prewrite(startVersion);
+    await clock.sleep(85_000);
+    assert.ok((await follower.safeTs()) < startVersion);
+    await clock.sleep(10_000);
+    assert.equal(`${(await follower.get(startVersion + 1n)).value}`, "old");
+  },
+);
 
 check("a client that is cut off keeps reading, also after its writes failed", async (scene) => {
   const { client, clock, remote } = scene;

@@ -17,17 +17,22 @@ export type ResolveLocks = (
   signal: AbortSignal,
 ) => Promise<boolean>;
 
-/** A lock must have expired and have been seen for this long, so a slow client is not aborted. */
-const graceMs = 10_000;
+/**
+ * A lock must have expired and have been seen for this long, so a slow client is not aborted. During
+ * an outage, client-go retries a commit for over a minute, and does not renew a small one's locks.
+ */
+const graceMsDefault = 90_000;
 
 export class AbandonedLocks {
   readonly #env: Env;
   readonly #resolve: ResolveLocks;
+  readonly #graceMs: number;
   /** By start timestamp: when the transaction is next checked, on the monotonic clock. */
   #dueMs = new Map<Timestamp, number>();
   #running: Promise<void> | null = null;
 
-  constructor(env: Env, resolve: ResolveLocks) {
+  constructor(env: Env, resolve: ResolveLocks, graceMs = graceMsDefault) {
+    this.#graceMs = graceMs;
     this.#env = env;
     this.#resolve = resolve;
   }
@@ -37,7 +42,7 @@ export class AbandonedLocks {
     const now = this.#env.clock.monotonic();
     const before = this.#dueMs;
     this.#dueMs = new Map(
-      locks.map(({ lock: { startTs } }) => [startTs, before.get(startTs) ?? now + graceMs]),
+      locks.map(({ lock: { startTs } }) => [startTs, before.get(startTs) ?? now + this.#graceMs]),
     );
     const abandoned = locks.filter(({ lock: { startTs, ttlMs } }) => {
       const hasExpired = physicalMs(startTs) + Number(ttlMs) < physicalMs(timestamp);
@@ -62,7 +67,7 @@ export class AbandonedLocks {
       if (!signal.aborted) log.warn("cannot resolve expired locks", { error: errorMessage(error) });
     }
     for (const { lockVersion = 0n } of locks) {
-      this.#dueMs.set(lockVersion, clock.monotonic() + graceMs);
+      this.#dueMs.set(lockVersion, clock.monotonic() + this.#graceMs);
     }
   }
 }

@@ -130,10 +130,15 @@ export class StaleReads {
   }
 
   /** Advances the timestamps and reports them to PD until the signal is aborted. */
-  async run(signal: AbortSignal, resolveLocks: ResolveLocks | null): Promise<void> {
+  async run(
+    signal: AbortSignal,
+    resolveLocks: ResolveLocks | null,
+    lockGraceMs?: number,
+  ): Promise<void> {
     const { backend, placement, storeId } = this.#deps;
     const { clock, log } = this.#env;
-    const abandoned = resolveLocks === null ? null : new AbandonedLocks(this.#env, resolveLocks);
+    const abandoned =
+      resolveLocks === null ? null : new AbandonedLocks(this.#env, resolveLocks, lockGraceMs);
     let pausedUntilMs = 0;
     const run = async (): Promise<void> => {
       if (!backend.isEnabled("stale-read") || backend.hasFailed()) return;
