@@ -116,7 +116,9 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
     [
       "image",
       "kubernetes",
+      "crash-kv-growth",
       "crash-kv-geo",
+      "crash-kv-merge",
       "crash-kv-upgrade",
       "crash-kv-cluster-moves",
       "crash-swarm-crowd",

@@ -69,6 +69,8 @@ const suites = [
     soak: "",
     alone: true,
   },
+  // These use every core. Beside other suites, a file could exceed its timeout.
+  { name: "sim-tests", command: `npm test -- ${seedTests.join(" ")}`, soak: "", alone: true },
   // Builds the container image, and runs it with podman and Docker Compose.
   { name: "image", command: "npm run --silent clients -- image", soak: "", soakOnly: true },
   // Installs the Helm chart on a cluster with two nodes. Skipped without root, cgroup v1 or micromamba.
@@ -100,7 +102,7 @@ const suites = [
   },
 
   // The cluster grows from one store to five and shrinks to three under load.
-  { name: "crash-kv-growth", command: `${crash} kv-growth`, ...rounds(1, 1) },
+  { name: "crash-kv-growth", command: `${crash} kv-growth`, ...soakRounds(1) },
   // Round 1 isolates a region's leader, round 2 the placement driver's. Skipped without root.
   { name: "crash-kv-partition", command: `${crash} kv-partition`, ...rounds(2, 2) },
   // Three sites are cut off in turn. It checks times, so it runs alone. Skipped without root.
@@ -115,7 +117,7 @@ const suites = [
   { name: "crash-registry-postgres", command: `${crash} registry-postgres`, ...rounds(2, 12) },
   { name: "crash-backup", command: `${crash} backup`, ...rounds(1, 4) },
   // Emptied regions merge while stores are killed.
-  { name: "crash-kv-merge", command: `${crash} kv-merge --rounds 1`, ci: "--regions 40", soak: "" },
+  { name: "crash-kv-merge", command: `${crash} kv-merge`, ...soakRounds(1), alone: true },
   // A cluster of release 0.1.0 is upgraded node by node under load.
   { name: "crash-kv-upgrade", command: `${crash} kv-upgrade`, ...soakRounds(4) },
   { name: "crash-kv-cluster", command: `${crash} kv-cluster`, ...rounds(2, 7) },
@@ -138,7 +140,6 @@ const suites = [
   // Pushes race for the last bytes of a quota.
   { name: "crash-quota", command: `${crash} quota`, ...rounds(3, 10) },
 
-  { name: "sim-tests", command: `npm test -- ${seedTests.join(" ")}`, soak: "" },
   {
     name: "test-on-cluster",
     command: `env SAMPAN_TEST_STORE=cluster npm test -- ${storeDependentTests}`,
