@@ -81,7 +81,7 @@ test("a blob read gives up if the registry stays away", async (context) => {
   assert.equal(warnings.length, 1);
 });
 
-test("a user without permission is told who can make a backup", async (context) => {
+test("a backup without permission fails with an error that names the required role", async (context) => {
   await assert.rejects(open(context, { POST: [status(403, "no permission")] }), {
     code: "refused",
     message: /no permission; only a system administrator/,

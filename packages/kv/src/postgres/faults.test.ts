@@ -47,7 +47,9 @@ for (const loses of ["request", "end of request", "reply", "end of reply"] as co
     assert.equal(await contents(store), "a=1");
   });
 
-  test(`a silently lost ${loses} times out and blocks nobody else`, { skip }, async (t) => {
+  test(`a silently lost ${loses} times out and blocks no other transaction`, {
+    skip,
+  }, async (t) => {
     const { relay, store, direct, timeOut } = await behindRelay(t);
     const struck = relay.inject({ text: ".commit(", loses, isSilent: true });
     const outcome = store.transact(async (transaction) => write(transaction, "a=1"));

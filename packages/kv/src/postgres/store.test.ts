@@ -81,7 +81,7 @@ test("a newer schema and another application's tables are refused", { skip }, as
   }
 });
 
-test("a user who may not create the schema is told what to grant", { skip }, async (t) => {
+test("the error for a missing schema privilege names the grant", { skip }, async (t) => {
   const { server, url, name } = await newSchema();
   await server.query("CREATE ROLE plain LOGIN");
   const options = { url: `${url}&user=plain` };

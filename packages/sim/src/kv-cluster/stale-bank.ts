@@ -31,7 +31,7 @@ interface Transfer extends Omit<CommittedTransfer, "commitTs"> {
 
 const accounts = Array.from({ length: 6 }, (_, number) => `stale/a/${number}`);
 const splitKey = "stale/a/3";
-/** Only the slow client uses the first and the last account, so nobody resolves its locks early. */
+/** Only the slow client uses the first and the last account, so no other client resolves its locks. */
 const busyAccounts = accounts.length - 2;
 const slowCommitMs = 1_500;
 const readers = 2;
