@@ -89,13 +89,17 @@ export type ManagedResource =
   | "replication"
   | "replication-policy"
   | "repository"
+  | "retention-policy"
   | "robot"
   | "scanner"
   | "schedule"
   | "tag"
   | "trusted-signer"
   | "user"
-  | "vex-document";
+  | "user-group"
+  | "vex-document"
+  | "webhook-policy"
+  | "workload-identity";
 
 interface QuotaState {
   readonly project: ProjectName;

@@ -174,6 +174,12 @@ export const featureBytes = {
   tagVersions: 15,
   preheat: 16,
   backup: 17,
+  externalUsers: 18,
+  groups: 19,
+  oidc: 20,
+  workloadIdentity: 21,
+  retention: 22,
+  webhooks: 23,
 } as const;
 
 /**
