@@ -15,6 +15,7 @@ export * from "./immutable.ts";
 export * from "./infrastructure.ts";
 export * from "./job.ts";
 export * from "./label.ts";
+export * from "./ldap.ts";
 export * from "./member.ts";
 export * from "./overview.ts";
 export * from "./preheat.ts";
