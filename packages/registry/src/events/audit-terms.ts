@@ -24,6 +24,8 @@ export function auditTermsOf(event: OutboxEvent): AuditTerms {
       return terms("tag", "update", `${event.repository}:${event.tag}`);
     case "repository.deleted":
       return terms("repository", "delete", event.repository);
+    case "retention.finished":
+      return terms("repository", "retention", event.repository);
     case "project.created":
       return terms("project", "create", event.project);
     case "project.updated":

@@ -3,6 +3,7 @@
 
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { ProjectName } from "../core/project-name.ts";
+import type { ApiRetentionRule } from "../schema/retention.ts";
 
 export type EventBody =
   /** Also when only a tag moved to it. `tags` are those that changed. */
@@ -39,6 +40,20 @@ export type EventBody =
   /** Replication raised the version of a tag or of its tombstone, and changed nothing else. */
   | { readonly type: "tag.version-raised"; readonly repository: RepositoryName; readonly tag: Tag }
   | { readonly type: "repository.deleted"; readonly repository: RepositoryName }
+  /** A retention run deleted something in the repository. As in Harbor, a dry run emits nothing. */
+  | {
+      readonly type: "retention.finished";
+      readonly repository: RepositoryName;
+      readonly policyId: number;
+      readonly executionId: number;
+      readonly status: "Success" | "Stopped" | "Error";
+      readonly total: number;
+      readonly retained: number;
+      /** The first 100 deletions, each with up to 10 of its tags. */
+      readonly deleted: readonly { readonly digest: Digest; readonly tags: readonly Tag[] }[];
+      /** The rules that applied to the repository. */
+      readonly rules: readonly ApiRetentionRule[];
+    }
   | { readonly type: "project.created"; readonly project: ProjectName; readonly public: boolean }
   | { readonly type: "project.updated"; readonly project: ProjectName; readonly public: boolean }
   | { readonly type: "project.deleted"; readonly project: ProjectName }

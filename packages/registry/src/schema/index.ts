@@ -24,6 +24,7 @@ export * from "./project.ts";
 export * from "./quota.ts";
 export * from "./registry.ts";
 export * from "./replication.ts";
+export * from "./retention.ts";
 export * from "./robot.ts";
 export * from "./sbom.ts";
 export * from "./scan.ts";

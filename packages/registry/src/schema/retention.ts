@@ -1,0 +1,183 @@
+// Retention policies, their executions, and the task of each repository.
+
+import type { XStatic } from "typebox/schema";
+import { time } from "./api.ts";
+
+/** Per policy, as in Harbor. */
+export const retentionRulesMax = 15;
+
+/**
+ * The unit of each rule template's parameter, which has the template's name:
+ * `{ template: "latestPushedK", params: { latestPushedK: 10 } }`.
+ */
+export const retentionTemplates = {
+  latestPushedK: "COUNT",
+  latestPulledN: "COUNT",
+  nDaysSinceLastPush: "DAYS",
+  nDaysSinceLastPull: "DAYS",
+  always: null,
+  // Harbor evaluates these two, but does not list them.
+  latestActiveK: "COUNT",
+  lastXDays: "DAYS",
+} as const;
+export type RetentionTemplate = keyof typeof retentionTemplates;
+
+const text = { type: ["string", "null"], maxLength: 255 } as const;
+const string = { type: "string" } as const;
+const integer = { type: "integer" } as const;
+
+const selectorsSchema = {
+  type: ["array", "null"],
+  maxItems: 16,
+  items: {
+    type: "object",
+    properties: {
+      /** `doublestar`. */
+      kind: text,
+      /** `matches` or `excludes`; for repositories, `repoMatches` or `repoExcludes`. */
+      decoration: text,
+      pattern: text,
+      /** For tags, JSON: `{"untagged":true}` treats untagged artifacts as matching the pattern. */
+      extras: text,
+    },
+  },
+} as const;
+
+const ruleSchema = {
+  type: "object",
+  properties: {
+    id: integer,
+    priority: integer,
+    disabled: { type: "boolean" },
+    /** `retain`. */
+    action: text,
+    template: text,
+    params: { type: ["object", "null"], additionalProperties: true },
+    tag_selectors: selectorsSchema,
+    /** Has one key, `repository`. */
+    scope_selectors: { type: ["object", "null"], additionalProperties: selectorsSchema },
+  },
+} as const;
+export type ApiRetentionRule = XStatic<typeof ruleSchema>;
+
+export const retentionPolicySchema = {
+  type: "object",
+  properties: {
+    id: integer,
+    /** `or`. */
+    algorithm: text,
+    rules: { type: ["array", "null"], items: ruleSchema },
+    trigger: {
+      type: "object",
+      properties: {
+        /** `Schedule`. With an empty `cron`, the policy runs only on request. */
+        kind: text,
+        settings: {
+          type: ["object", "null"],
+          properties: { cron: text, next_scheduled_time: text },
+        },
+      },
+    },
+    /** `level` is `project`, and `ref` is the project's id. */
+    scope: { type: "object", properties: { level: text, ref: integer } },
+    /** Sampan only: what the rules count and delete. An update without it keeps the stored value. */
+    unit: { type: "string", enum: ["artifact", "tag"] },
+  },
+} as const;
+export type ApiRetentionPolicy = XStatic<typeof retentionPolicySchema>;
+
+export const startRetentionSchema = {
+  type: "object",
+  properties: { dry_run: { type: "boolean" } },
+} as const;
+
+/** `action` must be `stop`. */
+export const stopRetentionSchema = { type: "object", properties: { action: text } } as const;
+
+/** In a dry run, these are what a real run would do. All but the first two are Sampan's own. */
+const counts = {
+  /** The artifacts that were evaluated, or the tags and untagged artifacts if the unit is `tag`. */
+  total: integer,
+  retained: integer,
+  deleted_artifacts: integer,
+  deleted_tags: integer,
+  /** The storage that garbage collection can free because of these deletions. */
+  freed_bytes: integer,
+} as const;
+
+export const retentionExecutionSchema = {
+  type: "object",
+  required: ["id", "policy_id", "status", "trigger", "dry_run", "start_time"],
+  properties: {
+    id: integer,
+    policy_id: integer,
+    /** Running, Success, Error or Stopped. */
+    status: string,
+    /** Sampan only: the cause of an error. */
+    status_message: string,
+    /** MANUAL or SCHEDULE. */
+    trigger: string,
+    dry_run: { type: "boolean" },
+    start_time: time,
+    end_time: time,
+    ...counts,
+  },
+} as const;
+export type ApiRetentionExecution = XStatic<typeof retentionExecutionSchema>;
+
+export const retentionTaskSchema = {
+  type: "object",
+  required: ["id", "execution_id", "repository", "status", "total", "retained"],
+  properties: {
+    id: integer,
+    execution_id: integer,
+    /** Without the project's name. */
+    repository: string,
+    job_id: string,
+    status: string,
+    status_code: integer,
+    start_time: time,
+    end_time: time,
+    ...counts,
+  },
+} as const;
+export type ApiRetentionTask = XStatic<typeof retentionTaskSchema>;
+
+const selectorKindsSchema = {
+  type: "array",
+  items: {
+    type: "object",
+    properties: {
+      display_text: string,
+      kind: string,
+      decorations: { type: "array", items: string },
+    },
+  },
+} as const;
+
+export const retentionMetadataSchema = {
+  type: "object",
+  properties: {
+    templates: {
+      type: "array",
+      items: {
+        type: "object",
+        properties: {
+          rule_template: string,
+          display_text: string,
+          action: string,
+          params: {
+            type: "array",
+            items: {
+              type: "object",
+              properties: { type: string, unit: string, required: { type: "boolean" } },
+            },
+          },
+        },
+      },
+    },
+    scope_selectors: selectorKindsSchema,
+    tag_selectors: selectorKindsSchema,
+  },
+} as const;
+export type ApiRetentionMetadata = XStatic<typeof retentionMetadataSchema>;
