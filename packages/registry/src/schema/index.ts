@@ -36,3 +36,4 @@ export * from "./system.ts";
 export * from "./token.ts";
 export * from "./trust.ts";
 export * from "./user.ts";
+export * from "./webhook.ts";
