@@ -8,7 +8,7 @@ import { projectOf } from "../core/project-name.ts";
 import type { RepositoryAction, Subject } from "../core/rbac.ts";
 import { mayUseRepository } from "../core/rbac.ts";
 import type { Scope } from "../core/scope.ts";
-import { findMember, listMemberships } from "../features/members/members.store.ts";
+import { findRole, listRoles } from "../features/members/roles.store.ts";
 import { findProject } from "../features/projects/projects.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { Identity } from "./identity.ts";
@@ -63,11 +63,11 @@ export async function subjectIn(
 ): Promise<Subject> {
   switch (identity.type) {
     case "user": {
-      const { id, limit } = identity;
+      const { limit } = identity;
       const admin = identity.admin || limit?.admin === true;
       const isAsked = project !== null && !admin;
-      const member = isAsked ? await findMember(reader, project, id) : null;
-      const subject = { type: "user", admin, role: member?.role ?? null } as const;
+      const role = isAsked ? await findRole(reader, identity, project) : null;
+      const subject = { type: "user", admin, role } as const;
       return limit === undefined ? subject : { ...subject, limit };
     }
     case "robot":
@@ -85,7 +85,7 @@ export async function subjectsIn(
 ): Promise<(project: ProjectName) => Subject> {
   const subject = await subjectIn(reader, identity, null);
   if (subject.type !== "user" || subject.admin || identity.type !== "user") return () => subject;
-  const memberships = await listMemberships(reader, identity.id);
+  const memberships = await listRoles(reader, identity);
   const roles = new Map(memberships.map(({ project, role }) => [project, role]));
   return (project) => ({ ...subject, role: roles.get(project) ?? null });
 }

@@ -5,7 +5,7 @@ import type { Reader } from "@sampan/kv/txn";
 import type { ProjectPermission } from "../core/permission.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { mayInProject } from "../core/rbac.ts";
-import { listMemberships } from "../features/members/members.store.ts";
+import { listRoles } from "../features/members/roles.store.ts";
 import {
   findProjectNames,
   findProjects,
@@ -58,7 +58,7 @@ async function ownProjects(
       return [];
     case "user": {
       if (identity.admin || identity.limit?.admin === true) return null;
-      return (await listMemberships(reader, identity.id)).map(({ project }) => project);
+      return (await listRoles(reader, identity)).map(({ project }) => project);
     }
     case "robot": {
       const ids = identity.grants.flatMap((grant) =>

@@ -7,7 +7,7 @@ import type { Reader } from "@sampan/kv/txn";
 import { actorOf, type Identity } from "../auth/auth.ts";
 import { isAdmin, subjectIn } from "../auth/permissions.ts";
 import { missingForRole } from "../core/robot-permissions.ts";
-import { listMemberships } from "../features/members/members.store.ts";
+import { listRoles } from "../features/members/roles.store.ts";
 import { findProjects } from "../features/projects/projects.store.ts";
 import { expiryOf, type Robot } from "../features/robots/robots.store.ts";
 import type { User } from "../features/users/users.store.ts";
@@ -91,7 +91,7 @@ export async function denyTakeover(
   );
   if (user.admin || identity.type !== "robot") return denied;
   const subject = await subjectIn(reader, identity, null);
-  const memberships = await listMemberships(reader, user.id, membershipsCheckedMax + 1);
+  const memberships = await listRoles(reader, user);
   if (memberships.length > membershipsCheckedMax) return denied;
   const roles = new Map(memberships.map(({ project, role }) => [project, role]));
   for (const project of await findProjects(reader, [...roles.keys()])) {

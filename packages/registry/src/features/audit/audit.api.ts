@@ -36,7 +36,7 @@ import { projectParams, read, reply } from "../../management/route.ts";
 import type { EventTerm } from "../../meta/keys.ts";
 import type { ApiAuditCheck } from "../../schema/index.ts";
 import { arrayOf, auditCheckSchema, eventSchema, eventTypeSchema } from "../../schema/index.ts";
-import { listMemberships } from "../members/members.store.ts";
+import { listRoles } from "../members/roles.store.ts";
 import { findProjectNames, findProjects, listProjects } from "../projects/projects.store.ts";
 import { apiEvent } from "./event.api.ts";
 import type { EventStreams } from "./event-stream.api.ts";
@@ -150,7 +150,7 @@ async function projectsOf(reader: Reader, { identity, project }: Admitted): Prom
 async function readableProjects(reader: Reader, identity: Identity): Promise<ProjectName[]> {
   if (identity.type === "robot") return projectsOfRobot(reader, identity.grants);
   if (identity.type !== "user") return [];
-  const memberships = await listMemberships(reader, identity.id);
+  const memberships = await listRoles(reader, identity);
   const within = identity.limit?.projects ?? null;
   return memberships
     .filter(({ role }) => permissionsOfRole(role).has("log:list"))

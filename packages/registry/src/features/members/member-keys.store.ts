@@ -6,7 +6,7 @@ import { textSegment, u8Segment, u32Segment } from "../../meta/key-segments.ts";
 import { bytes, keyPrefixes, under } from "../../meta/keys.ts";
 
 /** The kinds of member. These numbers are stored. */
-const memberKinds = { user: 1 } as const;
+const memberKinds = { user: 1, group: 2 } as const;
 
 export function memberKey(project: ProjectName, userId: number): Key {
   return bytes(keyPrefixes.member + textSegment(project) + memberSegment(userId));
@@ -18,6 +18,29 @@ export function memberProjectKey(userId: number, project: ProjectName): Key {
 
 function memberSegment(userId: number): string {
   return u8Segment(memberKinds.user) + u32Segment(userId);
+}
+
+/** Returns the keys of a group's membership: the one under the project, and the one under the group. */
+export function groupMembershipKeys(project: ProjectName, groupId: number): readonly [Key, Key] {
+  return [
+    bytes(keyPrefixes.member + textSegment(project) + groupSegment(groupId)),
+    bytes(keyPrefixes.memberProject + groupSegment(groupId) + textSegment(project)),
+  ];
+}
+
+function groupSegment(groupId: number): string {
+  return u8Segment(memberKinds.group) + u32Segment(groupId);
+}
+
+/** The projects of the groups from `firstId` to `lastId`, ordered by group and project name. */
+export function groupProjectsRange(firstId: number, lastId: number): Range {
+  const { end } = under(keyPrefixes.memberProject + groupSegment(lastId));
+  return { start: bytes(keyPrefixes.memberProject + groupSegment(firstId)), end };
+}
+
+/** Ordered by id. */
+export function membersOfKindRange(project: ProjectName, kind: keyof typeof memberKinds): Range {
+  return under(keyPrefixes.member + textSegment(project) + u8Segment(memberKinds[kind]));
 }
 
 /** Ordered by kind and id. */

@@ -258,6 +258,8 @@ function memberFailed(failure: MemberFailure | CommitFailure, project: string): 
       return failed("not-found", `project ${project} not found`);
     case "user-unknown":
       return failed("bad-request", "the user was deleted");
+    case "group-unknown":
+      return failed("bad-request", "the group was deleted");
     case "member-exists":
       return failed("conflict", `the user is already a member of project ${project}`);
     case "members-too-many":

@@ -1,8 +1,9 @@
 // Project members and their roles. A member is identified by its user id, so a renamed user retains
 // its roles and a new user with an old name has none.
 //
-// Each membership has two records, one under the project and one under the user. Adding a member
-// locks both the project and the user, so it conflicts with the deletion of either.
+// A member is a user or a group. Each membership has two records, one under the project and one under
+// the member. Adding a member locks both, so it conflicts with the deletion of either. The functions
+// here return the roles that were assigned; roles.store.ts combines a user's own with its groups'.
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
@@ -10,18 +11,23 @@ import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { type Role, roleIds, roleOfId } from "../../core/rbac.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { readKey } from "../../meta/keys.ts";
+import { keyAfter, readKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
+import { groupKey } from "../groups/group-keys.store.ts";
+import { findGroupById } from "../groups/group-records.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { userIdKey, userKey } from "../users/user-keys.store.ts";
 import { findUserById } from "../users/users.store.ts";
 import {
+  groupMembershipKeys,
+  groupProjectsRange,
   memberKey,
   memberProjectKey,
   memberProjectsRange,
+  membersOfKindRange,
   membersRange,
 } from "./member-keys.store.ts";
 
@@ -54,6 +60,11 @@ function decodeMember(userId: number, bytes: Uint8Array): Member | null {
     : { userId, role, createdMs: record.createdMs, updatedMs: record.updatedMs };
 }
 
+/** Decodes the role in either record of a membership. */
+export function decodeRole(bytes: Uint8Array): Role | null {
+  return roleOfId(decodeJson<MemberRecord>(bytes, memberVersion).role);
+}
+
 export async function findMember(
   reader: Reader,
   project: ProjectName,
@@ -64,31 +75,34 @@ export async function findMember(
   return value === null ? null : decodeMember(userId, value);
 }
 
-/**
- * Returns the user's role in each of the projects that it is a member of. At most `readKeysMax`.
- */
-export async function findRoles(
-  reader: Reader,
-  userId: number,
-  projects: readonly ProjectName[],
-): Promise<ReadonlyMap<ProjectName, Role>> {
-  const values = await reader.getMany(projects.map((project) => memberKey(project, userId)));
-  const roles = projects.flatMap((project, index) => {
-    const value = values[index] ?? null;
-    const member = value === null ? null : decodeMember(userId, value);
-    return member === null ? [] : [[project, member.role] as const];
-  });
-  return new Map(roles);
-}
-
-/** Returns the members ordered by user id. */
+/** Returns the members that are users, ordered by id. */
 export async function listMembers(reader: Reader, project: ProjectName): Promise<Member[]> {
-  const entries = await reader.scan(membersRange(project), { limit: membersMax });
+  const entries = await reader.scan(membersOfKindRange(project, "user"), { limit: membersMax });
   return entries.flatMap(({ key, value }) => {
     const segments = readKey(key);
     segments.text();
     segments.u8();
     return decodeMember(segments.u32(), value) ?? [];
+  });
+}
+
+export interface GroupMember {
+  readonly groupId: number;
+  readonly role: Role;
+}
+
+/** Returns the members that are groups, ordered by id. */
+export async function listGroupMembers(
+  reader: Reader,
+  project: ProjectName,
+): Promise<GroupMember[]> {
+  const entries = await reader.scan(membersOfKindRange(project, "group"), { limit: membersMax });
+  return entries.flatMap(({ key, value }) => {
+    const segments = readKey(key);
+    segments.text();
+    segments.u8();
+    const role = decodeRole(value);
+    return role === null ? [] : { groupId: segments.u32(), role };
   });
 }
 
@@ -117,6 +131,43 @@ export async function listMemberships(
   });
 }
 
+/** The most memberships that are listed for all groups of one user. */
+const groupMembershipsMax = 100_000;
+const groupPageSize = 1_000;
+
+/**
+ * Returns the memberships of the groups, ordered by group and project name. A user may be in hundreds
+ * of groups, few of which have roles. So one scan covers many groups, and skips ahead after each page.
+ */
+export async function listGroupMemberships(
+  reader: Reader,
+  groupIds: readonly number[],
+  limit = groupMembershipsMax,
+): Promise<(Membership & GroupMember)[]> {
+  const wanted = new Set(groupIds);
+  const ids = [...wanted].sort((a, b) => a - b);
+  const lastId = ids.at(-1) ?? 0;
+  const found: (Membership & GroupMember)[] = [];
+  let range = ids[0] === undefined ? null : groupProjectsRange(ids[0], lastId);
+  while (range !== null && found.length < limit) {
+    const entries = await reader.scan(range, { limit: groupPageSize });
+    let groupId = 0;
+    for (const { key, value } of entries) {
+      const segments = readKey(key);
+      segments.u8();
+      groupId = segments.u32();
+      const role = wanted.has(groupId) ? decodeRole(value) : null;
+      if (role !== null) found.push({ groupId, project: segments.text() as ProjectName, role });
+    }
+    const last = entries[groupPageSize - 1];
+    const nextId = ids.find((id) => id >= groupId);
+    if (last === undefined || nextId === undefined) break;
+    range = groupProjectsRange(nextId, lastId);
+    if (nextId === groupId) range = { ...range, start: keyAfter(last.key) };
+  }
+  return found.slice(0, limit);
+}
+
 export interface MemberChange {
   readonly project: ProjectName;
   readonly userId: number;
@@ -126,31 +177,37 @@ export interface MemberChange {
   readonly nowMs: number;
 }
 
+export type MemberRef = { readonly userId: number } | { readonly groupId: number };
+
+/** A change to a user's or a group's membership. */
+type Change = Omit<MemberChange, "userId"> & MemberRef;
+type Removal = Omit<MemberChange, "userId" | "role"> & MemberRef;
+
 export type MemberFailure =
   | { readonly code: "project-unknown" }
   | { readonly code: "user-unknown" }
+  | { readonly code: "group-unknown" }
   | { readonly code: "member-exists" }
   /** The project already has `membersMax` members. */
   | { readonly code: "members-too-many" }
   | { readonly code: "member-unknown" };
 
 /** The transaction must have found or created the project. */
-export function putMember(transaction: Transaction, what: MemberChange, createdMs: number): void {
+export function putMember(transaction: Transaction, what: Change, createdMs: number): void {
   const record: MemberRecord = { role: roleIds[what.role], createdMs, updatedMs: what.nowMs };
   const value = encodeJson(memberVersion, record);
-  transaction.put(memberKey(what.project, what.userId), value);
-  transaction.put(memberProjectKey(what.userId, what.project), value);
+  for (const key of keysOf(what)) transaction.put(key, value);
 }
 
 export function addMember(
   store: Store,
-  what: MemberChange,
+  what: Change,
 ): Promise<Result<null, MemberFailure | CommitFailure>> {
   return runTransaction<null, MemberFailure>(store, async (transaction, attempt) => {
     if (attempt.isRetry) await transaction.lock([projectKey(what.project)], { hot: true });
-    const user = await findUserById(transaction, what.userId);
-    if (user === null) return err({ code: "user-unknown" });
-    const keys = [projectKey(what.project), memberKey(what.project, what.userId)];
+    const entity = await findEntity(transaction, what);
+    if (entity === null) return err({ code: "userId" in what ? "user-unknown" : "group-unknown" });
+    const keys = [projectKey(what.project), keysOf(what)[0]];
     const [project = null, member = null] = await transaction.getMany(keys);
     if (project === null) return err({ code: "project-unknown" });
     if (member !== null && attempt.mayBeDone) return ok(null);
@@ -160,54 +217,105 @@ export function addMember(
       keysOnly: true,
     });
     if (others.length === membersMax) return err({ code: "members-too-many" });
-    await transaction.lock([projectKey(what.project), userIdKey(what.userId), userKey(user.name)]);
+    await transaction.lock([projectKey(what.project), ...entity.keys]);
     putMember(transaction, what, what.nowMs);
-    addEvent(transaction, what, { operation: "create", name: user.name });
+    await addEvent(transaction, what, "create");
     return ok(null);
   });
 }
 
 export function setMemberRole(
   store: Store,
-  what: MemberChange,
+  what: Change,
 ): Promise<Result<null, MemberFailure | CommitFailure>> {
   return runTransaction<null, MemberFailure>(store, async (transaction) => {
-    const member = await findMember(transaction, what.project, what.userId);
-    if (member === null) return err({ code: "member-unknown" });
-    if (member.role === what.role) return ok(null);
-    const user = await findUserById(transaction, what.userId);
-    putMember(transaction, what, member.createdMs);
-    addEvent(transaction, what, { operation: "update", name: user?.name ?? String(what.userId) });
+    const value = await readMembership(transaction, what);
+    if (value === null) return err({ code: "member-unknown" });
+    const { role, createdMs } = decodeJson<MemberRecord>(value, memberVersion);
+    if (role === roleIds[what.role]) return ok(null);
+    putMember(transaction, what, createdMs);
+    await addEvent(transaction, what, "update");
     return ok(null);
   });
 }
 
 export function removeMember(
   store: Store,
-  what: Omit<MemberChange, "role">,
+  what: Removal,
 ): Promise<Result<null, MemberFailure | CommitFailure>> {
   return runTransaction<null, MemberFailure>(store, async (transaction, attempt) => {
-    const member = await findMember(transaction, what.project, what.userId);
-    if (member === null) {
+    if ((await readMembership(transaction, what)) === null) {
       return attempt.mayBeDone ? ok(null) : err({ code: "member-unknown" });
     }
-    const user = await findUserById(transaction, what.userId);
-    for (const key of membershipKeys(what.project, what.userId)) transaction.delete(key);
-    addEvent(transaction, what, { operation: "delete", name: user?.name ?? String(what.userId) });
+    for (const key of keysOf(what)) transaction.delete(key);
+    await addEvent(transaction, what, "delete");
     return ok(null);
   });
 }
 
-/** Returns the keys of both records of a membership. */
-export function membershipKeys(project: ProjectName, userId: number): readonly Key[] {
+type InProject = MemberRef & { readonly project: ProjectName };
+
+/** Returns the name and the assigned role of a user or group, or null if it is not a member. */
+export async function findNamedMember(
+  reader: Reader,
+  what: InProject,
+): Promise<{ readonly name: string; readonly role: Role } | null> {
+  const value = await readMembership(reader, what);
+  const role = value === null ? null : decodeRole(value);
+  const entity = role === null ? null : await findEntity(reader, what);
+  return role === null || entity === null ? null : { name: entity.name, role };
+}
+
+async function readMembership(reader: Reader, what: InProject): Promise<Uint8Array | null> {
+  return isSequenceNumber(idOf(what)) ? reader.get(keysOf(what)[0]) : null;
+}
+
+/** Returns the name of the user or group, and the keys that its deletion writes. */
+async function findEntity(
+  reader: Reader,
+  what: MemberRef,
+): Promise<{ readonly name: string; readonly keys: readonly Key[] } | null> {
+  if ("userId" in what) {
+    const user = await findUserById(reader, what.userId);
+    return user && { name: user.name, keys: [userIdKey(user.id), userKey(user.name)] };
+  }
+  const group = await findGroupById(reader, what.groupId);
+  return group && { name: group.name, keys: [groupKey(group.id)] };
+}
+
+export function idOf(member: MemberRef): number {
+  return "userId" in member ? member.userId : member.groupId;
+}
+
+function keysOf(what: InProject): readonly [Key, Key] {
+  return "userId" in what
+    ? membershipKeys(what.project, what.userId)
+    : groupMembershipKeys(what.project, what.groupId);
+}
+
+/** Returns the keys of both records of a user's membership. */
+export function membershipKeys(project: ProjectName, userId: number): readonly [Key, Key] {
   return [memberKey(project, userId), memberProjectKey(userId, project)];
 }
 
-function addEvent(
+/** Removes all users and groups from a project that is being deleted. */
+export async function removeProjectMembers(
   transaction: Transaction,
-  { project, actor, nowMs }: Omit<MemberChange, "role">,
-  what: { readonly operation: "create" | "update" | "delete"; readonly name: string },
-): void {
-  const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
-  outbox.add({ type: "managed", resource: "member", project, ...what });
+  project: ProjectName,
+): Promise<void> {
+  const users = await listMembers(transaction, project);
+  for (const member of [...users, ...(await listGroupMembers(transaction, project))]) {
+    for (const key of keysOf({ ...member, project })) transaction.delete(key);
+  }
+}
+
+async function addEvent(
+  transaction: Transaction,
+  what: Removal,
+  operation: "create" | "update" | "delete",
+): Promise<void> {
+  const entityName = (await findEntity(transaction, what))?.name ?? String(idOf(what));
+  const name = "userId" in what ? entityName : `group:${entityName}`;
+  const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: what.nowMs });
+  outbox.add({ type: "managed", resource: "member", project: what.project, operation, name });
 }

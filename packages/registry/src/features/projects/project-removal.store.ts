@@ -39,7 +39,7 @@ import {
   type TagImmutable,
 } from "../immutability/immutable-tags.store.ts";
 import { removeProjectLabels } from "../labels/labels.store.ts";
-import { listMembers, membershipKeys } from "../members/members.store.ts";
+import { removeProjectMembers } from "../members/members.store.ts";
 import { unlinkUpstream } from "../proxy-cache/upstream-links.store.ts";
 import { repositoryPullsKey } from "../pulls/pull-keys.store.ts";
 import { removeProjectRobots } from "../robots/robots.store.ts";
@@ -278,9 +278,7 @@ async function removeProject(
   if (project.public) transaction.delete(publicProjectKey(name));
   if (project.registryId !== undefined) unlinkUpstream(transaction, project.registryId, name);
   for (const cleanup of projectCleanups) await cleanup(transaction, project);
-  for (const { userId } of await listMembers(transaction, name)) {
-    for (const key of membershipKeys(name, userId)) transaction.delete(key);
-  }
+  await removeProjectMembers(transaction, name);
   endProjectLog(transaction, name, (await readHead(transaction)).seq);
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "project.deleted", project: name });

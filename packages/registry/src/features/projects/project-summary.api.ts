@@ -9,7 +9,7 @@ import { projectIn, projectParams, read, reply } from "../../management/route.ts
 import { isoTime } from "../../management/time.ts";
 import type { ApiProjectDeletable, ApiProjectSummary } from "../../schema/index.ts";
 import { projectDeletableSchema, projectSummarySchema } from "../../schema/index.ts";
-import { listMembers } from "../members/members.store.ts";
+import { listGroupMembers, listMembers } from "../members/members.store.ts";
 import { readQuota } from "../quotas/quotas.store.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { countRepositories, hasRepositories } from "./project.api.ts";
@@ -80,7 +80,8 @@ async function upstreamOf(
 }
 
 async function memberCounts(reader: Snapshot, project: Project) {
-  const members = await listMembers(reader, project.name);
+  const users = await listMembers(reader, project.name);
+  const members = [...users, ...(await listGroupMembers(reader, project.name))];
   const count = (role: Role) => members.filter((member) => member.role === role).length;
   return {
     project_admin_count: count("projectAdmin"),

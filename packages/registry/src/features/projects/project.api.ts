@@ -6,7 +6,7 @@ import { pageRepositories } from "../../content/repositories.ts";
 import { roleIds } from "../../core/rbac.ts";
 import { isoTime } from "../../management/time.ts";
 import type { ApiProject } from "../../schema/index.ts";
-import { findRoles } from "../members/members.store.ts";
+import { findRoles } from "../members/roles.store.ts";
 import { apiAllowlist } from "./allowlist.api.ts";
 import type { Project } from "./projects.store.ts";
 
@@ -18,7 +18,7 @@ export async function apiProjects(
 ): Promise<ApiProject[]> {
   const names = projects.map(({ name }) => name);
   const isUser = identity.type === "user";
-  const roles = isUser ? await findRoles(reader, identity.id, names) : null;
+  const roles = isUser ? await findRoles(reader, identity, names) : null;
   const shown = projects.map(async (project): Promise<ApiProject> => {
     const role = roles?.get(project.name);
     return {

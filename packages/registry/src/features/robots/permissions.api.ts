@@ -7,7 +7,7 @@ import { failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { read, reply } from "../../management/route.ts";
 import { type ApiPermissions, permissionsSchema } from "../../schema/index.ts";
-import { listMemberships } from "../members/members.store.ts";
+import { listRoles } from "../members/roles.store.ts";
 
 export const permissionRoutes: readonly Route[] = [
   {
@@ -34,7 +34,7 @@ async function get(context: Context, { identity }: ApiRequest): Promise<ApiReply
 
 async function isProjectAdmin(context: Context, identity: Identity): Promise<boolean> {
   if (identity.type !== "user") return false;
-  const memberships = await read(context, (reader) => listMemberships(reader, identity.id));
+  const memberships = await read(context, (reader) => listRoles(reader, identity));
   return memberships.some(({ role }) => role === "projectAdmin");
 }
 

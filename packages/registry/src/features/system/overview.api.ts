@@ -12,7 +12,7 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../management/rout
 import { read, reply } from "../../management/route.ts";
 import type { ApiSearch, ApiSearchRepository, ApiStatistic } from "../../schema/index.ts";
 import { searchSchema, statisticSchema } from "../../schema/index.ts";
-import { listMemberships } from "../members/members.store.ts";
+import { listRoles } from "../members/roles.store.ts";
 import { apiProjects } from "../projects/project.api.ts";
 import { seenProjects } from "../projects/projects.api.ts";
 import type { Project } from "../projects/projects.store.ts";
@@ -86,7 +86,7 @@ async function closedOf(
   const closed = seen.filter((project) => !project.public);
   if (isAdmin(identity)) return closed;
   if (identity.type !== "user") return [];
-  const own = new Set((await listMemberships(reader, identity.id)).map(({ project }) => project));
+  const own = new Set((await listRoles(reader, identity)).map(({ project }) => project));
   return closed.filter(({ name }) => own.has(name));
 }
 

@@ -1,0 +1,49 @@
+// Reads user groups. groups.store.ts writes them.
+
+import type { Reader } from "@sampan/kv/txn";
+import { decodeJson } from "../../meta/record-bytes.ts";
+import { isSequenceNumber } from "../../meta/settings.ts";
+import type { GroupFields } from "./group.core.ts";
+import { groupIdentityKey, groupKey, groupsRange } from "./group-keys.store.ts";
+
+export const groupVersion = 1;
+const pageSize = 5_000;
+
+export interface Group extends GroupFields {
+  readonly id: number;
+}
+
+const decodeGroup = (value: Uint8Array) => decodeJson<Group>(value, groupVersion);
+export const decodeId = (value: Uint8Array) => decodeJson<{ id: number }>(value, groupVersion).id;
+
+export async function findGroupById(reader: Reader, id: number): Promise<Group | null> {
+  const value = isSequenceNumber(id) ? await reader.get(groupKey(id)) : null;
+  return value === null ? null : decodeGroup(value);
+}
+
+/** Omits deleted groups. At most `readKeysMax` ids. */
+export async function findGroupsById(reader: Reader, ids: readonly number[]): Promise<Group[]> {
+  const values = await reader.getMany(ids.map(groupKey));
+  return values.filter((value) => value !== null).map(decodeGroup);
+}
+
+/** Finds an LDAP group by its DN, or an OIDC group by its name. */
+export async function findGroup(reader: Reader, group: GroupFields): Promise<Group | null> {
+  const value = await reader.get(groupIdentityKey(group));
+  return value === null ? null : findGroupById(reader, decodeId(value));
+}
+
+/** Returns the matching groups, ordered by id. It reads all groups, at most `groupsMax`. */
+export async function listGroups(
+  reader: Reader,
+  matches: (group: Group) => boolean,
+): Promise<Group[]> {
+  const found: Group[] = [];
+  for (let firstId = 1; ; ) {
+    const entries = await reader.scan(groupsRange(firstId), { limit: pageSize });
+    const page = entries.map(({ value }) => decodeGroup(value));
+    found.push(...page.filter(matches));
+    if (page.length < pageSize) return found;
+    firstId = (page.at(-1)?.id ?? 0) + 1;
+  }
+}
