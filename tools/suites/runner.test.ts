@@ -118,11 +118,17 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "kubernetes",
       "crash-kv-growth",
       "crash-kv-geo",
+      "crash-backup",
       "crash-kv-merge",
       "crash-kv-upgrade",
       "crash-kv-cluster-moves",
       "crash-swarm-crowd",
       "crash-collect",
+      "crash-jobs",
+      "without-directory-fsync",
+      "without-log-fsync",
+      "without-hashes",
+      "without-tickets",
     ],
   );
 });

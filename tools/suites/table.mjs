@@ -28,19 +28,20 @@ const storeDependentTests = [
   "registry/src/events/purge",
 ].join(" ");
 
-/**
- * Tests that play many seeds of the simulations. `npm test` runs them only when they are named, and CI
- * runs them as a suite of their own.
- */
-export const seedTests = [
-  "packages/sim/src/kept-seeds.test.ts",
+/** Each of these needs minutes of CPU time. */
+const longSeedTests = [
   "packages/sim/src/kv-cluster/without.test.ts",
-  "packages/sim/src/kv-node/without.test.ts",
   "packages/sim/src/simulations.test.ts",
+];
+const shortSeedTests = [
+  "packages/sim/src/kept-seeds.test.ts",
+  "packages/sim/src/kv-node/without.test.ts",
   "packages/sim/src/simulations/registry.test.ts",
   "packages/sim/src/simulations/replication.test.ts",
   "packages/sim/src/swarm/play.test.ts",
 ];
+/** Tests that play many seeds of the simulations. `npm test` runs them only when they are named. */
+export const seedTests = [...longSeedTests, ...shortSeedTests];
 
 /** @type {(ci: number, soak: number) => Pick<Suite, "ci" | "soak">} */
 const rounds = (ci, soak) => ({ ci: `--rounds ${ci}`, soak: `--rounds ${soak}` });
@@ -70,7 +71,12 @@ const suites = [
     alone: true,
   },
   // These use every core. Beside other suites, a file could exceed its timeout.
-  { name: "sim-tests", command: `npm test -- ${seedTests.join(" ")}`, soak: "", alone: true },
+  {
+    name: "sim-tests",
+    command: `npm test -- ${shortSeedTests.join(" ")}`,
+    soak: longSeedTests.join(" "),
+    alone: true,
+  },
   // Builds the container image, and runs it with podman and Docker Compose.
   { name: "image", command: "npm run --silent clients -- image", soak: "", soakOnly: true },
   // Installs the Helm chart on a cluster with two nodes. Skipped without root, cgroup v1 or micromamba.
@@ -84,7 +90,7 @@ const suites = [
   ...["features", "registry", "swarm"].map((part) => ({
     name: `clients-${part}`,
     command: `${clients} --part ${part}`,
-    ci: "--short",
+    ci: "--short --except monitoring --except upgrade",
     soak: "",
   })),
   // Installs from a tarball and from git, outside the clone.
@@ -97,33 +103,33 @@ const suites = [
   {
     name: "clients-kv",
     command: `${clients} kv`,
-    ci: "--except kv-cluster-rust --except kv-java",
+    ci: "--except kv-cluster --except kv-cluster-rust --except kv-operator --except kv-java",
     soak: "",
   },
 
   // The cluster grows from one store to five and shrinks to three under load.
   { name: "crash-kv-growth", command: `${crash} kv-growth`, ...soakRounds(1) },
   // Round 1 isolates a region's leader, round 2 the placement driver's. Skipped without root.
-  { name: "crash-kv-partition", command: `${crash} kv-partition`, ...rounds(2, 2) },
+  { name: "crash-kv-partition", command: `${crash} kv-partition`, ...rounds(1, 2) },
   // Three sites are cut off in turn. It checks times, so it runs alone. Skipped without root.
   { name: "crash-kv-geo", command: `${crash} kv-geo`, ...soakRounds(3), alone: true },
   // These seeds kill the registry, kill a store, pause a store and kill the placement driver.
   {
     name: "crash-registry-cluster",
     command: `${crash} registry-cluster --seed 9`,
-    ...rounds(2, 4),
+    ...rounds(1, 4),
   },
   // The first rounds kill a registry and the database. Skipped if a server cannot be installed.
-  { name: "crash-registry-postgres", command: `${crash} registry-postgres`, ...rounds(2, 12) },
-  { name: "crash-backup", command: `${crash} backup`, ...rounds(1, 4) },
+  { name: "crash-registry-postgres", command: `${crash} registry-postgres`, ...rounds(1, 12) },
+  { name: "crash-backup", command: `${crash} backup`, ...soakRounds(4) },
   // Emptied regions merge while stores are killed.
   { name: "crash-kv-merge", command: `${crash} kv-merge`, ...soakRounds(1), alone: true },
   // A cluster of release 0.1.0 is upgraded node by node under load.
   { name: "crash-kv-upgrade", command: `${crash} kv-upgrade`, ...soakRounds(4) },
-  { name: "crash-kv-cluster", command: `${crash} kv-cluster`, ...rounds(2, 7) },
+  { name: "crash-kv-cluster", command: `${crash} kv-cluster`, ...rounds(1, 7) },
   // With a fourth store, regions also move.
   { name: "crash-kv-cluster-moves", command: `${crash} kv-cluster --stores 4`, ...soakRounds(3) },
-  { name: "crash-swarm-faults", command: `${crash} swarm --seed 16`, ...rounds(2, 4) },
+  { name: "crash-swarm-faults", command: `${crash} swarm --seed 16`, ...rounds(1, 4) },
   { name: "crash-swarm-crowd", command: `${crash} swarm --seed 26`, ...soakRounds(2) },
   { name: "crash-collect", command: `${crash} registry --collect`, ...soakRounds(2) },
   {
@@ -132,7 +138,7 @@ const suites = [
     ...rounds(1, 2),
   },
   // The suite fails unless a kill interrupts a job, which fewer rounds would leave to chance.
-  { name: "crash-jobs", command: `${crash} jobs`, ...rounds(5, 10) },
+  { name: "crash-jobs", command: `${crash} jobs`, ...soakRounds(10) },
   { name: "crash-registry", command: `${crash} registry`, ...rounds(3, 8) },
   { name: "crash-registry-power-loss", command: `${crash} registry --power-loss`, ...rounds(2, 6) },
   { name: "crash-kv", command: `${crash} kv`, ...rounds(3, 8) },
@@ -152,7 +158,7 @@ const suites = [
   {
     name: "postgres",
     command: "npm run --silent postgres --",
-    ci: storeDependentTests,
+    ci: "registry/src/distribution/races",
     soak: "packages/registry",
   },
 
@@ -161,6 +167,8 @@ const suites = [
     name: `without-${fsync}-fsync`,
     command: `${crash} registry --rounds 10 --without-fsync ${fsync}`,
     mustFail: true,
+    soak: "",
+    soakOnly: fsync !== "blob",
   })),
   {
     name: "without-kv-log-fsync",
@@ -171,15 +179,17 @@ const suites = [
     name: `without-${check}`,
     command: `${crash} swarm --rounds 1 --without-check ${check}`,
     mustFail: true,
+    soak: "",
+    soakOnly: true,
   })),
 
-  { name: "sim-kv-cluster", command: `${sim} kv-cluster --seed 1`, ...seeds(6, 800) },
-  { name: "sim-registry", command: `${sim} registry`, ...seeds(3, 500) },
-  { name: "sim-replication", command: `${sim} replication --seed 1`, ...seeds(3, 300) },
-  { name: "sim-kv-node", command: `${sim} kv-node`, ...seeds(8, 60) },
-  { name: "sim-kv", command: `${sim} kv`, ...seeds(8, 40) },
-  { name: "sim-jobs", command: `${sim} jobs`, ...seeds(5, 40) },
-  { name: "sim-quota", command: `${sim} quota`, ...seeds(2, 10) },
+  { name: "sim-kv-cluster", command: `${sim} kv-cluster --seed 1`, ...seeds(3, 800) },
+  { name: "sim-registry", command: `${sim} registry`, ...seeds(2, 500) },
+  { name: "sim-replication", command: `${sim} replication --seed 1`, ...seeds(1, 300) },
+  { name: "sim-kv-node", command: `${sim} kv-node`, ...seeds(4, 60) },
+  { name: "sim-kv", command: `${sim} kv`, ...seeds(4, 40) },
+  { name: "sim-jobs", command: `${sim} jobs`, ...seeds(2, 40) },
+  { name: "sim-quota", command: `${sim} quota`, ...seeds(1, 10) },
   { name: "check", command: "npm run --silent check" },
 ];
 

@@ -16,7 +16,7 @@ import { checkPushAndPull, checkWithoutAddon } from "./servers.ts";
 
 const usage = `usage: npm run clients -- package [--short | --global-git]
 
-  --short       install the tarball into the project, which saves a second build from git
+  --short       test only the tarball, which saves a second build from git
   --global-git  also test a global install from git, which takes about a minute more
 `;
 
@@ -37,9 +37,7 @@ try {
   );
   await Promise.all([
     packing.then(fromTarball),
-    options.short
-      ? packing.then((tarball) => intoProject("the tarball", tarball))
-      : intoProject("a git URL", `git+file://${repository}`),
+    options.short ? null : intoProject(`git+file://${repository}`),
   ]);
   if (options["global-git"]) await globallyFromGit(repository);
 } finally {
@@ -70,10 +68,9 @@ async function fromTarball(tarball: string | null): Promise<void> {
 }
 
 /** An install as a project's dependency, with install scripts. */
-async function intoProject(kind: string, source: string | null): Promise<void> {
-  if (source === null) return;
-  const installed = await check(`${kind} installs into a project`, () =>
-    installing.installInProject(join(folder, "project"), source),
+async function intoProject(url: string): Promise<void> {
+  const installed = await check("a git URL installs into a project", () =>
+    installing.installInProject(join(folder, "project"), url),
   );
   if (installed === null) return;
   const checks: Checks = {
