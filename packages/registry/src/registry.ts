@@ -233,6 +233,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   const { infrastructure, swarm } = deps;
   const featureDeps = { store, blobs, hash, localRepository, replication, infrastructure, swarm };
   const features = [pulls, ...createApiFeatures(env, { ...featureDeps, backup }, options)];
+  auth.external.register(features.flatMap((feature) => feature.loginProvider ?? []));
   const checks = features.flatMap((feature) => feature.pullChecks ?? []);
   const proxyCache = createProxyCacheFeature(env, { store, blobs, auth, checks }, options);
   const services = createDistributionServices(

@@ -13,7 +13,7 @@ import {
 } from "../features/logins/access-tokens.store.ts";
 import { findUserById, type User } from "../features/users/users.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
-import type { Identity } from "./identity.ts";
+import { accountIdentity, type Identity } from "./identity.ts";
 import { isRightSecret, makeRobotSecret } from "./robot-secrets.ts";
 import type { SecretLogin } from "./verification.ts";
 
@@ -73,10 +73,10 @@ async function readToken(
 }
 
 /** Returns the identity of the token's user, restricted by the token's limit. */
-export function tokenIdentity({ id, name, admin }: User, token: AccessToken): Identity {
-  const credentialRef = { type: "access-token", userId: id, tokenId: token.id } as const;
+export function tokenIdentity(user: User, token: AccessToken): Identity {
+  const credentialRef = { type: "access-token", userId: user.id, tokenId: token.id } as const;
   const expiry = token.expiresMs === null ? {} : { expiresMs: token.expiresMs };
-  const user = { type: "user", name, id, credentialRef, ...expiry } as const;
-  if (token.limit === null) return { ...user, admin };
-  return { ...user, admin: false, limit: { ...token.limit, admin } };
+  const identity = { ...accountIdentity(user, credentialRef), ...expiry };
+  if (token.limit === null) return identity;
+  return { ...identity, admin: false, limit: { ...token.limit, admin: identity.admin } };
 }

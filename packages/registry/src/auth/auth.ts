@@ -14,6 +14,7 @@ import { createAccessTokenLogin } from "./access-token-login.ts";
 import type { Lane } from "./check-queue.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
 import { createCurrentConfiguration } from "./current-configuration.ts";
+import { createExternalLogins, type ExternalLogins } from "./external-logins.ts";
 import { createFailedLogins, type FailedLogins } from "./failed-logins.ts";
 import type { AuthFailure } from "./failure.ts";
 import {
@@ -120,6 +121,9 @@ export interface Auth {
   /** Browser sessions. */
   readonly sessions: Sessions;
 
+  /** Accounts of the LDAP or OIDC provider. */
+  readonly external: ExternalLogins;
+
   /** Writes failed logins to the audit log while it runs. */
   readonly failedLogins: FailedLogins;
 
@@ -164,8 +168,9 @@ export function createAuth(env: Env, deps: { readonly store: Store }, options: A
   const { store } = deps;
   const tokens = createTokens(env, deps);
   const passwords = createPasswords(env, options.scrypt ?? scryptCosts);
-  const login = createPasswordLogin(env, { store, passwords });
   const configuration = createCurrentConfiguration(env, deps);
+  const external = createExternalLogins(env, { store, configuration, passwords });
+  const login = createPasswordLogin(env, { store, passwords });
   const failedLogins = createFailedLogins(env, deps);
   const verification = createVerification(env, {
     store,
@@ -203,6 +208,7 @@ export function createAuth(env: Env, deps: { readonly store: Store }, options: A
       return hash.ok ? hash : err(tooMany(busyRetryAfterS));
     },
     sessions: createSessions(env, { store, configuration }),
+    external,
     failedLogins,
     scannedRepository: async (identity: Identity, authorization: string | null) =>
       options.mode === "none" && authorization !== null

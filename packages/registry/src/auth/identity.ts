@@ -2,6 +2,7 @@
 
 import type { RepositoryName } from "@sampan/oci/model";
 import type { Limit, RepositoryAction, RobotGrant } from "../core/rbac.ts";
+import { isAdministrator, type User } from "../features/users/users.store.ts";
 import type { TokenAccess } from "./tokens.ts";
 
 export type Identity =
@@ -56,6 +57,15 @@ export type CredentialRef =
 export interface UserDisabled {
   readonly code: "user-disabled";
   readonly user: string;
+}
+
+/** Returns the identity of a user with all of their permissions. */
+export function accountIdentity(
+  user: User,
+  credentialRef: CredentialRef,
+): Identity & { readonly type: "user" } {
+  const { id, name } = user;
+  return { type: "user", name, id, admin: isAdministrator(user), credentialRef };
 }
 
 export const anonymous: Identity = { type: "anonymous" };

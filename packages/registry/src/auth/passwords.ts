@@ -38,13 +38,18 @@ export interface Passwords {
    * known one.
    */
   readonly decoy: string;
+  /** Returns a new hash that matches no password, for an external user. */
+  unusable(): string;
 }
 
 /** `costs` apply to new hashes. Only tests pass anything other than `scryptCosts`. */
 export function createPasswords(env: Env, costs: ScryptCosts): Passwords {
   const enter = createCheckQueue();
+  const unusable = () =>
+    formatHash({ ...costs, salt: env.random.bytes(saltBytes) }, env.random.bytes(hashBytes));
   return {
-    decoy: formatHash({ ...costs, salt: env.random.bytes(saltBytes) }, env.random.bytes(hashBytes)),
+    decoy: unusable(),
+    unusable,
     async verify(password, passwordHash, lane) {
       const { parameters, hash } = parseHash(passwordHash);
       const derived = await enter(lane, () => runScrypt(password, parameters));

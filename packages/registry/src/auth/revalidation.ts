@@ -9,7 +9,7 @@ import { findRobot } from "../features/robots/robots.store.ts";
 import { findUserById, type User } from "../features/users/users.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { tokenIdentity } from "./access-token-login.ts";
-import { anonymous, type CredentialRef, type Identity } from "./identity.ts";
+import { accountIdentity, anonymous, type CredentialRef, type Identity } from "./identity.ts";
 import { withinPermissions } from "./permissions.ts";
 import { endedOf, robotIdentity } from "./robot-login.ts";
 import { scannerIdentity } from "./scanner-credential.ts";
@@ -85,12 +85,8 @@ async function identityOn(
   }
 }
 
-/** Returns the identity of a user who logged in with a password. */
-export function userIdentity({ id, name, admin, passwordHash }: User): Identity {
-  const credentialRef = {
-    type: "password",
-    userId: id,
-    stamp: secretFingerprint(passwordHash),
-  } as const;
-  return { type: "user", name, id, admin, credentialRef };
+/** Returns the identity of a user who logged in with a password or at the provider. */
+export function userIdentity(user: User): Identity {
+  const stamp = secretFingerprint(user.passwordHash);
+  return accountIdentity(user, { type: "password", userId: user.id, stamp });
 }

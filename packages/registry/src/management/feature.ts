@@ -1,5 +1,6 @@
 // What a folder in features/ gives to the registry. Its index.ts returns this, and registry.ts runs it.
 
+import type { LoginProvider } from "../auth/login-provider.ts";
 import type { PullCheck } from "../auth/pull-check.ts";
 import type { EventConsumer, EventConsumerGroup } from "../events/consumer.ts";
 import type { JobKind } from "../jobs/job-kind.ts";
@@ -9,6 +10,8 @@ export interface Feature {
   readonly routes: readonly Route[];
   /** Checks before a manifest is served. They run in the order of the features. */
   readonly pullChecks?: readonly PullCheck[];
+  /** An outside provider of logins, which `auth_mode` can select. */
+  readonly loginProvider?: LoginProvider;
   /** Kinds of job that the shared queue runs. */
   readonly jobKinds?: readonly JobKind[];
   /** Handlers of the event log, each with a durable cursor. */

@@ -15,7 +15,7 @@ check("a setting is shown, changed, and obeyed at once", async ({ call, addUser 
   equal((await create("first")).status, 201);
   const before = (await call(`GET ${path}`)).json;
   deepEqual(before.project_creation_restriction, { value: "everyone", editable: true });
-  deepEqual(before.auth_mode, { value: "db_auth", editable: false });
+  deepEqual(before.auth_mode, { value: "db_auth", editable: true });
   const body = { project_creation_restriction: "adminonly", banner_message: "Closed on Sunday" };
   equal((await call(`PUT ${path}`, { body })).status, 200);
   equal(codeOf(await create("second")), "403 FORBIDDEN");
@@ -50,9 +50,9 @@ check("what cannot be, or is not there, is refused with its name", async ({ call
   await refuse({ project_creation_restriction: "absent" }, /everyone or adminonly/);
   await refuse({ storage_per_project: 0 }, /-1 for no limit/);
   await refuse({ robot_name_prefix: "a:b" }, /robot_name_prefix/);
-  await refuse({ auth_mode: "ldap_auth" }, /cannot be changed/);
-  await refuse({ ldap_url: "ldap://x" }, /ldap_url is not supported/);
-  await refuse({ oidc_client_secret: "x" }, /not supported/);
+  await refuse({ auth_mode: "uaa_auth" }, /db_auth or ldap_auth or oidc_auth/);
+  await refuse({ uaa_endpoint: "https://x" }, /uaa_endpoint is not supported/);
+  await refuse({ oidc_client_secret: "x" }, /set oidc_endpoint first/);
   await refuse({ skip_audit_log_database: true }, /not supported/);
   await refuse({ constructor: "x" }, /is not a known setting/);
   await refuse({ read_only: true, nonsense: 1 }, /nonsense is not a known setting/);

@@ -5,14 +5,26 @@ import { denyIfExpiring } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { read, reply } from "../../management/route.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
 import {
   type ApiConfiguration,
   type ApiConfigurationChange,
   configurationChangeSchema,
   configurationSchema,
 } from "../../schema/index.ts";
-import { absentItems, checkChange, configurationItems } from "./configuration.core.ts";
-import { changeConfiguration, readConfiguration } from "./configuration.store.ts";
+import {
+  absentItems,
+  type Configuration,
+  checkChange,
+  configurationItems,
+} from "./configuration.core.ts";
+import {
+  changeConfiguration,
+  type InvalidChange,
+  readConfiguration,
+} from "./configuration.store.ts";
+import { sealChangedSecrets } from "./configuration-secrets.job.ts";
+import { loginItems } from "./login-items.core.ts";
 
 const path = "/api/v2.0/configurations";
 
@@ -58,20 +70,40 @@ async function update(
 ): Promise<ApiReply> {
   const change = checkChange(request.body);
   if (!change.ok) return failed("bad-request", change.error);
-  if (change.value.read_only === true && context.auth.mode === "none") {
+  const { items, secrets: given } = change.value;
+  if (items.read_only === true && context.auth.mode === "none") {
     return failed("bad-request", "cannot turn on read_only while authentication is off");
   }
-  if (change.value.self_registration === true) {
-    const denied = denyIfExpiring(request.identity, "turn on self_registration");
-    if (denied !== null && !(await read(context, readConfiguration)).self_registration)
-      return denied;
-  }
-  const changed = await changeConfiguration(context.store, {
-    change: change.value,
+  const before = await read(context, readConfiguration);
+  const after = { ...before, ...items };
+  const lasting = lastingChange(before, after);
+  const denied = lasting === null ? null : denyIfExpiring(request.identity, lasting);
+  if (denied !== null) return denied;
+  const { env, store } = context;
+  const secrets = await sealChangedSecrets(env, store, { configuration: after, secrets: given });
+  if (!secrets.ok) return changeFailed(secrets.error);
+  const changed = await changeConfiguration(store, {
+    change: items,
+    secrets: secrets.value,
     actor: actorOf(request.identity),
-    nowMs: context.env.clock.now(),
+    nowMs: env.clock.now(),
   });
-  if (!changed.ok) return commitFailed(changed.error);
+  if (!changed.ok) return changeFailed(changed.error);
+  context.auth.forgetWrong();
   context.auth.revalidate();
   return reply(200, null);
+}
+
+/** Describes a change that could give the caller a lasting account, or returns null. */
+function lastingChange(before: Configuration, after: Configuration): string | null {
+  if (after.self_registration && !before.self_registration) return "turn on self_registration";
+  const names = Object.keys(loginItems) as (keyof typeof loginItems)[];
+  const changed = names.find((name) => before[name] !== after[name]);
+  return changed === undefined ? null : `change ${changed}`;
+}
+
+function changeFailed(failure: InvalidChange | CommitFailure): ApiReply {
+  return failure.code === "invalid"
+    ? failed("bad-request", failure.message)
+    : commitFailed(failure);
 }

@@ -2,33 +2,17 @@
 // Harbor's items for features that this registry lacks.
 
 import type { Result } from "@sampan/env";
-
-type Value = string | number | boolean;
-
-interface Item {
-  /** A new value must have the same type. */
-  readonly default: Value;
-  readonly means: string;
-  /** Returns what is wrong with a value, as the end of a sentence, or null if it is valid. */
-  readonly refuse?: (value: Value) => string | null;
-  /** The item is read-only. */
-  readonly fixed?: true;
-}
+import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
+import { loginItems, type SecretName, secretCharsMax, secretUrlItems } from "./login-items.core.ts";
 
 /** Harbor's limit of ten digits. */
 const numberMax = 9_999_999_999;
 const positive = (value: Value) =>
   Number(value) >= 1 && Number(value) <= numberMax ? null : `must be between 1 and ${numberMax}`;
-const oneOf =
-  (...values: readonly string[]) =>
-  (value: Value) =>
-    values.includes(String(value)) ? null : `must be ${values.join(" or ")}`;
 const limit = (value: Value) =>
   Number(value) === -1 || Number(value) > 0
     ? null
     : "must be a number of bytes, or -1 for no limit";
-const atMost = (chars: number) => (value: Value) =>
-  String(value).length <= chars ? null : `must have at most ${chars} characters`;
 /** A prefix may contain only characters that are safe in a login name. */
 const prefix = (value: Value) =>
   /^[^\s:/,"~#%+\p{C}]{1,32}$/u.test(String(value))
@@ -36,11 +20,7 @@ const prefix = (value: Value) =>
     : 'must have 1 to 32 characters, with no spaces and none of : / , " ~ # % +';
 
 export const configurationItems = {
-  auth_mode: {
-    default: "db_auth",
-    means: "How users are authenticated: against the built-in user database",
-    fixed: true,
-  },
+  ...loginItems,
   self_registration: { default: false, means: "Allow visitors to create their own accounts" },
   project_creation_restriction: {
     default: "everyone",
@@ -97,22 +77,6 @@ export const defaultConfiguration = Object.fromEntries(
  * they are off. Its clients read all of them and send all of them back.
  */
 export const absentItems: Readonly<Record<string, Value>> = {
-  primary_auth_mode: false,
-  ldap_base_dn: "",
-  ldap_filter: "",
-  ldap_group_base_dn: "",
-  ldap_group_admin_dn: "",
-  ldap_group_attribute_name: "",
-  ldap_group_search_filter: "",
-  ldap_group_search_scope: 2,
-  ldap_group_attach_parallel: false,
-  ldap_group_membership_attribute: "memberof",
-  ldap_scope: 2,
-  ldap_search_dn: "",
-  ldap_timeout: 5,
-  ldap_uid: "cn",
-  ldap_url: "",
-  ldap_verify_cert: true,
   uaa_client_id: "",
   uaa_client_secret: "",
   uaa_endpoint: "",
@@ -124,43 +88,59 @@ export const absentItems: Readonly<Record<string, Value>> = {
   http_authproxy_verify_cert: true,
   http_authproxy_skip_search: false,
   http_authproxy_server_certificate: "",
-  oidc_name: "",
-  oidc_endpoint: "",
-  oidc_client_id: "",
-  oidc_groups_claim: "",
-  oidc_admin_group: "",
-  oidc_group_filter: "",
-  oidc_scope: "",
-  oidc_user_claim: "",
-  oidc_verify_cert: true,
-  oidc_auto_onboard: false,
-  oidc_extra_redirect_parms: "{}",
-  oidc_logout: false,
   audit_log_forward_endpoint: "",
   skip_audit_log_database: false,
   disabled_audit_log_event_types: "",
   scanner_skip_update_pulltime: false,
 };
 
-/** These are never returned, and an empty value is ignored. */
-const secretItems: readonly string[] = ["ldap_search_password", "oidc_client_secret"];
+export type Secrets = Partial<Record<SecretName, string>>;
 
 export type ConfigurationChange = Readonly<Record<string, unknown>>;
 
+export interface CheckedChange {
+  readonly items: Partial<Configuration>;
+  readonly secrets: Secrets;
+}
+
 /**
- * Returns the items of a change to store, or an error message. A null value leaves an item
- * unchanged.
+ * Returns what to store, or an error message. A null value leaves an item unchanged. So does an empty
+ * secret, because secrets are never returned and clients send back what they have read.
  */
-export function checkChange(change: ConfigurationChange): Result<Partial<Configuration>, string> {
-  const checked: Record<string, Value> = {};
-  for (const [name, value] of Object.entries(change)) {
-    if (value === null) continue;
+export function checkChange(change: ConfigurationChange): Result<CheckedChange, string> {
+  const items: Record<string, Value> = {};
+  const secrets: Record<string, string> = {};
+  for (const [name, sent] of Object.entries(change)) {
+    if (sent === null) continue;
+    if (Object.hasOwn(secretUrlItems, name)) {
+      if (typeof sent !== "string" || sent.length > secretCharsMax) {
+        const error = `${name} must be a string of at most ${secretCharsMax} characters`;
+        return { ok: false, error };
+      }
+      if (sent !== "") secrets[name] = sent;
+      continue;
+    }
     const item = itemOf(name);
+    const value = item === null ? sent : normalized(item, sent);
     const fault = item === null ? absentFault(name, value) : itemFault(item, value);
     if (fault !== null) return { ok: false, error: `${name} ${fault}` };
-    if (item !== null && item.fixed === undefined) checked[name] = value as Value;
+    if (item !== null && item.fixed === undefined) items[name] = value as Value;
   }
-  return { ok: true, value: checked };
+  return { ok: true, value: { items, secrets } };
+}
+
+/** Returns an error message if items contradict each other, or null. */
+export function combinationFault(configuration: Configuration): string | null {
+  if (!configuration.self_registration || configuration.auth_mode === "db_auth") return null;
+  return (
+    `self_registration must be off while auth_mode is ${configuration.auth_mode}, ` +
+    "because visitors could take the names of the provider's users"
+  );
+}
+
+function normalized(item: Item, sent: unknown): unknown {
+  const value = item.trimmed && typeof sent === "string" ? sent.trim() : sent;
+  return item.zeroIsDefault && (value === "" || value === 0) ? item.default : value;
 }
 
 function itemOf(name: string): Item | null {
@@ -179,7 +159,6 @@ function itemFault(item: Item, value: unknown): string | null {
  * Rejects a request to enable an unsupported feature, so that the client does not assume it works.
  */
 function absentFault(name: string, value: unknown): string | null {
-  if (secretItems.includes(name)) return value === "" ? null : "is not supported";
   if (name === "scan_all_policy") return null;
   if (!Object.hasOwn(absentItems, name)) return "is not a known setting";
   // Go clients send the zero value for a field that was not set.

@@ -40,3 +40,13 @@ function lookAlikePrefixes(name: string): string[] {
     (skeleton) => featurePrefix("users", 1) + digestSegment(computeDigest(Buffer.from(skeleton))),
   );
 }
+
+/** Kind 1 of `externalUsers`: digest of the provider, issuer and subject → the user's name. */
+export function externalUserKey(id: {
+  readonly provider: string;
+  readonly issuer: string;
+  readonly subject: string;
+}): Key {
+  const text = JSON.stringify([id.provider, id.issuer, id.subject]);
+  return bytes(featurePrefix("externalUsers", 1) + digestSegment(computeDigest(Buffer.from(text))));
+}

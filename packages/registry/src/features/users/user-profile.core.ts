@@ -60,3 +60,15 @@ export function profileProblem({ email, realName, comment }: Profile): string | 
     return `comment must have at most ${commentCharsMax} characters`;
   return null;
 }
+
+/** Returns the storable part of a profile from a login provider, which the user cannot correct. */
+export function usableProfile(given: Omit<Profile, "comment">): Omit<Profile, "comment"> {
+  const email = given.email.trim();
+  return {
+    email: email.length <= charsMax && emailForm.test(email) ? email : "",
+    realName: given.realName
+      .slice(0, charsMax)
+      .replace(/[\p{Cc}\p{Cs}]/gu, " ")
+      .trim(),
+  };
+}

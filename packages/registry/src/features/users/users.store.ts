@@ -1,4 +1,4 @@
-// Users who log in with a password. Other records refer to a user by id. The user name and the
+// Users, local and external. Other records refer to a user by id. The user name and the
 // email address are both unique.
 
 import { isDeepStrictEqual } from "node:util";
@@ -8,7 +8,7 @@ import type { Key, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import type { EventBody } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { prefixBytes } from "../../meta/keys.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
+import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import {
@@ -18,6 +18,7 @@ import {
   reserveNumber,
 } from "../../meta/settings.ts";
 import {
+  externalUserKey,
   lookAlikeKeys,
   lookAlikeRanges,
   userEmailKey,
@@ -48,6 +49,47 @@ export interface User {
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;
   readonly updatedMs: number;
+  /** Absent for a local user. With it, `passwordHash` matches no password. */
+  readonly external?: External;
+  /** The groups that the provider last reported. Absent for a local user. */
+  readonly groupIds?: readonly number[];
+}
+
+export type ProviderName = "ldap" | "oidc";
+
+/** Identifies a person at an outside login provider. */
+export interface ExternalId {
+  readonly provider: ProviderName;
+  readonly issuer: string;
+  readonly subject: string;
+}
+
+export interface External extends ExternalId {
+  /** The user is in the provider's administrator group. This is independent of `User.admin`. */
+  readonly admin: boolean;
+  /** When the provider last confirmed the user, in milliseconds since the epoch. */
+  readonly confirmedMs: number;
+  /** The provider no longer confirms the user. */
+  readonly removed?: true;
+  readonly cliSecret?: CliSecret;
+}
+
+/** What an OIDC user gives docker in place of a password. Never logged. */
+export interface CliSecret {
+  readonly hash: string;
+  /** Encrypted, so that its owner can read it again. */
+  readonly sealed: string;
+}
+
+export type ExternalUser = User & { readonly external: External };
+
+export function isExternal(user: User): user is ExternalUser {
+  return user.external !== undefined;
+}
+
+/** Returns true for an administrator by the flag or by the provider's group. */
+export function isAdministrator({ admin, external }: User): boolean {
+  return admin || external?.admin === true;
 }
 
 /** `birthTs` identifies the creating transaction, so that a retry recognizes its own user. */
@@ -155,6 +197,8 @@ export interface UserCreation {
   readonly comment: string;
   readonly admin: boolean;
   readonly passwordHash: string;
+  readonly external?: External;
+  readonly groupIds?: readonly number[];
   readonly actor: string;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
@@ -169,31 +213,40 @@ export function createUser(
   store: Store,
   creation: UserCreation,
 ): Promise<Result<User, UserCreationFailure | CommitFailure>> {
-  return runTransaction<User, UserCreationFailure>(store, async (transaction, attempt) => {
-    await lineUpForNumber(transaction, userSequence, attempt);
-    const value = await transaction.get(userKey(creation.name));
-    const found = value === null ? null : decodeRecord(value);
-    if (found !== null) {
-      const isOurs = found.birthTs !== undefined && attempt.isOurs(BigInt(found.birthTs));
-      return isOurs ? ok(found) : err({ code: "user-exists" });
-    }
-    if (await hasLookAlike(transaction, creation.name)) return err({ code: "name-too-similar" });
-    const taken = await findTaken(transaction, creation);
-    if (taken !== null) return err({ code: taken });
-    const { actor, nowMs } = creation;
-    const user = await addUser(transaction, creation);
-    const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
-    const { name } = user;
-    outbox.add({ type: "managed", resource: "user", operation: "create", name, project: null });
-    return ok(user);
-  });
+  return runTransaction<User, UserCreationFailure>(store, (transaction, attempt) =>
+    insertUser(transaction, attempt, creation),
+  );
+}
+
+/** Adds the user if its name and email address are free. */
+export async function insertUser(
+  transaction: Transaction,
+  attempt: Attempt,
+  creation: UserCreation,
+): Promise<Result<User, UserCreationFailure>> {
+  await lineUpForNumber(transaction, userSequence, attempt);
+  const value = await transaction.get(userKey(creation.name));
+  const found = value === null ? null : decodeRecord(value);
+  if (found !== null) {
+    const isOurs = found.birthTs !== undefined && attempt.isOurs(BigInt(found.birthTs));
+    return isOurs ? ok(found) : err({ code: "user-exists" });
+  }
+  if (await hasLookAlike(transaction, creation.name)) return err({ code: "name-too-similar" });
+  const taken = await findTaken(transaction, creation);
+  if (taken !== null) return err({ code: taken });
+  const { actor, nowMs } = creation;
+  const user = await addUser(transaction, creation);
+  const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
+  const { name } = user;
+  outbox.add({ type: "managed", resource: "user", operation: "create", name, project: null });
+  return ok(user);
 }
 
 /**
  * Users log in with their name or their email address, so one user's name must not be another's
  * address. The keys that were read are locked, because a concurrent change could take that address.
  */
-async function findTaken(
+export async function findTaken(
   transaction: Transaction,
   { name, email }: Pick<User, "name" | "email">,
 ): Promise<UserCreationFailure["code"] | null> {
@@ -208,7 +261,7 @@ async function findTaken(
 }
 
 /** Decodes the user name from a record that has one. */
-function nameIn(value: Uint8Array): string {
+export function nameIn(value: Uint8Array): string {
   return decodeJson<{ readonly name: string }>(value, userVersion).name;
 }
 
@@ -220,6 +273,9 @@ export async function addUser(transaction: Transaction, creation: UserCreation):
   putUser(transaction, { ...user, birthTs: String(transaction.startTs) });
   transaction.put(userIdKey(id), encodeJson(userVersion, { name: user.name }));
   putLookAlikeKeys(transaction, user);
+  if (user.external !== undefined) {
+    transaction.put(externalUserKey(user.external), encodeJson(userVersion, { name: user.name }));
+  }
   if (user.email !== "") {
     transaction.put(emailKey(user.email), encodeJson(userVersion, { name: user.name }));
   }
@@ -238,7 +294,7 @@ async function hasLookAlike(reader: Reader, name: string): Promise<boolean> {
   return false;
 }
 
-function putUser(transaction: Transaction, record: UserRecord): void {
+export function putUser(transaction: Transaction, record: UserRecord): void {
   transaction.put(userKey(record.name), encodeJson(userVersion, record));
 }
 
@@ -270,7 +326,8 @@ export function setPasswordHash(
 ): Promise<Result<User, { readonly code: "user-unknown" } | CommitFailure>> {
   return runTransaction(store, async (transaction) => {
     const user = await findUser(transaction, what.name);
-    const isThere = user !== null && (what.id ?? user.id) === user.id;
+    // An external user never gets a password, which would outlast their removal at the provider.
+    const isThere = user !== null && (what.id ?? user.id) === user.id && !isExternal(user);
     if (!isThere) return err({ code: "user-unknown" as const });
     const { nowMs } = what;
     const disabled = user.disabled && what.enable !== true;
@@ -346,24 +403,26 @@ export async function leavesAdministrator(
   for (const id of [actorId, firstAdminId]) {
     if (id === undefined || id === leaving.id) continue;
     const other = await findUserById(transaction, id);
-    if (other === null || !isEnabledAdmin(other)) continue;
+    // An external administrator does not count, because the provider may be down.
+    if (other === null || !isEnabledAdmin(other) || isExternal(other)) continue;
     await transaction.lock([userKey(other.name)]);
     return true;
   }
   return false;
 }
 
-function moveEmail(transaction: Transaction, { name, email }: User, to: string): void {
+export function moveEmail(transaction: Transaction, { name, email }: User, to: string): void {
   if (email !== "") transaction.delete(emailKey(email));
   if (to !== "") transaction.put(emailKey(to), encodeJson(userVersion, { name }));
 }
 
 /** Returns the keys of the user's record and its indexes. */
-export function userKeys({ id, name, email }: User): readonly Key[] {
+export function userKeys({ id, name, email, external }: User): readonly Key[] {
   return [
     userKey(name),
     userIdKey(id),
     ...lookAlikeKeys(name, id),
     ...(email === "" ? [] : [emailKey(email)]),
+    ...(external === undefined ? [] : [externalUserKey(external)]),
   ];
 }

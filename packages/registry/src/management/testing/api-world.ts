@@ -62,6 +62,7 @@ export function check(
       const options = { version: "1.2.3", externalUrl: null, graceMs: 60_000 };
       const blobs = createBlobs(env);
       const features = createApiFeatures(env, { store, blobs, hash }, options);
+      auth.external.register(features.flatMap((feature) => feature.loginProvider ?? []));
       const kinds = features.flatMap((feature) => feature.jobKinds ?? []);
       const routes = features.flatMap((feature) => feature.routes);
       const jobs = createJobWorker(env, { store, kinds }, { owner: "test" });

@@ -1,0 +1,132 @@
+// The runtime settings of LDAP and OIDC logins, under Harbor's names.
+
+import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
+
+const textCharsMax = 2_048;
+const ldapTimeoutSMax = 60;
+
+function text(means: string, refuse?: (value: string) => string | null) {
+  const check = (value: Value) =>
+    atMost(textCharsMax)(value) ?? (value === "" ? null : (refuse?.(String(value)) ?? null));
+  return { default: "", means, refuse: check, trimmed: true } as const;
+}
+
+function scope(means: string) {
+  const refuse = (value: Value) =>
+    value === 0 || value === 1 || value === 2
+      ? null
+      : "must be 0 (base), 1 (one level) or 2 (subtree)";
+  return { default: 2, means: `${means}: 0 (base), 1 (one level) or 2 (subtree)`, refuse } as const;
+}
+
+function attribute(value: string): string | null {
+  return /^(?:[A-Za-z][\w;-]*|\d+(?:\.\d+)+)$/.test(value)
+    ? null
+    : "must be the name of an LDAP attribute, such as uid";
+}
+
+/** A URL with credentials would be returned by the API and written to the log. */
+function isPlainUrl(value: string, protocols: readonly string[]): boolean {
+  const url = URL.parse(value);
+  if (url === null || !protocols.includes(url.protocol) || url.hostname === "") return false;
+  return url.username === "" && url.password === "" && url.search === "" && url.hash === "";
+}
+
+/** As in Harbor, a host without a scheme means `ldap://`. */
+function ldapUrl(value: string): string | null {
+  return isPlainUrl(value.includes("://") ? value : `ldap://${value}`, ["ldap:", "ldaps:"])
+    ? null
+    : "must be ldap://HOST[:PORT] or ldaps://HOST[:PORT]";
+}
+
+function issuerUrl(value: string): string | null {
+  return isPlainUrl(value, ["https:", "http:"])
+    ? null
+    : "must be the issuer's URL, such as https://login.example.com/realms/staff";
+}
+
+function pattern(value: string): string | null {
+  try {
+    new RegExp(value);
+    return null;
+  } catch {
+    return "must be a regular expression";
+  }
+}
+
+function stringMap(value: string): string | null {
+  const fault = 'must be a JSON object of strings, such as {"prompt":"consent"}';
+  try {
+    const parsed: unknown = JSON.parse(value);
+    if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) return fault;
+    return Object.values(parsed).every((each) => typeof each === "string") ? null : fault;
+  } catch {
+    return fault;
+  }
+}
+
+export const loginItems = {
+  auth_mode: {
+    default: "db_auth",
+    means: "Login provider beside local accounts: db_auth (none), ldap_auth or oidc_auth",
+    refuse: oneOf("db_auth", "ldap_auth", "oidc_auth"),
+  },
+  primary_auth_mode: { default: false, means: "Make the provider the portal's default login" },
+  ldap_url: text("URL of the LDAP server", ldapUrl),
+  ldap_search_dn: text("DN that searches the directory; empty for anonymous searches"),
+  ldap_base_dn: text("DN under which users are searched"),
+  ldap_filter: text("LDAP filter that users must match"),
+  ldap_uid: {
+    ...text("Attribute that holds the user name", attribute),
+    default: "cn",
+    zeroIsDefault: true,
+  },
+  ldap_scope: scope("Scope of user searches"),
+  ldap_timeout: {
+    default: 5,
+    means: "Timeout of LDAP requests, in seconds",
+    zeroIsDefault: true,
+    refuse: (value) =>
+      Number(value) >= 1 && Number(value) <= ldapTimeoutSMax
+        ? null
+        : `must be between 1 and ${ldapTimeoutSMax}`,
+  },
+  ldap_verify_cert: { default: true, means: "Verify the certificate of the LDAP server" },
+  ldap_group_base_dn: text("DN under which groups are searched"),
+  ldap_group_admin_dn: text("DN of the group whose members are administrators"),
+  ldap_group_attribute_name: text("Attribute that holds the group name", attribute),
+  ldap_group_search_filter: text("LDAP filter that groups must match"),
+  ldap_group_search_scope: scope("Scope of group searches"),
+  ldap_group_attach_parallel: { default: false, means: "Look up a user's groups concurrently" },
+  ldap_group_membership_attribute: {
+    ...text("Attribute of a user that lists their groups", attribute),
+    default: "memberof",
+    zeroIsDefault: true,
+  },
+  oidc_name: text("Name of the OIDC provider on the login page"),
+  oidc_endpoint: text("Issuer URL of the OIDC provider", issuerUrl),
+  oidc_client_id: text("Client ID of this registry at the provider"),
+  oidc_scope: text("Scopes to request, separated by commas"),
+  oidc_user_claim: text("Claim that holds the user name"),
+  oidc_groups_claim: text("Claim that lists the user's groups"),
+  oidc_admin_group: text("Group whose members are administrators"),
+  oidc_group_filter: text("Regular expression that groups must match", pattern),
+  oidc_verify_cert: { default: true, means: "Verify the certificate of the OIDC provider" },
+  oidc_auto_onboard: { default: false, means: "Create accounts without asking for a user name" },
+  oidc_extra_redirect_parms: {
+    ...text("Extra parameters of the authorization request, as a JSON object", stringMap),
+    default: "{}",
+    zeroIsDefault: true,
+  },
+  oidc_logout: { default: false, means: "Also log out at the provider" },
+} as const satisfies Readonly<Record<string, Item>>;
+
+/** The secret items, each with the item that holds the only URL to which it may be sent. */
+export const secretUrlItems = {
+  ldap_search_password: "ldap_url",
+  oidc_client_secret: "oidc_endpoint",
+} as const;
+
+export type SecretName = keyof typeof secretUrlItems;
+export const secretNames = Object.keys(secretUrlItems) as readonly SecretName[];
+export const secretCharsMax = 1_024;

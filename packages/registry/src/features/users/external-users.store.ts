@@ -1,0 +1,151 @@
+// Users of an outside login provider. Such a user is found only by provider, issuer and subject, never
+// by name or email address, so an outside identity cannot take over another account.
+
+import { isDeepStrictEqual } from "node:util";
+import { err, ok, type Result } from "@sampan/env";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { createOutbox } from "../../events/outbox.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { externalUserKey } from "./user-keys.store.ts";
+import {
+  type CliSecret,
+  type ExternalId,
+  type ExternalUser,
+  findTaken,
+  findUser,
+  findUserById,
+  insertUser,
+  isExternal,
+  moveEmail,
+  nameIn,
+  putUser,
+  type User,
+  type UserCreationFailure,
+} from "./users.store.ts";
+
+export async function findExternalUser(
+  reader: Reader,
+  id: ExternalId,
+): Promise<ExternalUser | null> {
+  const value = await reader.get(externalUserKey(id));
+  const user = value === null ? null : await findUser(reader, nameIn(value));
+  return user !== null && isExternal(user) ? user : null;
+}
+
+/** What the provider has confirmed about a user. */
+export interface Confirmation {
+  readonly email: string;
+  readonly realName: string;
+  readonly groupIds: readonly number[];
+  readonly admin: boolean;
+  /** Wall clock, milliseconds since the epoch. */
+  readonly nowMs: number;
+}
+
+export interface ExternalUserSave extends Confirmation {
+  readonly id: ExternalId;
+  /** These three are used only if the user is new. */
+  readonly name: string;
+  readonly passwordHash: string;
+  readonly actor: string;
+}
+
+/** Creates the user, or updates the one with this subject. */
+export function saveExternalUser(
+  store: Store,
+  save: ExternalUserSave,
+): Promise<Result<ExternalUser, UserCreationFailure | CommitFailure>> {
+  return runTransaction<ExternalUser, UserCreationFailure>(store, async (transaction, attempt) => {
+    const known = await findExternalUser(transaction, save.id);
+    if (known !== null) return ok(await confirm(transaction, known, save));
+    const { id, admin, ...given } = save;
+    const external = { ...id, admin, confirmedMs: save.nowMs };
+    const creation = { ...given, comment: "", admin: false, external };
+    const created = await insertUser(transaction, attempt, creation);
+    return created.ok ? ok({ ...created.value, external }) : created;
+  });
+}
+
+async function confirm(
+  transaction: Transaction,
+  user: ExternalUser,
+  { email: wanted, realName, groupIds, admin, nowMs }: Confirmation,
+): Promise<ExternalUser> {
+  // An address that another account has stays with that account.
+  const isMoved =
+    wanted !== user.email && (await findTaken(transaction, { ...user, email: wanted })) === null;
+  if (isMoved) moveEmail(transaction, user, wanted);
+  const { removed: _, ...kept } = user.external;
+  const email = isMoved ? wanted : user.email;
+  const changed = { ...user, email, realName, groupIds, external: { ...kept, admin } };
+  const isSame = isDeepStrictEqual(changed, user);
+  if (!isSame) addEvent(transaction, user, { operation: "update", actor: user.name, nowMs });
+  const external = { ...changed.external, confirmedMs: nowMs };
+  const confirmed = { ...changed, external, updatedMs: isSame ? user.updatedMs : nowMs };
+  putUser(transaction, confirmed);
+  return confirmed;
+}
+
+/** `passwordHash` replaces the user's, which ends their sessions and registry tokens for good. */
+export interface Removal {
+  readonly passwordHash: string;
+  readonly nowMs: number;
+}
+
+/**
+ * Stores the result of a recheck of `checked`. Does nothing if the user has been deleted or has logged
+ * in since, because the result may be older than that login.
+ */
+export function saveRecheck(
+  store: Store,
+  checked: ExternalUser,
+  result: Confirmation | Removal,
+): Promise<Result<null, CommitFailure>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    const user = await findUserById(transaction, checked.id);
+    if (user === null || !isExternal(user)) return ok(null);
+    if (user.external.confirmedMs !== checked.external.confirmedMs) return ok(null);
+    if (!("passwordHash" in result)) await confirm(transaction, user, result);
+    else if (user.external.removed !== true) {
+      const { passwordHash, nowMs } = result;
+      const external = { ...user.external, admin: false, removed: true } as const;
+      putUser(transaction, { ...user, passwordHash, external, groupIds: [], updatedMs: nowMs });
+      addEvent(transaction, user, { operation: "disable", actor: "host", nowMs });
+    }
+    return ok(null);
+  });
+}
+
+export interface CliSecretSetting {
+  readonly id: number;
+  readonly cliSecret: CliSecret;
+  /** Keeps a secret that the user already has. */
+  readonly onlyIfMissing: boolean;
+  readonly actor: string;
+  readonly nowMs: number;
+}
+
+export function saveCliSecret(
+  store: Store,
+  { id, cliSecret, onlyIfMissing, actor, nowMs }: CliSecretSetting,
+): Promise<Result<ExternalUser, { readonly code: "user-unknown" } | CommitFailure>> {
+  return runTransaction(store, async (transaction) => {
+    const user = await findUserById(transaction, id);
+    if (user === null || !isExternal(user)) return err({ code: "user-unknown" as const });
+    const before = user.external.cliSecret;
+    if (before !== undefined && (onlyIfMissing || before.hash === cliSecret.hash)) return ok(user);
+    const changed = { ...user, external: { ...user.external, cliSecret }, updatedMs: nowMs };
+    putUser(transaction, changed);
+    addEvent(transaction, user, { operation: "update", actor, nowMs });
+    return ok(changed);
+  });
+}
+
+function addEvent(
+  transaction: Transaction,
+  { name }: User,
+  by: { readonly operation: "update" | "disable"; readonly actor: string; readonly nowMs: number },
+): void {
+  const outbox = createOutbox(transaction, { actor: by.actor, occurredMs: by.nowMs });
+  outbox.add({ type: "managed", resource: "user", operation: by.operation, name, project: null });
+}
