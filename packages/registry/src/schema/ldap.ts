@@ -6,7 +6,7 @@ const text = { type: ["string", "null"], maxLength: 1024 } as const;
 
 /** The settings to test. A field that is absent or null has its stored value. */
 export const ldapPingRequestSchema = {
-  type: "object",
+  type: ["object", "null"],
   properties: {
     ldap_url: text,
     ldap_search_dn: text,
@@ -18,7 +18,7 @@ export const ldapPingRequestSchema = {
     /** 0 for the base entry, 1 for its children, 2 for its subtree. */
     ldap_scope: { type: ["integer", "null"], minimum: 0, maximum: 2 },
     /** In seconds. 0 selects the stored `ldap_timeout`. */
-    ldap_connection_timeout: { type: ["integer", "null"], minimum: 0, maximum: 300 },
+    ldap_connection_timeout: { type: ["integer", "null"], minimum: 0, maximum: 60 },
     ldap_verify_cert: { type: ["boolean", "null"] },
   },
 } as const;

@@ -1,0 +1,215 @@
+// The routes of /api/v2.0/ldap. Tests and searches work in every `auth_mode`, so that an administrator
+// can check the settings before switching to them.
+
+import type { XStatic } from "typebox/schema";
+import { actorOf } from "../../auth/auth.ts";
+import { normalizeDn } from "../../core/distinguished-name.ts";
+import { commitFailed, failed } from "../../management/failure.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
+import { reply } from "../../management/route.ts";
+import {
+  type ApiLdapGroup,
+  type ApiLdapImportFailure,
+  type ApiLdapImportRequest,
+  type ApiLdapPingRequest,
+  type ApiLdapPingResult,
+  type ApiLdapUser,
+  arrayOf,
+  ldapGroupSchema,
+  ldapImportRequestSchema,
+  ldapPingRequestSchema,
+  ldapPingResultSchema,
+  ldapUserSchema,
+} from "../../schema/index.ts";
+import type { Configuration } from "../configuration/configuration.core.ts";
+import { readConfigurationSecret } from "../configuration/configuration-secrets.job.ts";
+import { groupTypeIds } from "../groups/group.core.ts";
+import type { UseDirectory } from "./access.job.ts";
+import { ldapSource, profileOf } from "./provider.job.ts";
+import { type DirectoryError, mayUseStoredPassword, SettingsError } from "./settings.core.ts";
+
+const base = "/api/v2.0/ldap";
+
+const userQuery = {
+  type: "object",
+  properties: { username: { type: "string", maxLength: 255 } },
+} as const;
+
+const groupQuery = {
+  type: "object",
+  properties: {
+    groupname: { type: "string", maxLength: 255 },
+    groupdn: { type: "string", maxLength: 1024 },
+  },
+} as const;
+
+export const ldapRoutes: readonly Route<UseDirectory>[] = [
+  {
+    operation: "pingLdap",
+    method: "POST",
+    path: `${base}/ping`,
+    access: { system: "configuration:read" },
+    evenReadOnly: true,
+    schema: { body: ldapPingRequestSchema, reply: ldapPingResultSchema },
+    handle: ping,
+  },
+  {
+    operation: "searchLdapUser",
+    method: "GET",
+    path: `${base}/users/search`,
+    access: { system: "ldap-user:list" },
+    schema: { query: userQuery, reply: arrayOf(ldapUserSchema) },
+    handle: searchUsers,
+  },
+  {
+    operation: "importLdapUser",
+    method: "POST",
+    path: `${base}/users/import`,
+    access: { system: "ldap-user:create" },
+    schema: { body: ldapImportRequestSchema },
+    handle: importUsers,
+  },
+  {
+    operation: "searchLdapGroup",
+    method: "GET",
+    path: `${base}/groups/search`,
+    access: { system: "ldap-user:list" },
+    schema: { query: groupQuery, reply: arrayOf(ldapGroupSchema) },
+    handle: searchGroups,
+  },
+];
+
+/** A few entries, because the first may be a disabled user. */
+const pingEntriesMax = 20;
+
+/** As in Harbor, a test that fails is a 200 response with the cause. */
+async function ping(
+  context: Context,
+  { body }: ApiRequest<unknown, unknown, ApiLdapPingRequest>,
+  useDirectory: UseDirectory,
+): Promise<ApiReply> {
+  const stored = await context.auth.configuration();
+  const tested = testedConfiguration(stored, body ?? {});
+  let password = body?.ldap_search_password ?? "";
+  if (password === "" && mayUseStoredPassword(stored, tested)) {
+    password = await readConfigurationSecret(context.store, stored, "ldap_search_password");
+  }
+  const found = await useDirectory(
+    tested,
+    async (directory) =>
+      tested.ldap_base_dn === "" ? null : directory.searchUsers("", pingEntriesMax),
+    password,
+  );
+  const result: ApiLdapPingResult = found.ok
+    ? { success: true, message: pingMessage(found.value) }
+    : { success: false, message: found.error.message };
+  return reply(200, result);
+}
+
+function pingMessage(users: readonly { readonly name: string }[] | null): string {
+  if (users === null) return "connected to the LDAP server; ldap_base_dn is not set";
+  return users[0] === undefined
+    ? "connected to the LDAP server, but found no users; check ldap_base_dn, ldap_filter and ldap_uid"
+    : `connected to the LDAP server and found users, such as ${users[0].name}`;
+}
+
+function testedConfiguration(stored: Configuration, given: NonNullable<ApiLdapPingRequest>) {
+  return {
+    ...stored,
+    ldap_url: given.ldap_url?.trim() || stored.ldap_url,
+    ldap_search_dn: given.ldap_search_dn?.trim() ?? stored.ldap_search_dn,
+    ldap_base_dn: given.ldap_base_dn?.trim() ?? stored.ldap_base_dn,
+    ldap_filter: given.ldap_filter ?? stored.ldap_filter,
+    ldap_uid: given.ldap_uid?.trim() || stored.ldap_uid,
+    ldap_scope: given.ldap_scope ?? stored.ldap_scope,
+    ldap_timeout: given.ldap_connection_timeout || stored.ldap_timeout,
+    ldap_verify_cert: given.ldap_verify_cert ?? stored.ldap_verify_cert,
+  };
+}
+
+async function searchUsers(
+  context: Context,
+  { query }: ApiRequest<unknown, XStatic<typeof userQuery>>,
+  useDirectory: UseDirectory,
+): Promise<ApiReply> {
+  const found = await useDirectory(await context.auth.configuration(), (directory) =>
+    directory.searchUsers(query.username?.trim() ?? ""),
+  );
+  if (!found.ok) return directoryFailed(found.error);
+  const users = found.value.map(
+    ({ name, realName, email }): ApiLdapUser => ({ username: name, realname: realName, email }),
+  );
+  return reply(200, users);
+}
+
+async function searchGroups(
+  context: Context,
+  { query }: ApiRequest<unknown, XStatic<typeof groupQuery>>,
+  useDirectory: UseDirectory,
+): Promise<ApiReply> {
+  const name = query.groupname?.trim() ?? "";
+  const dn = name === "" ? (query.groupdn?.trim() ?? "") : "";
+  if (dn !== "" && normalizeDn(dn) === null) {
+    return failed(
+      "bad-request",
+      "groupdn must be a DN, such as cn=dev,ou=groups,dc=example,dc=com",
+    );
+  }
+  const found = await useDirectory(await context.auth.configuration(), async (directory) =>
+    dn === "" ? directory.searchGroups(name) : [(await directory.findGroup(dn)) ?? []].flat(),
+  );
+  if (!found.ok) return directoryFailed(found.error);
+  if (found.value.length === 0 && name + dn !== "") {
+    const remedy = "check the name, ldap_group_base_dn and ldap_group_search_filter";
+    return failed("not-found", `LDAP group ${name + dn} not found; ${remedy}`);
+  }
+  const groups = found.value.map(
+    (group): ApiLdapGroup => ({
+      group_name: group.name,
+      group_type: groupTypeIds.ldap,
+      ldap_group_dn: group.dn,
+    }),
+  );
+  return reply(200, groups);
+}
+
+/** Imports the users that it can. As in Harbor, the others are listed in a 404 response. */
+async function importUsers(
+  context: Context,
+  { body, identity }: ApiRequest<unknown, unknown, ApiLdapImportRequest>,
+  useDirectory: UseDirectory,
+): Promise<ApiReply> {
+  const configuration = await context.auth.configuration();
+  if (configuration.auth_mode !== "ldap_auth") {
+    return failed("bad-request", "cannot import LDAP users: set auth_mode to ldap_auth first");
+  }
+  const failures: ApiLdapImportFailure[] = [];
+  let isDown = false;
+  for (const uid of new Set(body.ldap_uid_list)) {
+    const name = uid.trim();
+    // After one failure the rest are not tried, because each would wait for the timeout.
+    if (name === "" || isDown) {
+      failures.push({ uid, error: name === "" ? "empty_uid" : "failed_search_user" });
+      continue;
+    }
+    const found = await useDirectory(configuration, (directory) => directory.findByName(name));
+    if (!found.ok) {
+      context.env.log.warn("cannot import LDAP users", { reason: found.error.message });
+      isDown = true;
+    }
+    if (!found.ok || found.value === null) {
+      failures.push({ uid, error: found.ok ? "unknown_user" : "failed_search_user" });
+      continue;
+    }
+    const profile = profileOf(found.value);
+    const saved = await context.auth.external.importUser(ldapSource, profile, actorOf(identity));
+    if (saved.ok) continue;
+    if (saved.error.code !== "account-refused") return commitFailed(saved.error);
+    failures.push({ uid, error: saved.error.message });
+  }
+  return failures.length === 0 ? reply(200, null) : reply(404, failures);
+}
+
+function directoryFailed(error: DirectoryError): ApiReply {
+  return failed(error instanceof SettingsError ? "bad-request" : "unavailable", error.message);
+}

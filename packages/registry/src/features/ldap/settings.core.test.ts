@@ -1,0 +1,42 @@
+import { equal, throws } from "node:assert/strict";
+import test from "node:test";
+import { parseFilter } from "./filters.job.ts";
+import { isInScope, parseServerUrl } from "./settings.core.ts";
+
+test("a server's URL is accepted in the forms that Harbor accepts", () => {
+  const cases = {
+    "LDAP.example.com": "ldap://ldap.example.com:389",
+    " ldaps://example.com/ ": "ldaps://example.com:636",
+    "example.com:636": "ldaps://example.com:636",
+    "ldap://[::1]:1389": "ldap://[::1]:1389",
+    "https://example.com": undefined,
+    "ldap://me:secret@example.com": undefined,
+    "": undefined,
+  };
+  for (const [text, href] of Object.entries(cases)) equal(parseServerUrl(text)?.href, href, text);
+});
+
+test("a scope compares whole components of a DN", () => {
+  equal(isInScope("CN=a, OU=Groups,dc=x", "ou=groups,dc=x", "one"), true);
+  equal(isInScope("cn=a,ou=b,ou=groups,dc=x", "ou=groups,dc=x", "one"), false);
+  equal(isInScope("cn=a,ou=b,ou=groups,dc=x", "ou=groups,dc=x", "sub"), true);
+  equal(isInScope("cn=a,ou=groups,dc=x", "ou=groups,dc=x", "base"), false);
+  equal(isInScope("cn=a\\,ou=groups,dc=x", "ou=groups,dc=x", "sub"), false);
+  equal(isInScope("dc=x", "ou=groups,dc=x", "sub"), false);
+});
+
+test("a filter is accepted as people write it, and an invalid one names its setting", () => {
+  const cases = {
+    "": "(objectClass=*)",
+    " objectClass=person ": "(objectClass=person)",
+    "&(a=1)(b=2)": "(&(a=1)(b=2))",
+    "(&\r\n  (a=x y)\r\n  (! (b=2) )\r\n)": "(&(a=x y)(!(b=2)))",
+    "(ou=B\\c3\\bcro \\28EU\\29)": "(ou=Büro \\28EU\\29)",
+  };
+  for (const [text, filter] of Object.entries(cases)) {
+    equal(String(parseFilter("ldap_filter", text)), filter);
+  }
+  for (const text of ["(&(a=1)", "(a=1))", "(a=1)(b=2)", "person", "(a=\\z)"]) {
+    throws(() => parseFilter("ldap_filter", text), /ldap_filter is not a valid LDAP filter/, text);
+  }
+});

@@ -1,0 +1,129 @@
+// The LDAP settings in the form in which they are used, and the checks that need several of them.
+
+import { normalizeDn } from "../../core/distinguished-name.ts";
+import type { Configuration } from "../configuration/configuration.core.ts";
+
+export type Scope = "base" | "one" | "sub";
+
+export interface Server {
+  /** It always has a port. */
+  readonly url: URL;
+  readonly verifyCert: boolean;
+  /** For connecting, and for each request. */
+  readonly timeoutMs: number;
+}
+
+export interface LdapSettings extends Server {
+  /** Empty for anonymous searches. Active Directory also accepts `user@domain`. */
+  readonly searchDn: string;
+  readonly searchPassword: string;
+  readonly baseDn: string;
+  readonly scope: Scope;
+  readonly filter: string;
+  readonly nameAttribute: string;
+  readonly groups: {
+    readonly baseDn: string;
+    readonly scope: Scope;
+    readonly filter: string;
+    readonly nameAttribute: string;
+    /** Empty if users do not list their groups, which are then found by a search. */
+    readonly membershipAttribute: string;
+    readonly adminDn: string;
+    readonly isParallel: boolean;
+  };
+}
+
+/** The directory cannot be used. The message is for an administrator and contains no secret. */
+export class DirectoryError extends Error {
+  /** The server's result code, or null if it sent none. */
+  readonly resultCode: number | null;
+
+  constructor(message: string, resultCode: number | null = null) {
+    super(message);
+    this.resultCode = resultCode;
+  }
+}
+
+/** The settings are incomplete or invalid, so the directory was not asked. */
+export class SettingsError extends DirectoryError {}
+
+const defaultPorts: Readonly<Record<string, string>> = { "ldap:": "389", "ldaps:": "636" };
+
+/** As in Harbor, the scheme is optional and port 636 implies TLS. Returns null if it is invalid. */
+export function parseServerUrl(text: string): URL | null {
+  const full = text.includes("://") ? text.trim() : `ldap://${text.trim()}`;
+  if (!URL.canParse(full)) return null;
+  const { protocol, hostname, port, username, password } = new URL(full);
+  const defaultPort = defaultPorts[protocol];
+  if (defaultPort === undefined || hostname === "" || username + password !== "") return null;
+  const scheme = port === defaultPorts["ldaps:"] ? "ldaps:" : protocol;
+  return new URL(`${scheme}//${hostname.toLowerCase()}:${port || defaultPort}`);
+}
+
+/** Throws SettingsError if the settings cannot work. */
+export function settingsOf(configuration: Configuration, searchPassword: string): LdapSettings {
+  if (configuration.ldap_url === "") throw new SettingsError("ldap_url is not set");
+  const url = parseServerUrl(configuration.ldap_url);
+  if (url === null) {
+    throw new SettingsError("ldap_url must be ldap://HOST[:PORT] or ldaps://HOST[:PORT]");
+  }
+  for (const item of ["ldap_base_dn", "ldap_group_base_dn", "ldap_group_admin_dn"] as const) {
+    if (configuration[item] !== "" && normalizeDn(configuration[item]) === null) {
+      throw new SettingsError(`${item} must be a DN, such as ou=people,dc=example,dc=com`);
+    }
+  }
+  // Many servers would accept this bind as an anonymous one, and then find no users.
+  if (configuration.ldap_search_dn !== "" && searchPassword === "") {
+    throw new SettingsError("ldap_search_password is not set for this server and search DN");
+  }
+  const membershipAttribute = configuration.ldap_group_membership_attribute;
+  return {
+    url,
+    verifyCert: configuration.ldap_verify_cert,
+    timeoutMs: configuration.ldap_timeout * 1000,
+    searchDn: configuration.ldap_search_dn,
+    searchPassword,
+    baseDn: configuration.ldap_base_dn,
+    scope: scopeOf(configuration.ldap_scope),
+    filter: configuration.ldap_filter,
+    nameAttribute: configuration.ldap_uid,
+    groups: {
+      baseDn: configuration.ldap_group_base_dn || configuration.ldap_base_dn,
+      scope: scopeOf(configuration.ldap_group_search_scope),
+      filter: configuration.ldap_group_search_filter,
+      nameAttribute: configuration.ldap_group_attribute_name || "cn",
+      membershipAttribute: membershipAttribute.toLowerCase() === "none" ? "" : membershipAttribute,
+      adminDn: configuration.ldap_group_admin_dn,
+      isParallel: configuration.ldap_group_attach_parallel,
+    },
+  };
+}
+
+function scopeOf(number: number): Scope {
+  return (["base", "one"] as const)[number] ?? "sub";
+}
+
+/** Returns true if a search from `base` with this scope includes the entry `dn`. */
+export function isInScope(dn: string, base: string, scope: Scope): boolean {
+  // In the normal form, a comma only ever separates components.
+  const entry = normalizeDn(dn)?.split(",");
+  const top = normalizeDn(base)?.split(",");
+  if (entry === undefined || top === undefined) return false;
+  const depth = entry.length - top.length;
+  const fits = { base: depth === 0, one: depth === 1, sub: depth >= 0 }[scope];
+  return fits && top.every((component, index) => entry[depth + index] === component);
+}
+
+/**
+ * Returns true if a test of the `tested` settings may use the stored search password. It may only if
+ * the password goes where it always goes, and is as well protected on the way.
+ */
+export function mayUseStoredPassword(stored: Configuration, tested: Configuration): boolean {
+  const url = parseServerUrl(stored.ldap_url);
+  return (
+    url !== null &&
+    url.href === parseServerUrl(tested.ldap_url)?.href &&
+    stored.ldap_search_dn === tested.ldap_search_dn &&
+    (url.protocol === "ldap:" || tested.ldap_verify_cert || !stored.ldap_verify_cert)
+  );
+}
