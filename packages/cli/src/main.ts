@@ -12,6 +12,7 @@ import { configNoun } from "./admin/config.ts";
 import { gcNoun } from "./admin/gc.ts";
 import { jobNoun } from "./admin/job.ts";
 import { labelNoun } from "./admin/label.ts";
+import { ldapNoun } from "./admin/ldap.ts";
 import { memberNoun } from "./admin/member.ts";
 import { preheatInstanceNoun } from "./admin/preheat-instance.ts";
 import { preheatPolicyNoun } from "./admin/preheat-policy.ts";
@@ -146,6 +147,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   program.commandsGroup("Access control:");
   addResetPassword(addNoun(program, terminal, userNoun), terminal);
   for (const noun of [memberNoun, robotNoun, tokenNoun]) addNoun(program, terminal, noun);
+  addNoun(program, terminal, ldapNoun);
   program.commandsGroup("Administration:");
   const upkeep = [quotaNoun, gcNoun, storeNoun, jobNoun, auditNoun, configNoun, registryNoun];
   for (const noun of upkeep) addNoun(program, terminal, noun);

@@ -38,6 +38,7 @@ import {
   type Infrastructure,
 } from "./features/infrastructure/index.ts";
 import { createLabelsFeature } from "./features/labels/index.ts";
+import { createLdapFeature } from "./features/ldap/index.ts";
 import { createLoginsFeature } from "./features/logins/index.ts";
 import { createMembersFeature } from "./features/members/index.ts";
 import { createPreheatFeature, type PreheatSwarm } from "./features/preheat/index.ts";
@@ -184,6 +185,7 @@ export function createApiFeatures(
     createScannersFeature(),
     createSecurityHubFeature(env, { store: deps.store, reports: scanning.reports }),
     createLabelsFeature(),
+    createLdapFeature(env, deps),
     createImmutabilityFeature(),
     createQuotasFeature(env, deps),
     createRegistriesFeature(env, deps, [findProxyProjectUse, usedByPolicy]),
