@@ -6,6 +6,7 @@ import { chart } from "./chart/chart.ts";
 import type { Client, Need } from "./client.ts";
 import { install, searchPath } from "./install.ts";
 import { kvClients } from "./kv/kv.ts";
+import { logins } from "./logins/logins.ts";
 import { monitoring } from "./monitoring/monitoring.ts";
 import { canHaveOwnMachine, isOwnMachine, runOnOwnMachine } from "./own-machine.ts";
 import { portal } from "./portal/portal.ts";
@@ -42,7 +43,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
   ],
   swarm: [agent, dockerEngine, dfget, preheat, upgrade],
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
-  features: [scan, trust, portal, replication, monitoring],
+  features: [scan, trust, portal, replication, monitoring, ...logins],
   kv: kvClients,
 };
 const clients = Object.values(parts).flat();
@@ -63,6 +64,7 @@ The name upgrade replaces the P2P nodes of release 0.1.0 one at a time; it needs
 The name portal drives Chromium through the web portal.
 The name replication copies between two Sampans and the CNCF distribution registry, and pulls
 through a proxy cache project.
+The name logins signs in through OpenLDAP and an OIDC provider, in Chromium and with podman.
 The name monitoring runs the alert rules and the dashboard's queries in Prometheus.
 The name package runs a separate suite, which installs Sampan from a tarball and from git.
 The name kubernetes runs another, which installs the Helm chart on a cluster with two nodes.

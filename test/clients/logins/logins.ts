@@ -1,0 +1,7 @@
+// Logins through outside providers. Each client starts a registry of its own, because `auth_mode`
+// applies to a whole registry.
+
+import type { Client } from "../client.ts";
+import { ldap } from "./ldap.ts";
+
+export const logins: readonly Client[] = [ldap];
