@@ -65,6 +65,7 @@ import { createStorageFeature } from "./features/storage/index.ts";
 import { createSystemFeature } from "./features/system/index.ts";
 import { createUsersFeature } from "./features/users/index.ts";
 import { createVulnerabilityPolicyFeature } from "./features/vulnerability-policy/index.ts";
+import { createWebhooksFeature, type WebhookOptions } from "./features/webhooks/index.ts";
 import { createOriginOf } from "./http/origin.ts";
 import type { HttpHandler } from "./http/server.ts";
 import { pathOf } from "./http/target.ts";
@@ -101,7 +102,7 @@ export interface RegistryDeps {
   readonly swarm?: PreheatSwarm | undefined;
 }
 
-export interface RegistryOptions extends AdvisoryOptions, ProxyCacheOptions {
+export interface RegistryOptions extends AdvisoryOptions, ProxyCacheOptions, WebhookOptions {
   /** Product version, for systeminfo. */
   readonly version: string;
   /** The directory of the built web portal. Without it, there is no portal. */
@@ -159,7 +160,7 @@ export function createApiFeatures(
     readonly swarm?: PreheatSwarm | undefined;
   },
   options: Pick<RegistryOptions, "version" | "graceMs" | "sparseIndexes"> &
-    Partial<Pick<RegistryOptions, "externalUrl">> &
+    Partial<Pick<RegistryOptions, "externalUrl" | "instance" | "webhookAllow">> &
     AdvisoryOptions,
 ): Feature[] {
   const localRepository = given.localRepository ?? standaloneRepositories(env, given);
@@ -186,6 +187,7 @@ export function createApiFeatures(
     createSecurityHubFeature(env, { store: deps.store, reports: scanning.reports }),
     createLabelsFeature(),
     createLdapFeature(env, deps),
+    createWebhooksFeature(env, deps, options),
     createImmutabilityFeature(),
     createQuotasFeature(env, deps),
     createRegistriesFeature(env, deps, [findProxyProjectUse, usedByPolicy]),

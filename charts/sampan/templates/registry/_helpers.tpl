@@ -125,6 +125,9 @@ logLevel: {{ .Values.logLevel }}
 drainTimeout: {{ int $registry.drainSeconds }}s
 externalUrl: {{ include "sampan.registry.externalUrl" . | quote }}
 trustedProxies: {{ $registry.trustedProxies | default (empty (include "sampan.registry.isProxied" .) | ternary "none" $private) | toJson }}
+{{- with $registry.webhookAllow }}
+webhookAllow: {{ toJson . }}
+{{- end }}
 adminPasswordFile: /etc/sampan/admin/password
 {{- if hasKey $secrets "tls" }}
 tlsCertificate: /etc/sampan/tls/tls.crt

@@ -13,6 +13,7 @@ import { removeScanOf } from "../features/scanning/scan-records.store.ts";
 import { removeProjectSigners } from "../features/signing/signers.store.ts";
 import { removeVerdictOf } from "../features/signing/verdicts.store.ts";
 import { removeVexDocuments } from "../features/vulnerability-policy/vex.store.ts";
+import { removeProjectWebhooks } from "../features/webhooks/policies.store.ts";
 import type { ManifestOf } from "./manifest-records.ts";
 
 export type ManifestCleanup = (transaction: Transaction, manifest: ManifestOf) => Promise<void>;
@@ -44,4 +45,6 @@ export const projectCleanups: readonly ProjectCleanup[] = [
   removeVexDocuments,
   // Trusted signers
   removeProjectSigners,
+  // Webhook policies
+  removeProjectWebhooks,
 ];

@@ -406,5 +406,6 @@ function addEvents(
   outbox.add({ type: "artifact.pushed", repository, digest, mediaType, tags: moved });
   if (charged?.warns !== true) return;
   const { usedBytes, hardBytes } = charged.quota;
-  outbox.add({ type: "quota.nearly-full", project, usedBytes, hardBytes });
+  const pushed = { repository, digest, tag: moved[0] };
+  outbox.add({ type: "quota.nearly-full", project, usedBytes, hardBytes, ...pushed });
 }

@@ -26,6 +26,10 @@ export function auditTermsOf(event: OutboxEvent): AuditTerms {
       return terms("repository", "delete", event.repository);
     case "retention.finished":
       return terms("repository", "retention", event.repository);
+    case "scan.finished":
+      return terms("artifact", "scan", `${event.repository}@${event.digest}`);
+    case "replication.finished":
+      return terms("repository", "replicate", event.repository);
     case "project.created":
       return terms("project", "create", event.project);
     case "project.updated":
@@ -52,7 +56,13 @@ export function auditTermsOf(event: OutboxEvent): AuditTerms {
 /** A name that is unique only within its project is prefixed with the project's name. */
 function managedName(event: EventBody & { readonly type: "managed" }): string {
   const { resource, name, project } = event;
-  const isOfProject = ["member", "label", "immutable-tag", "preheat-policy"].includes(resource);
+  const isOfProject = [
+    "member",
+    "label",
+    "immutable-tag",
+    "preheat-policy",
+    "webhook-policy",
+  ].includes(resource);
   return project !== null && isOfProject ? `${project}/${name}` : name;
 }
 

@@ -15,6 +15,8 @@ import { readEvents, readHead } from "./log.ts";
 export interface EventConsumer {
   /** The name of the cursor. It is stored, so it must not change between releases. */
   readonly name: string;
+  /** Lowers `batchEventsMax`, for a handler that writes many keys for each event. */
+  readonly batchEventsMax?: number;
   /** Selects the events to handle. Other events cause no transaction of their own. */
   wants(event: LogEvent): boolean;
   /**
@@ -193,7 +195,8 @@ class ConsumerLoop implements EventConsumers {
     const nowMs = this.env.clock.monotonic();
     try {
       const wanted = page.events.filter((event) => consumer.wants(event));
-      const firstLeft = wanted[progress.batchEvents];
+      const firstLeft =
+        wanted[Math.min(progress.batchEvents, consumer.batchEventsMax ?? batchEventsMax)];
       const span = firstLeft === undefined ? page : slice(page, page.after, firstLeft.seq - 1);
       if (wanted.length === 0 && !hasGap(span)) {
         progress.seq = span.last;

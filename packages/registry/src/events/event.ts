@@ -54,6 +54,33 @@ export type EventBody =
       /** The rules that applied to the repository. */
       readonly rules: readonly ApiRetentionRule[];
     }
+  /** The scan of one image has ended. The actor is who requested it. */
+  | {
+      readonly type: "scan.finished";
+      readonly repository: RepositoryName;
+      readonly digest: Digest;
+      readonly scanType: "vulnerability" | "sbom";
+      readonly status: "Success" | "Stopped" | "Error";
+      readonly reportId: string;
+      readonly startMs: number;
+      /** The result, in the fields of Harbor's `scan_overview` or `sbom_overview`. */
+      readonly report: object;
+    }
+  /** A replication task has ended. `repository` is the local one. */
+  | {
+      readonly type: "replication.finished";
+      readonly repository: RepositoryName;
+      readonly remoteRepository: string;
+      readonly direction: "push" | "pull";
+      readonly policyId: number;
+      readonly executionId: number;
+      readonly taskId: number;
+      readonly status: "Success" | "Stopped" | "Error";
+      readonly resourceType: string;
+      /** The number of tags and untagged artifacts, and the first 100 of them. */
+      readonly items: number;
+      readonly references: readonly string[];
+    }
   | { readonly type: "project.created"; readonly project: ProjectName; readonly public: boolean }
   | { readonly type: "project.updated"; readonly project: ProjectName; readonly public: boolean }
   | { readonly type: "project.deleted"; readonly project: ProjectName }
@@ -120,6 +147,10 @@ interface QuotaState {
   readonly project: ProjectName;
   readonly usedBytes: number;
   readonly hardBytes: number;
+  /** What was being written, as far as it is known. Older events lack these fields. */
+  readonly repository?: RepositoryName;
+  readonly digest?: Digest;
+  readonly tag?: Tag | undefined;
 }
 
 /** An event as it is stored in the outbox. */

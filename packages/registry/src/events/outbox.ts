@@ -13,27 +13,30 @@ export interface Outbox {
   add(event: EventBody): void;
 }
 
-/** Create at most one outbox per transaction. `occurredMs` is wall-clock time. */
+/** The number of rows that each transaction has written, so that it can use several outboxes. */
+const rowCounts = new WeakMap<Transaction, number>();
+
+/** `occurredMs` is wall-clock time. */
 export function createOutbox(
   transaction: Transaction,
   origin: { readonly actor: string; readonly occurredMs: number },
 ): Outbox {
-  let n = 0;
   return {
     add(event) {
       const { occurredMs, actor } = origin;
-      putRow(transaction, n, { ...event, occurredMs, actor });
-      n += 1;
+      putRow(transaction, { ...event, occurredMs, actor });
     },
   };
 }
 
-/** Adds events of several actors. The transaction must not also use `createOutbox`. */
+/** Adds events of several actors. */
 export function addEvents(transaction: Transaction, events: readonly OutboxEvent[]): void {
-  for (const [n, event] of events.entries()) putRow(transaction, n, event);
+  for (const event of events) putRow(transaction, event);
 }
 
-function putRow(transaction: Transaction, n: number, event: OutboxEvent): void {
+function putRow(transaction: Transaction, event: OutboxEvent): void {
+  const n = rowCounts.get(transaction) ?? 0;
+  rowCounts.set(transaction, n + 1);
   transaction.put(outboxKey(transaction.startTs, n), encodeEvent(event));
 }
 

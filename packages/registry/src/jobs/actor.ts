@@ -16,7 +16,6 @@ export interface JobEvent {
   readonly name: string;
 }
 
-/** Call it at most once per transaction, and not in one that has its own outbox. */
 export function emitJobEvent(
   transaction: Transaction,
   { actor, nowMs }: Actor,

@@ -87,6 +87,12 @@ export const settings = {
       "for login rate limits. A listed proxy must overwrite or append to the headers that its " +
       "clients send.",
   }),
+  webhookAllow: setting(networks, {
+    default: "none",
+    description:
+      "Networks that webhooks may reach besides public addresses. Every project administrator " +
+      "can then make the registry send requests there, so list only the receivers.",
+  }),
   tlsCertificate: optional(file, {
     absent: "plain HTTP",
     description:

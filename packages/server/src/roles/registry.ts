@@ -201,6 +201,7 @@ function registryOptions(
     uploadExpiryMs: config.uploadExpiry,
     graceMs: config.gcGrace,
     sparseIndexes: config.sparseIndexes,
+    webhookAllow: config.webhookAllow,
     advisoryFeed: config.advisoryFeed,
     advisoryUpdateIntervalMs: config.advisoryUpdateInterval,
     advisoryOptIn: config.advisoryOptIn,

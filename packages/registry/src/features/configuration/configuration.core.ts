@@ -50,10 +50,9 @@ export const configurationItems = {
     means: "Default storage quota of a new project, in bytes; -1 means no limit",
     refuse: limit,
   },
-  // Terraform always sends this, and Harbor enables it even if there are no webhooks.
   notification_enable: {
     default: true,
-    means: "Enable project webhooks (no effect: webhooks are not supported yet)",
+    means: "Send project webhooks; if false, new events are dropped and waiting ones are held",
   },
   banner_message: {
     default: "",

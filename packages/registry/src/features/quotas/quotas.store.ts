@@ -190,7 +190,7 @@ export async function noteRefusal(
     putQuota(transaction, project, { ...quota, refused: true });
     const { usedBytes, hardBytes } = quota;
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
-    outbox.add({ type: "quota.exceeded", project, usedBytes, hardBytes });
+    outbox.add({ type: "quota.exceeded", project, usedBytes, hardBytes, repository });
     return ok(null);
   });
 }

@@ -5,6 +5,7 @@ import type { Reader, Transaction } from "@sampan/kv/txn";
 import { isSequenceNumber, nextNumber } from "../../meta/settings.ts";
 import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
 import { countEnded, hasEnded } from "./execution.core.ts";
+import { emitTaskFinished } from "./finished-event.store.ts";
 import {
   detailsRange,
   type ExecutionIndex,
@@ -84,6 +85,7 @@ export async function saveTask(transaction: Transaction, task: ReplicationTask):
     execution = { ...execution, total: execution.total + 1, inProgress: execution.inProgress + 1 };
   }
   putExecution(transaction, hasEnded(task.status) ? countEnded(execution, task) : execution);
+  if (hasEnded(task.status)) await emitTaskFinished(transaction, execution, task);
 }
 
 export interface Ending {

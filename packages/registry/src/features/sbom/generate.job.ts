@@ -12,6 +12,7 @@ import type { JobContext, JobKind } from "../../jobs/job-kind.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/artifact-removal.store.ts";
+import { emitScanFinished } from "../scanning/finished-event.store.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import type { Scans } from "../scanning/scan-services.job.ts";
 import { type AccessoryDeps, pushSbom, sbomActor, sbomCreator } from "./accessory-push.job.ts";
@@ -97,6 +98,7 @@ export function createSbomJob(
       if (record.status === outcome.status && record.endMs === endMs) return ok(true);
       if (!isInProgress(record.status)) return ok(false);
       putSbomRecord(transaction, request, { ...record, ...outcome, endMs });
+      emitScanFinished(transaction, request, { ...record, ...outcome, endMs });
       return ok(true);
     });
     if (result.ok) return result.value;

@@ -15,6 +15,7 @@ import { readLog } from "../../jobs/runs.ts";
 import { manifestKey } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { findProject } from "../projects/projects.store.ts";
+import { emitScanFinished } from "../scanning/finished-event.store.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import type { Reports, SbomScans, ScanRefusal } from "../scanning/scan-services.job.ts";
 import { type ImageRecord, sbomJobName } from "./sbom.core.ts";
@@ -53,7 +54,7 @@ export function createSbomScans(env: Env, { store, reports }: SbomRequestDeps): 
           return err({ code: "in-progress", message });
         }
         const nowMs = env.clock.now();
-        const request = { manifest, images, previous, reportId, trigger, nowMs };
+        const request = { manifest, images, previous, reportId, trigger, nowMs, operator: actor };
         await queue(transaction, request, images);
         const event = { resource: "job", operation: "create", name: sbomJobName } as const;
         emitJobEvent(transaction, { actor, nowMs }, event);
@@ -76,6 +77,7 @@ export function createSbomScans(env: Env, { store, reports }: SbomRequestDeps): 
           tasks.push(task);
           const stopped = { ...record, status: "Stopped", endMs: nowMs } as const;
           putSbomRecord(transaction, { repository, digest: image }, stopped);
+          emitScanFinished(transaction, { repository, digest: image }, stopped);
         }
         await stopAll(transaction, { tasks, name: sbomJobName }, { actor, nowMs });
         return ok(null);
@@ -119,7 +121,7 @@ export function createSbomOnPush(env: Env, { reports }: SbomRequestDeps): EventC
         const nowMs = env.clock.now();
         await queue(
           transaction,
-          { manifest, images, previous, reportId, trigger: "EVENT", nowMs },
+          { manifest, images, previous, reportId, trigger: "EVENT", nowMs, operator: event.actor },
           missing,
         );
       }
@@ -149,13 +151,14 @@ interface SbomRequest {
   readonly previous: ReadonlyMap<Digest, ImageRecord>;
   readonly reportId: string;
   readonly trigger: Trigger;
+  readonly operator: string;
   readonly nowMs: number;
 }
 
 /** Adds a task for each image in `queued`, which is a subset of the request's images. */
 async function queue(
   transaction: Transaction,
-  { manifest, images, previous, reportId, trigger, nowMs }: SbomRequest,
+  { manifest, images, previous, reportId, trigger, nowMs, operator }: SbomRequest,
   queued: readonly Digest[],
 ): Promise<void> {
   const { repository } = manifest;
@@ -181,6 +184,7 @@ async function queue(
       type: "image",
       reportId,
       task: execution.firstTask + index,
+      operator,
       status: "Pending",
       message: "",
       startMs: nowMs,

@@ -45,6 +45,8 @@ export interface Generation {
 export interface ImageRecord extends Generation {
   readonly type: "image";
   readonly task: number;
+  /** Who requested it; absent if the registry did. */
+  readonly operator?: string | undefined;
 }
 
 /** The state of an index is derived from the records of its images. */

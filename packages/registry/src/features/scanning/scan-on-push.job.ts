@@ -27,7 +27,7 @@ export function createScanOnPush(deps: QueueDeps): EventConsumer {
         enabled.set(repository, isEnabled);
         if (!isEnabled) continue;
         // A refusal needs no report: the artifact is no image, or was deleted since.
-        const request = { repository, digest, trigger: "EVENT" } as const;
+        const request = { repository, digest, trigger: "EVENT", operator: event.actor } as const;
         await queueScan(deps, transaction, request, isScanned);
         // In a proxy cache project an index arrives before its images, and its summary must cover them.
         for (const index of (await indexesOf(transaction, request)).slice(0, indexesMax)) {

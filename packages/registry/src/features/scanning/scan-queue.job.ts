@@ -17,6 +17,7 @@ import { manifestKey } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { lineUpForNumber } from "../../meta/settings.ts";
 import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
+import { emitScanFinished } from "./finished-event.store.ts";
 import { findRunnableImages } from "./runnable-images.store.ts";
 import { findScanRecord, type ImageRecord, putScanRecord } from "./scan-records.store.ts";
 import type { ScanOutcome, ScanRefusal, ScanRequest, SelectScanner } from "./scan-services.job.ts";
@@ -95,6 +96,7 @@ export async function queueScan(
       type: "image",
       reportId,
       task: await addTask(image, reportId),
+      operator: request.operator,
       status: "Pending",
       message: "",
       startMs: nowMs,
@@ -169,7 +171,9 @@ export async function stopImages(
   for (const image of images) {
     const [record = null] = await readImageRecords(transaction, image.repository, [image.digest]);
     if (!isUnfinished(record)) continue;
-    putScanRecord(transaction, image, { ...record, status: "Stopped", endMs: by.nowMs });
+    const stopped = { ...record, status: "Stopped", endMs: by.nowMs } as const;
+    putScanRecord(transaction, image, stopped);
+    emitScanFinished(transaction, image, stopped);
     const task = await findTask(transaction, record.task);
     if (task !== null) tasks.push(task);
   }

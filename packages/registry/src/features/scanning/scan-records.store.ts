@@ -15,6 +15,8 @@ export interface ImageRecord extends Omit<Scan, "children"> {
   readonly type: "image";
   /** The job task of the latest request. */
   readonly task: number;
+  /** Who requested it; absent if the registry did. */
+  readonly operator?: string | undefined;
 }
 
 /** The status and result of an index are derived from the records of its images. */

@@ -64,6 +64,8 @@ export interface Reports {
 
 export interface ScanRequest extends ManifestOf {
   readonly trigger: Trigger;
+  /** Who requested it; absent if the registry did. */
+  readonly operator?: string | undefined;
 }
 
 export interface ScanRefusal {

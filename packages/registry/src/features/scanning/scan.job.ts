@@ -14,6 +14,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Advisories } from "../advisories/advisories.job.ts";
 import { encodeCompressed } from "./compressed.store.ts";
+import { emitScanFinished } from "./finished-event.store.ts";
 import { findAncestors, mergeIndexSummaries } from "./index-summaries.job.ts";
 import { encodeKeyHashes } from "./key-hashes.core.ts";
 import { registerSummary } from "./matched-revision.store.ts";
@@ -105,6 +106,7 @@ async function updateRecord(
     if (!isInProgress(record.status))
       return ok(attempt.mayBeDone && record.status === change.status);
     putScanRecord(transaction, manifest, { ...record, ...change });
+    emitScanFinished(transaction, manifest, { ...record, ...change });
     await write?.(transaction);
     return ok(true);
   });

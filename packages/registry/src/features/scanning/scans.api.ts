@@ -83,7 +83,8 @@ async function start(context: Context, request: ScanCall, deps: ScanApiDeps): Pr
   const { manifest, sbom } = resolved.value;
   const { actor } = requestActor(context, request.identity);
   const scan = { ...manifest, trigger: "MANUAL" } as const;
-  const outcome = await (sbom?.start({ ...scan, actor }) ?? deps.scans.start(scan));
+  const outcome = await (sbom?.start({ ...scan, actor }) ??
+    deps.scans.start({ ...scan, operator: actor }));
   context.jobs.wake();
   return replyTo(outcome);
 }

@@ -42,6 +42,7 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanPostToken: () => ({ body: { grant_type: "other" } }),
   sampanLogin: () => ({ body: { principal: "admin", password: adminPassword } }),
   sampanGetBackupBlob: () => ({ query: "location=none&bytes=0" }),
+  ListWebhookJobs: () => ({ query: "policy_id=1" }),
   headProject: () => ({ query: "project_name=none" }),
   createProject: () => ({ body: { project_name: "library" } }),
   ListRobot: ({ projectId }) => ({ query: `q=Level=project,ProjectID=${projectId}` }),

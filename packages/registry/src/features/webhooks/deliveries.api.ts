@@ -1,0 +1,256 @@
+// The routes for the deliveries of a webhook policy: Harbor's executions, tasks and jobs, and
+// Sampan's own routes that repeat or stop a delivery.
+
+import { err } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
+import type { XStatic } from "typebox/schema";
+import { failed } from "../../management/failure.ts";
+import { type PageQuery, pageQuery } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
+import { projectParams, reply } from "../../management/route.ts";
+import { requestActor } from "../../management/system-job.ts";
+import { isoTime } from "../../management/time.ts";
+import { arrayOf } from "../../schema/index.ts";
+import {
+  type ApiWebhookExecution,
+  type ApiWebhookJob,
+  type ApiWebhookTask,
+  webhookExecutionSchema,
+  webhookJobSchema,
+  webhookTaskSchema,
+} from "../../schema/webhook.ts";
+import { listQuery, listReply, replyTo } from "../preheat/replies.api.ts";
+import { scanRecords } from "../replication/records.store.ts";
+import type { Delivery } from "./delivery.core.ts";
+import { bodyOf } from "./formats.core.ts";
+import { deliveriesRange } from "./keys.store.ts";
+import { deliveryUnknown, redeliver, stopDelivery } from "./manual.store.ts";
+import {
+  locationOf,
+  type PolicyParams,
+  policyParams,
+  policyPath,
+  type WebhookDeps,
+  webhookPath,
+  withPolicy,
+} from "./policies.api.ts";
+import type { Policy } from "./policy.core.ts";
+import { findDelivery, findMessage } from "./queues.store.ts";
+
+const executionPath = `${policyPath}/executions/:execution`;
+const id = { type: "integer" } as const;
+
+const params = {
+  type: "object",
+  required: [...policyParams.required, "execution"],
+  properties: { ...policyParams.properties, execution: id },
+} as const;
+type Params = XStatic<typeof params>;
+
+const taskParams = {
+  type: "object",
+  required: [...params.required, "task"],
+  properties: { ...params.properties, task: id },
+} as const;
+
+const jobsQuery = {
+  type: "object",
+  required: ["policy_id"],
+  properties: {
+    ...pageQuery,
+    policy_id: id,
+    status: { type: "array", maxItems: 10, items: { type: "string", maxLength: 255 } },
+  },
+} as const;
+type JobsQuery = PageQuery & { readonly policy_id: number; readonly status?: readonly string[] };
+
+export const deliveryRoutes: readonly Route<WebhookDeps>[] = [
+  {
+    operation: "ListExecutionsOfWebhookPolicy",
+    method: "GET",
+    path: `${policyPath}/executions`,
+    access: { project: "notification-policy:read" },
+    schema: { params: policyParams, query: listQuery, reply: arrayOf(webhookExecutionSchema) },
+    handle: (context, request: ApiRequest<PolicyParams, PageQuery>) =>
+      list(context, request, { statuses: [], render: apiExecution }),
+  },
+  {
+    operation: "ListTasksOfWebhookExecution",
+    method: "GET",
+    path: `${executionPath}/tasks`,
+    access: { project: "notification-policy:read" },
+    schema: { params, query: listQuery, reply: arrayOf(webhookTaskSchema) },
+    handle: (context, request: ApiRequest<Params, PageQuery>) =>
+      withDelivery(context, request, (delivery) =>
+        listReply(request, [apiTask(delivery)], ["id", "status", "start_time", "end_time"]),
+      ),
+  },
+  {
+    operation: "GetLogsOfWebhookTask",
+    method: "GET",
+    path: `${executionPath}/tasks/:task/log`,
+    access: { project: "notification-policy:read" },
+    schema: { params: taskParams },
+    handle: (context, request: ApiRequest<XStatic<typeof taskParams>>) =>
+      withDelivery(context, request, ({ id, log }) => {
+        const { task } = request.params;
+        if (task !== id) return failed("not-found", `execution ${id} has no task ${task}`);
+        return reply(200, log.map((line) => `${line}\n`).join(""));
+      }),
+  },
+  {
+    operation: "ListWebhookJobs",
+    method: "GET",
+    path: `${webhookPath}/jobs`,
+    access: { project: "notification-policy:list" },
+    schema: { params: projectParams, query: jobsQuery, reply: arrayOf(webhookJobSchema) },
+    handle: (context, request: ApiRequest<unknown, JobsQuery>) => {
+      const { policy_id: policy, status = [] } = request.query;
+      const statuses = status.flatMap((each) => each.toLowerCase().split(","));
+      return list(context, { ...request, params: { policy } }, { statuses, render: apiJob });
+    },
+  },
+  {
+    operation: "sampanRedeliverWebhook",
+    method: "POST",
+    path: `${executionPath}/redeliver`,
+    access: { project: "notification-policy:update" },
+    schema: { params },
+    handle: (context, request: ApiRequest<Params>, { wake }) =>
+      withPolicy(context, request, async (_, policy) => {
+        const by = { ...requestActor(context, request.identity), uuid: context.env.random.uuid() };
+        const ref = { policy, id: request.params.execution };
+        const queued = await redeliver(context.store, ref, by).finally(wake);
+        if (!queued.ok) return replyTo(queued);
+        return replyTo(queued, `${locationOf(request, policy.id)}/executions/${queued.value}`);
+      }),
+  },
+  {
+    operation: "sampanStopWebhookDelivery",
+    method: "POST",
+    path: `${executionPath}/stop`,
+    access: { project: "notification-policy:update" },
+    schema: { params },
+    handle: (context, request: ApiRequest<Params>, { wake }) =>
+      withPolicy(context, request, async (_, policy) => {
+        const by = requestActor(context, request.identity);
+        const ref = { policy, id: request.params.execution };
+        return replyTo(await stopDelivery(context.store, ref, by).finally(wake));
+      }),
+  },
+];
+
+function withDelivery(
+  context: Context,
+  request: ApiRequest<Params>,
+  answer: (delivery: Delivery) => ApiReply,
+): Promise<ApiReply> {
+  const id = request.params.execution;
+  return withPolicy(context, request, async (reader, policy) => {
+    const delivery = await findDelivery(reader, policy, id);
+    return delivery === null ? replyTo(err(deliveryUnknown({ policy, id }))) : answer(delivery);
+  });
+}
+
+/** The fields that a list can be filtered and sorted by. */
+function summaryOf({ id, status, eventType, trigger, createdMs, updatedMs }: Delivery) {
+  return {
+    id,
+    status: status === "Pending" ? "Running" : status,
+    event_type: eventType,
+    trigger,
+    start_time: isoTime(createdMs),
+    ...(status !== "Pending" && { end_time: isoTime(updatedMs) }),
+  };
+}
+
+type Render = (delivery: Delivery, payload: string, policy: Policy) => object;
+
+/** Lists deliveries, newest first. Only those of the requested page are held whole. */
+function list(
+  context: Context,
+  request: ApiRequest<{ readonly policy: number }, PageQuery>,
+  { statuses, render }: { readonly statuses: readonly string[]; readonly render: Render },
+): Promise<ApiReply> {
+  return withPolicy(context, request, async (reader, policy) => {
+    const summaries: ReturnType<typeof summaryOf>[] = [];
+    for await (const delivery of scanRecords<Delivery>(reader, deliveriesRange(policy.id))) {
+      const summary = summaryOf(delivery);
+      const isWanted = statuses.length === 0 || statuses.includes(summary.status.toLowerCase());
+      if (isWanted) summaries.push(summary);
+    }
+    const fields = ["id", "status", "event_type", "trigger", "start_time", "end_time"] as const;
+    const page = listReply(request, summaries.reverse(), fields);
+    if (!Array.isArray(page.body)) return page;
+    const body: object[] = [];
+    let bytes = 0;
+    for (const { id } of page.body as typeof summaries) {
+      const found = await readWhole(reader, policy, id);
+      if (found === null) continue;
+      bytes += found.payload.length;
+      request.reserve(bytes);
+      body.push(render(found.delivery, found.payload, policy));
+    }
+    return { ...page, body };
+  });
+}
+
+async function readWhole(reader: Reader, policy: Policy, id: number) {
+  const delivery = await findDelivery(reader, policy, id);
+  const message = await findMessage(reader, policy, id);
+  return delivery && message && { delivery, payload: bodyOf(message, delivery.format, policy) };
+}
+
+function apiExecution(delivery: Delivery, payload: string, policy: Policy): ApiWebhookExecution {
+  const { event_type, ...summary } = summaryOf(delivery);
+  const { address, attempts } = delivery;
+  const count = (status: string): number => (taskStatusOf(delivery) === status ? 1 : 0);
+  return {
+    ...summary,
+    vendor_type: delivery.format === "Slack" ? "SLACK" : "WEBHOOK",
+    vendor_id: policy.id,
+    status_message: delivery.message,
+    metrics: {
+      task_count: 1,
+      success_task_count: count("Success"),
+      error_task_count: count("Error"),
+      pending_task_count: count("Pending"),
+      running_task_count: count("Running"),
+      stopped_task_count: count("Stopped"),
+    },
+    extra_attrs: { event_type, payload, address, attempts },
+  };
+}
+
+function taskStatusOf({ status, attempts }: Delivery): string {
+  return status === "Pending" && attempts > 0 ? "Running" : status;
+}
+
+function apiTask(delivery: Delivery): ApiWebhookTask {
+  const { id, start_time, end_time } = summaryOf(delivery);
+  return {
+    id,
+    execution_id: id,
+    status: taskStatusOf(delivery),
+    status_message: delivery.message,
+    run_count: delivery.attempts,
+    creation_time: start_time,
+    update_time: isoTime(delivery.updatedMs),
+    start_time,
+    ...(end_time !== undefined && { end_time }),
+  };
+}
+
+function apiJob(delivery: Delivery, payload: string, policy: Policy): ApiWebhookJob {
+  const { id, status, event_type, start_time } = summaryOf(delivery);
+  return {
+    id,
+    policy_id: policy.id,
+    event_type,
+    notify_type: delivery.format === "Slack" ? "slack" : "http",
+    status,
+    job_detail: payload,
+    creation_time: start_time,
+    update_time: isoTime(delivery.updatedMs),
+  };
+}

@@ -1,0 +1,33 @@
+// Webhooks, which send a project's events to HTTP endpoints and to Slack.
+
+import type { Env } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import type { Network } from "../../http/networks.ts";
+import type { Feature } from "../../management/feature.ts";
+import { withDeps } from "../../management/route.ts";
+import { createAddressGuard } from "./address-guard.job.ts";
+import { createWebhookConsumer } from "./consumer.job.ts";
+import { deliveryRoutes } from "./deliveries.api.ts";
+import { policyRoutes } from "./policies.api.ts";
+import { Sender } from "./sender.job.ts";
+
+export interface WebhookOptions {
+  /** The networks that webhooks may reach in addition to public addresses. */
+  readonly webhookAllow?: readonly Network[];
+}
+
+export function createWebhooksFeature(
+  env: Env,
+  { store }: { readonly store: Store },
+  options: WebhookOptions & { readonly externalUrl?: string | null; readonly instance?: string },
+): Feature {
+  const { webhookAllow = [], externalUrl = null, instance = "" } = options;
+  const mayReach = createAddressGuard(webhookAllow);
+  const sender = new Sender(env, { store, mayReach }, instance);
+  const { wake, dropped } = sender;
+  return {
+    routes: withDeps({ mayReach, wake }, [...policyRoutes, ...deliveryRoutes]),
+    consumers: [createWebhookConsumer(env, { externalUrl, dropped, wake })],
+    loops: [sender],
+  };
+}

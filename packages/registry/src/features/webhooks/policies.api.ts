@@ -1,0 +1,244 @@
+// Harbor's routes for the webhook policies of a project.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Reader, Snapshot } from "@sampan/kv/txn";
+import type { XStatic } from "typebox/schema";
+import type { IsWithin } from "../../http/networks.ts";
+import { commitFailed, failed } from "../../management/failure.ts";
+import type { PageQuery } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import { requestActor } from "../../management/system-job.ts";
+import { isoTime } from "../../management/time.ts";
+import { arrayOf } from "../../schema/index.ts";
+import {
+  type ApiWebhookLastTrigger,
+  type ApiWebhookPolicy,
+  type ApiWebhookPolicyRequest,
+  type ApiWebhookTarget,
+  webhookEventsSchema,
+  webhookEventTypes,
+  webhookLastTriggerSchema,
+  webhookNotifyTypes,
+  webhookPayloadFormats,
+  webhookPolicyRequestSchema,
+  webhookPolicySchema,
+} from "../../schema/webhook.ts";
+import { listQuery, listReply, replyTo } from "../preheat/replies.api.ts";
+import { sealSecret } from "../registries/sealed-secrets.job.ts";
+import { allowHint, mayBeReachable } from "./address-guard.job.ts";
+import { deletePolicy, findPolicy, listPolicies, savePolicy } from "./policies.store.ts";
+import {
+  type Policy,
+  parsePolicy,
+  sealedFor,
+  type Target,
+  type TargetFields,
+} from "./policy.core.ts";
+import { readQueue } from "./queues.store.ts";
+
+export interface WebhookDeps {
+  readonly mayReach: IsWithin;
+  /** Wakes the sender. */
+  readonly wake: () => void;
+}
+
+export const webhookPath = "/api/v2.0/projects/:project/webhook";
+export const policyPath = `${webhookPath}/policies/:policy`;
+
+export const policyParams = {
+  type: "object",
+  required: ["project", "policy"],
+  properties: { ...projectParams.properties, policy: { type: "integer" } },
+} as const;
+export type PolicyParams = XStatic<typeof policyParams>;
+
+export const policyRoutes: readonly Route<WebhookDeps>[] = [
+  {
+    operation: "ListWebhookPoliciesOfProject",
+    method: "GET",
+    path: `${webhookPath}/policies`,
+    access: { project: "notification-policy:list" },
+    schema: { params: projectParams, query: listQuery, reply: arrayOf(webhookPolicySchema) },
+    handle: list,
+  },
+  {
+    operation: "CreateWebhookPolicyOfProject",
+    method: "POST",
+    path: `${webhookPath}/policies`,
+    access: { project: "notification-policy:create" },
+    schema: { params: projectParams, body: webhookPolicyRequestSchema },
+    handle: save,
+  },
+  {
+    operation: "GetWebhookPolicyOfProject",
+    method: "GET",
+    path: policyPath,
+    access: { project: "notification-policy:read" },
+    schema: { params: policyParams, reply: webhookPolicySchema },
+    handle: (context, request: ApiRequest<PolicyParams>) =>
+      withPolicy(context, request, async (reader, policy) =>
+        reply(200, await apiPolicy(reader, policy)),
+      ),
+  },
+  {
+    operation: "UpdateWebhookPolicyOfProject",
+    method: "PUT",
+    path: policyPath,
+    access: { project: "notification-policy:update" },
+    schema: { params: policyParams, body: webhookPolicyRequestSchema },
+    handle: save,
+  },
+  {
+    operation: "DeleteWebhookPolicyOfProject",
+    method: "DELETE",
+    path: policyPath,
+    access: { project: "notification-policy:delete" },
+    schema: { params: policyParams },
+    handle: (context, request: ApiRequest<PolicyParams>, { wake }) =>
+      withPolicy(context, request, async (_, policy) => {
+        const by = requestActor(context, request.identity);
+        return replyTo(await deletePolicy(context.store, policy, by).finally(wake));
+      }),
+  },
+  {
+    operation: "LastTrigger",
+    method: "GET",
+    path: `${webhookPath}/lasttrigger`,
+    access: { project: "notification-policy:read" },
+    schema: { params: projectParams, reply: arrayOf(webhookLastTriggerSchema) },
+    handle: async (context, request) =>
+      reply(200, await read(context, (reader) => lastTriggers(reader, projectIn(request).id))),
+  },
+  {
+    operation: "GetSupportedEventTypes",
+    method: "GET",
+    path: `${webhookPath}/events`,
+    access: { project: "notification-policy:read" },
+    schema: { params: projectParams, reply: webhookEventsSchema },
+    handle: async () =>
+      reply(200, {
+        event_type: webhookEventTypes,
+        notify_type: webhookNotifyTypes,
+        payload_formats: [{ notify_type: "http", formats: webhookPayloadFormats }],
+      }),
+  },
+];
+
+/** Answers 404 unless the policy belongs to the request's project. */
+export function withPolicy(
+  context: Context,
+  request: Pick<ApiRequest<{ readonly policy: number }>, "project" | "params">,
+  answer: (reader: Snapshot, policy: Policy) => Promise<ApiReply>,
+): Promise<ApiReply> {
+  const id = request.params.policy;
+  return read(context, async (reader) => {
+    const policy = await findPolicy(reader, { id, projectId: projectIn(request).id });
+    if (policy === null) return failed("not-found", `webhook policy ${id} not found`);
+    return await answer(reader, policy);
+  });
+}
+
+async function apiTarget(reader: Reader, target: Target): Promise<ApiWebhookTarget> {
+  const { tail, progress, backlog } = await readQueue(reader, target.id);
+  const { address, format } = target;
+  return {
+    ...(format === "Slack" ? { type: "slack" } : { type: "http", payload_format: format }),
+    address,
+    skip_cert_verify: target.skipCertVerify,
+    has_auth_header: target.authHeader !== "",
+    has_secret: target.secret !== "",
+    backlog,
+    dropped: tail.dropped,
+    ...(progress.error !== "" && { last_error: progress.error }),
+  };
+}
+
+async function apiPolicy(reader: Reader, policy: Policy): Promise<ApiWebhookPolicy> {
+  const { id, name, description, creator, enabled } = policy;
+  return {
+    id,
+    name,
+    description,
+    project_id: policy.projectId,
+    targets: await Promise.all(policy.targets.map((target) => apiTarget(reader, target))),
+    event_types: [...policy.eventTypes],
+    creator,
+    creation_time: isoTime(policy.createdMs),
+    update_time: isoTime(policy.updatedMs),
+    enabled,
+  };
+}
+
+async function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
+  const items = await read(context, async (reader) => {
+    const policies = await listPolicies(reader, projectIn(request).id);
+    return await Promise.all(policies.reverse().map((policy) => apiPolicy(reader, policy)));
+  });
+  const times = ["creation_time", "update_time"] as const;
+  return listReply(request, items, ["id", "name", "description", "creator", "enabled", ...times]);
+}
+
+async function lastTriggers(reader: Reader, projectId: number): Promise<ApiWebhookLastTrigger[]> {
+  const triggers: ApiWebhookLastTrigger[] = [];
+  for (const policy of await listPolicies(reader, projectId)) {
+    const queues = await Promise.all(policy.targets.map(({ id }) => readQueue(reader, id)));
+    for (const type of policy.eventTypes) {
+      const lastMs = Math.max(...queues.map(({ tail }) => tail.triggeredMs[type] ?? 0));
+      triggers.push({
+        policy_name: policy.name,
+        event_type: type,
+        enabled: policy.enabled,
+        creation_time: isoTime(policy.createdMs),
+        ...(lastMs > 0 && { last_trigger_time: isoTime(lastMs) }),
+      });
+    }
+  }
+  return triggers;
+}
+
+async function save(
+  context: Context,
+  request: ApiRequest<{ readonly policy?: number }, unknown, ApiWebhookPolicyRequest>,
+  { mayReach, wake }: WebhookDeps,
+): Promise<ApiReply> {
+  const parsed = parsePolicy(request.body);
+  if (!parsed.ok) return failed("bad-request", parsed.error);
+  const targets: TargetFields[] = [];
+  for (const target of parsed.value.targets) {
+    // A policy can still be disabled after the operator has withdrawn its network.
+    if (parsed.value.enabled && !mayBeReachable(target.address, mayReach)) {
+      const { host } = new URL(target.address);
+      return failed("bad-request", `${host} is not a public address; ${allowHint}`);
+    }
+    const sealed = await sealTarget(context, target);
+    if (!sealed.ok) return sealed.error;
+    targets.push(sealed.value);
+  }
+  const { id: projectId, name: project } = projectIn(request);
+  const id = request.params.policy ?? null;
+  const origin = context.originOf(request.headers);
+  const change = { id, project, projectId, origin, fields: { ...parsed.value, targets } };
+  const saved = await savePolicy(context.store, change, requestActor(context, request.identity));
+  wake();
+  return replyTo(saved, saved.ok && id === null ? locationOf(request, saved.value) : undefined);
+}
+
+export function locationOf(request: ApiRequest, policyId: number): string {
+  return `${webhookPath.replace(":project", projectIn(request).name)}/policies/${policyId}`;
+}
+
+async function sealTarget(
+  { env, store }: Context,
+  target: TargetFields,
+): Promise<Result<TargetFields, ApiReply>> {
+  const sealed = { ...target };
+  for (const field of ["authHeader", "secret"] as const) {
+    const secret = target[field];
+    if (secret === null || secret === "") continue;
+    const result = await sealSecret(env, store, { secret, address: sealedFor(target.address) });
+    if (!result.ok) return err(commitFailed(result.error));
+    sealed[field] = result.value;
+  }
+  return ok(sealed);
+}

@@ -1,0 +1,155 @@
+// Creates, changes and deletes webhook policies. The queue of a removed target may be too large for
+// one transaction, so the sender deletes it.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { createCursor } from "../../events/cursors.ts";
+import { readHead } from "../../events/log.ts";
+import { createOutbox } from "../../events/outbox.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { isSequenceNumber, nextNumber } from "../../meta/settings.ts";
+import { projectIdKey } from "../projects/project-keys.store.ts";
+import { findRecord, listRecords, putRecord } from "../replication/records.store.ts";
+import { policiesRange, policyKey } from "./keys.store.ts";
+import {
+  matchTargets,
+  type Policy,
+  type PolicyFields,
+  type PolicyRef,
+  projectTargetsMax,
+  type Target,
+} from "./policy.core.ts";
+import { retryNow } from "./queues.store.ts";
+
+/** All policies share one cursor in the event log. The first policy creates it. */
+export const cursorName = "webhooks";
+
+export interface WebhookFailure {
+  readonly code: "not-found" | "conflict" | "bad-request" | "precondition";
+  readonly message: string;
+}
+
+export type Outcome<Value> = Result<Value, WebhookFailure | CommitFailure>;
+
+export interface By {
+  readonly actor: string;
+  readonly nowMs: number;
+}
+
+export async function findPolicy(reader: Reader, policy: PolicyRef): Promise<Policy | null> {
+  return isSequenceNumber(policy.id) ? await findRecord<Policy>(reader, policyKey(policy)) : null;
+}
+
+/** Lists the policies of one project, or of all if `projectId` is null. */
+export function listPolicies(reader: Reader, projectId: number | null): Promise<Policy[]> {
+  return listRecords<Policy>(reader, policiesRange(projectId));
+}
+
+export interface PolicyChange extends Pick<Policy, "project" | "projectId" | "origin"> {
+  /** Null creates a policy. */
+  readonly id: number | null;
+  /** The secrets must be sealed. */
+  readonly fields: PolicyFields;
+}
+
+/** Returns the policy's id. */
+export function savePolicy(store: Store, change: PolicyChange, by: By): Promise<Outcome<number>> {
+  const { id, project, projectId, origin, fields } = change;
+  const { name } = fields;
+  return runTransaction<number, WebhookFailure>(store, async (transaction, attempt) => {
+    // The lock orders this with the project's deletion and with changes to its other policies.
+    await transaction.lock([projectIdKey(projectId)], { hot: attempt.isRetry });
+    const all = await listPolicies(transaction, projectId);
+    const namesake = all.find((each) => each.name === name);
+    if (namesake && attempt.isOurs(BigInt(namesake.changeTs))) return ok(namesake.id);
+    const before = all.find((each) => each.id === id);
+    if ((await transaction.get(projectIdKey(projectId))) === null || (id !== null && !before)) {
+      return err({ code: "not-found", message: `webhook policy ${id ?? name} not found` });
+    }
+    if (namesake !== undefined && namesake !== before) {
+      return err({ code: "conflict", message: `webhook policy ${name} already exists` });
+    }
+    const others = all.flatMap((each) => (each === before ? [] : each.targets));
+    if (others.length + fields.targets.length > projectTargetsMax) {
+      const message = `a project can have at most ${projectTargetsMax} webhook targets`;
+      return err({ code: "bad-request", message });
+    }
+    const policy: Policy = {
+      name,
+      description: fields.description,
+      eventTypes: fields.eventTypes,
+      enabled: fields.enabled,
+      targets: await storedTargets(transaction, before?.targets ?? [], fields),
+      id: id ?? (await nextNumber(transaction, "webhook-policy-id")),
+      project,
+      projectId,
+      origin,
+      creator: before?.creator ?? by.actor,
+      afterSeq: before?.enabled ? before.afterSeq : (await readHead(transaction)).seq,
+      createdMs: before?.createdMs ?? by.nowMs,
+      updatedMs: by.nowMs,
+      changeTs: String(transaction.startTs),
+    };
+    putRecord(transaction, policyKey(policy), policy);
+    await createCursor(transaction, cursorName);
+    for (const target of before?.targets ?? []) {
+      await retryNow(transaction, { policy, targetId: target.id });
+    }
+    audit(transaction, policy, before ? "update" : "create", by);
+    return ok(policy.id);
+  });
+}
+
+async function storedTargets(
+  transaction: Transaction,
+  stored: readonly Target[],
+  { targets }: PolicyFields,
+): Promise<Target[]> {
+  const matches = matchTargets(stored, targets);
+  const result: Target[] = [];
+  for (const [index, target] of targets.entries()) {
+    const match = matches[index];
+    // Secrets never follow a target to another address.
+    const same = match?.address === target.address ? match : undefined;
+    result.push({
+      ...target,
+      id: match?.id ?? (await nextNumber(transaction, "webhook-target-id")),
+      authHeader: target.authHeader ?? same?.authHeader ?? "",
+      secret: target.secret ?? same?.secret ?? "",
+    });
+  }
+  return result;
+}
+
+export function deletePolicy(store: Store, ref: PolicyRef, by: By): Promise<Outcome<null>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    const policy = await findPolicy(transaction, ref);
+    if (policy === null) return ok(null);
+    await remove(transaction, policy);
+    audit(transaction, policy, "delete", by);
+    return ok(null);
+  });
+}
+
+export async function removeProjectWebhooks(
+  transaction: Transaction,
+  project: { readonly id: number },
+): Promise<void> {
+  for (const policy of await listPolicies(transaction, project.id))
+    await remove(transaction, policy);
+}
+
+async function remove(transaction: Transaction, policy: Policy): Promise<void> {
+  transaction.delete(policyKey(policy));
+  for (const { id } of policy.targets) await retryNow(transaction, { policy, targetId: id });
+}
+
+export function audit(
+  transaction: Transaction,
+  { name, project }: Policy,
+  operation: "create" | "update" | "delete",
+  { actor, nowMs }: By,
+): void {
+  const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
+  outbox.add({ type: "managed", resource: "webhook-policy", operation, name, project });
+}

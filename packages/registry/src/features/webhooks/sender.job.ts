@@ -1,0 +1,195 @@
+// Sends the deliveries of each target, one at a time and independently of all other targets. Every
+// process runs this loop. While no queue is active, it reads one empty range per poll.
+//
+// A process claims a queue for one attempt. An attempt ends long before the takeover time of a
+// lease (jobs/jobs.core.ts), so a claim is never renewed.
+
+import { AssertionError, type Counter, type Env, errorMessage, type Gauge } from "@sampan/env";
+import type { Reader, Store } from "@sampan/kv/txn";
+import type { IsWithin } from "../../http/networks.ts";
+import { judgeLease, type LeaseWatch } from "../../jobs/jobs.core.ts";
+import { isStoreFailure } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { readConfiguration } from "../configuration/configuration.store.ts";
+import { openSecret } from "../registries/sealed-secrets.job.ts";
+import { Alarm } from "../replication/concurrency.job.ts";
+import { listRecords } from "../replication/records.store.ts";
+import type { Attempt } from "./delivery.core.ts";
+import { bodyOf, contentTypeOf } from "./formats.core.ts";
+import { activeRange } from "./keys.store.ts";
+import { findPolicy } from "./policies.store.ts";
+import { sealedFor } from "./policy.core.ts";
+import { type QueueRef, readQueue } from "./queues.store.ts";
+import type { Turn, TurnRequest } from "./turns.store.ts";
+
+/** The process that queues a delivery is woken at once, so this poll is for takeovers. */
+const pollMs = 2_000;
+
+export interface SenderDeps {
+  readonly store: Store;
+  readonly mayReach: IsWithin;
+}
+
+export class Sender {
+  readonly #env: Env;
+  readonly #deps: SenderDeps;
+  readonly #owner: string;
+  readonly #alarm: Alarm;
+  readonly #attempts: Counter;
+  readonly #backlog: Gauge;
+  /** Counts events that were never delivered, by reason. */
+  readonly dropped: Counter;
+  readonly #workers = new Map<number, Promise<void>>();
+  /** The claims of other processes, by target. */
+  #watches = new Map<number, LeaseWatch>();
+  #failure: AssertionError | null = null;
+
+  /** `owner` must be stable across restarts and unique among running processes. */
+  constructor(env: Env, deps: SenderDeps, owner: string) {
+    this.#env = env;
+    this.#deps = deps;
+    this.#owner = owner;
+    this.#alarm = new Alarm(env.clock);
+    this.#attempts = env.metrics.counter("sampan_webhook_attempts_total", {
+      help: "Webhook requests of this process, by outcome: success, rejected or unavailable.",
+      labels: ["outcome"],
+    });
+    this.#backlog = env.metrics.gauge("sampan_webhook_backlog", {
+      help: "Deliveries that wait for the targets of enabled webhook policies, in all processes.",
+    });
+    this.dropped = env.metrics.counter("sampan_webhook_dropped_total", {
+      help: "Webhook events that this process gave up, by reason: backlog-full or expired.",
+      labels: ["reason"],
+    });
+  }
+
+  /** Call it after a queue has been activated. */
+  readonly wake = (): void => this.#alarm.ring();
+
+  async run(signal: AbortSignal): Promise<void> {
+    signal.addEventListener("abort", this.wake, { once: true });
+    while (!signal.aborted) {
+      const waitMs = await this.#poll(signal).catch((error: unknown) => {
+        if (!isStoreFailure(error)) throw error;
+        this.#env.log.warn("cannot read the webhook queues", { error: errorMessage(error) });
+        return pollMs;
+      });
+      await this.#alarm.sleep(waitMs);
+      if (this.#failure !== null) throw this.#failure;
+    }
+    await Promise.all(this.#workers.values());
+  }
+
+  /** Starts a worker for each queue that is due. Returns the time until the next poll. */
+  async #poll(signal: AbortSignal): Promise<number> {
+    const { clock } = this.#env;
+    const queues = await withSnapshot(this.#deps.store, readActiveQueues);
+    this.#backlog.set(queues.reduce((sum, { backlog }) => sum + backlog, 0));
+    const watches = new Map<number, LeaseWatch>();
+    let waitMs = pollMs;
+    for (const { queue, progress, isPaused } of queues) {
+      const { targetId } = queue;
+      const { claim, dueMs } = progress;
+      if (isPaused || this.#workers.has(targetId) || signal.aborted) continue;
+      const leftMs = dueMs - clock.now();
+      if (leftMs > 0) {
+        waitMs = Math.min(waitMs, leftMs);
+        continue;
+      }
+      if (claim !== null) {
+        const seen = { lease: { ...claim, beat: 0 }, nowMs: clock.monotonic() };
+        const verdict = judgeLease(this.#owner, seen, this.#watches.get(targetId) ?? null);
+        if (verdict.type === "alive") {
+          watches.set(targetId, verdict.watch);
+          continue;
+        }
+      }
+      this.#workers.set(targetId, this.#work(queue, claim?.run ?? null, signal));
+    }
+    this.#watches = watches;
+    return waitMs;
+  }
+
+  async #work(queue: QueueRef, deadRun: number | null, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#drain(queue, deadRun, signal);
+      this.wake();
+    } catch (error) {
+      if (error instanceof AssertionError) this.#failure = error;
+      const fields = { policy: queue.policy.id, error: errorMessage(error) };
+      this.#env.log.warn("a webhook delivery was interrupted and will be repeated", fields);
+    } finally {
+      this.#workers.delete(queue.targetId);
+    }
+  }
+
+  /** Sends until the queue is empty, has to back off or belongs to another process. */
+  async #drain(queue: QueueRef, deadRun: number | null, signal: AbortSignal): Promise<void> {
+    const { clock, random } = this.#env;
+    const { takeTurn } = await import("./turns.store.ts");
+    let expectedRun = deadRun;
+    let made: TurnRequest["made"] = null;
+    for (;;) {
+      const run = Math.floor(random.fraction() * 2 ** 48);
+      // A process that is shutting down gives up its claim, so that another need not wait.
+      const claim = signal.aborted ? null : { owner: this.#owner, run };
+      const now = { nowMs: clock.now(), jitter: random.fraction() };
+      const request: TurnRequest = { ...queue, ...now, expectedRun, made, claim };
+      const outcome = await this.#deps.store.transact((each) => takeTurn(each, request));
+      // If this commit took effect after all, the next turn finds another claim and does nothing.
+      if (outcome.type !== "committed" && claim !== null) continue;
+      if (outcome.type !== "committed" || outcome.value.type === "done" || claim === null) return;
+      const turn = outcome.value;
+      if (turn.type === "expired") this.dropped.add(1, { reason: "expired" });
+      expectedRun = turn.type === "send" ? run : null;
+      made = turn.type === "send" ? await this.#send(queue, turn, signal) : null;
+    }
+  }
+
+  /** Returns null if a shutdown interrupted the attempt. */
+  async #send(
+    { policy }: QueueRef,
+    { target, message }: Turn & { readonly type: "send" },
+    signal: AbortSignal,
+  ): Promise<TurnRequest["made"]> {
+    const { store, mayReach } = this.#deps;
+    const { post } = await import("./request.job.ts");
+    const open = async (sealed: string) => {
+      const address = sealedFor(target.address);
+      return sealed && (await withSnapshot(store, (at) => openSecret(at, { sealed, address })));
+    };
+    const authHeader = await open(target.authHeader);
+    const secret = await open(target.secret);
+    let attempt: Attempt = {
+      outcome: "unavailable",
+      message: "cannot decrypt the target's secrets; enter them again",
+    };
+    if (authHeader !== null && secret !== null) {
+      const contentType = contentTypeOf(target.format);
+      const body = bodyOf(message, target.format, policy);
+      const request = { ...target, uuid: message.uuid, contentType, body, authHeader, secret };
+      try {
+        attempt = await post(this.#env, request, { mayReach, signal });
+      } catch (error) {
+        if (signal.aborted) return null;
+        throw error;
+      }
+    }
+    this.#attempts.add(1, { outcome: attempt.outcome });
+    if (attempt.outcome !== "success") {
+      this.#env.log.info("a webhook request failed", { policy: policy.id, error: attempt.message });
+    }
+    return { attempt, target };
+  }
+}
+
+async function readActiveQueues(reader: Reader) {
+  const active = await listRecords<QueueRef>(reader, activeRange());
+  const isOn = active.length === 0 || (await readConfiguration(reader)).notification_enable;
+  const read = async (queue: QueueRef) => {
+    // The records of a deleted policy are removed even while webhooks are turned off.
+    const isPaused = !isOn && (await findPolicy(reader, queue.policy)) !== null;
+    return { queue, isPaused, ...(await readQueue(reader, queue.targetId)) };
+  };
+  return await Promise.all(active.map(read));
+}

@@ -1,0 +1,132 @@
+// The sender's transaction. One turn records the last attempt and claims the next, so a delivery
+// costs one commit, and a crash repeats at most the attempt that was in flight.
+
+import { assert } from "@sampan/env";
+import type { Transaction } from "@sampan/kv/txn";
+import { decodeJson } from "../../meta/record-bytes.ts";
+import { readConfiguration } from "../configuration/configuration.store.ts";
+import { findRecord, putRecord } from "../replication/records.store.ts";
+import {
+  type Attempt,
+  afterAttempt,
+  type Delivery,
+  historyMax,
+  type Progress,
+  unlessExpired,
+} from "./delivery.core.ts";
+import type { Message } from "./formats.core.ts";
+import {
+  activeKey,
+  deliveryKey,
+  messageKey,
+  positionKey,
+  positionsRange,
+  progressKey,
+  tailKey,
+} from "./keys.store.ts";
+import { findPolicy } from "./policies.store.ts";
+import type { Target } from "./policy.core.ts";
+import {
+  findDelivery,
+  findMessage,
+  putDelivery,
+  type QueueRef,
+  readProgress,
+} from "./queues.store.ts";
+
+/** Deliveries that one transaction deletes, with three keys each. */
+const purgedTogether = 500;
+
+export interface TurnRequest extends QueueRef {
+  /** The turn does nothing unless the stored claim has this `run`: the caller's, or a dead one. */
+  readonly expectedRun: number | null;
+  /** The attempt that the caller made under that claim. */
+  readonly made: { readonly attempt: Attempt; readonly target: Target } | null;
+  /** The claim for the next attempt, or null to make none. */
+  readonly claim: Progress["claim"];
+  readonly nowMs: number;
+  readonly jitter: number;
+}
+
+export type Turn =
+  | { readonly type: "send"; readonly target: Target; readonly message: Message }
+  /** Nothing is claimed, but there is more to do at once. */
+  | { readonly type: "again" | "expired" }
+  | { readonly type: "done" };
+
+export async function takeTurn(transaction: Transaction, request: TurnRequest): Promise<Turn> {
+  const { policy: ref, targetId, made, claim, nowMs } = request;
+  const policy = await findPolicy(transaction, ref);
+  const target = policy?.targets.find(({ id }) => id === targetId);
+  if (policy === null || target === undefined) return await purgePage(transaction, request);
+
+  let progress = await readProgress(transaction, targetId);
+  if ((progress.claim?.run ?? null) !== request.expectedRun) return { type: "done" };
+  const end = (turn: Turn): Turn => {
+    const next = { ...progress, claim: turn.type === "send" ? claim : null };
+    putRecord(transaction, progressKey(targetId), next);
+    return turn;
+  };
+
+  let first = await findAt(transaction, request, progress.done + 1);
+  if (made !== null && first !== null) {
+    const { address, format } = made.target;
+    const before = { delivery: { ...first, address, format }, progress };
+    const after = afterAttempt(before, made.attempt, request);
+    await save(transaction, request, after.delivery);
+    progress = after.progress;
+    first = await findAt(transaction, request, progress.done + 1);
+  }
+  // An update of the policy activates the queue again.
+  if (first === null || !policy.enabled) {
+    transaction.delete(activeKey(targetId));
+    return end({ type: "done" });
+  }
+  const delivery = unlessExpired(first, nowMs);
+  if (delivery.status !== "Pending") {
+    await save(transaction, request, delivery);
+    progress = { ...progress, done: delivery.position };
+    return end({ type: delivery === first ? "again" : "expired" });
+  }
+  const isOn = (await readConfiguration(transaction)).notification_enable;
+  if (claim === null || !isOn || progress.dueMs > nowMs) return end({ type: "done" });
+  const message = await findMessage(transaction, ref, delivery.id);
+  assert(message !== null, "a webhook delivery has no message");
+  return end({ type: "send", target, message });
+}
+
+async function findAt(transaction: Transaction, queue: QueueRef, position: number) {
+  const key = positionKey(queue.targetId, position);
+  const entry = await findRecord<{ readonly id: number }>(transaction, key);
+  return entry === null ? null : await findDelivery(transaction, queue.policy, entry.id);
+}
+
+/** A finished delivery displaces the oldest one of the history. */
+async function save(transaction: Transaction, queue: QueueRef, delivery: Delivery): Promise<void> {
+  putDelivery(transaction, queue.policy, delivery);
+  const position = delivery.position - historyMax;
+  if (delivery.status === "Pending" || position < 1) return;
+  const oldest = await findAt(transaction, queue, position);
+  if (oldest !== null) deleteDelivery(transaction, queue, oldest.id);
+  transaction.delete(positionKey(queue.targetId, position));
+}
+
+function deleteDelivery(transaction: Transaction, { policy }: QueueRef, id: number): void {
+  transaction.delete(deliveryKey(policy.id, id));
+  transaction.delete(messageKey(policy.id, id));
+}
+
+/** Deletes a part of a removed target's records, and last the key that asks for a sender. */
+async function purgePage(transaction: Transaction, queue: QueueRef): Promise<Turn> {
+  const { targetId } = queue;
+  const entries = await transaction.scan(positionsRange(targetId), { limit: purgedTogether });
+  for (const { key, value } of entries) {
+    deleteDelivery(transaction, queue, decodeJson<{ readonly id: number }>(value, 1).id);
+    transaction.delete(key);
+  }
+  transaction.delete(progressKey(targetId));
+  if (entries.length === purgedTogether) return { type: "again" };
+  transaction.delete(tailKey(targetId));
+  transaction.delete(activeKey(targetId));
+  return { type: "done" };
+}
