@@ -111,6 +111,8 @@ export interface RegistryOptions extends AdvisoryOptions, ProxyCacheOptions, Web
   readonly externalUrl: string | null;
   /** `none` disables authentication and authorization. Use it only on a loopback address. */
   readonly auth: "password" | "none";
+  /** How often the login provider must confirm an active user. Default: 5 minutes. */
+  readonly loginRecheckMs?: number;
   /** An upload that receives no data for this long is discarded. */
   readonly uploadExpiryMs: number;
   /** The grace period before unreferenced content is deleted (features/gc/collect.job.ts). */
@@ -212,7 +214,11 @@ export function createApiFeatures(
 export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
   const { store } = deps;
   const { version, externalUrl, uploadExpiryMs } = options;
-  const auth = createAuth(env, { store }, { mode: options.auth === "none" ? "none" : "token" });
+  const auth = createAuth(
+    env,
+    { store },
+    { mode: options.auth === "none" ? "none" : "token", recheckMs: options.loginRecheckMs },
+  );
   const pulls = createPullsFeature(env, { store });
   const backup = createBackupFeature(env, {
     store,

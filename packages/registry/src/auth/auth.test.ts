@@ -12,6 +12,7 @@ import { findSetting } from "../meta/settings.ts";
 import type { Auth, Identity, Need } from "./auth.ts";
 import { actorOf, createAuth } from "./auth.ts";
 import { passwordChecksOfClientMax } from "./check-queue.ts";
+import { createRechecks, recheckMsDefault } from "./external-rechecks.ts";
 import { accountGuessesFree, clientGuessesMax, guessRefillMs } from "./login-throttle.ts";
 import { createPasswordLogin } from "./password-login.ts";
 import { createPasswords } from "./passwords.ts";
@@ -417,7 +418,8 @@ test("many anonymous tokens do not evict cached passwords", () =>
     let nowMs = 0;
     // Freezes the clock, because these signatures take longer than the revalidation interval.
     const env = { ...world.env, clock: { ...world.env.clock, monotonic: () => nowMs } };
-    const passwords = createPasswordLogin(env, { store, passwords: createPasswords(env, scrypt) });
+    const deps = { store, passwords: createPasswords(env, scrypt), external: world.auth.external };
+    const passwords = createPasswordLogin(env, deps);
     const anonymous = {
       user: null,
       credentialRef: null,
@@ -430,6 +432,8 @@ test("many anonymous tokens do not evict cached passwords", () =>
       store,
       tokens,
       secrets: [],
+      idTokens: async () => null,
+      rechecks: createRechecks(env, deps, recheckMsDefault),
       failedLogins: { record: () => undefined },
       passwords,
     });

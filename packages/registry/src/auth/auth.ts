@@ -15,11 +15,14 @@ import type { Lane } from "./check-queue.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
 import { createCurrentConfiguration } from "./current-configuration.ts";
 import { createExternalLogins, type ExternalLogins } from "./external-logins.ts";
+import { createRechecks, recheckMsDefault } from "./external-rechecks.ts";
 import { createFailedLogins, type FailedLogins } from "./failed-logins.ts";
 import type { AuthFailure } from "./failure.ts";
 import {
+  accountRefused,
   challengeFor,
   denied,
+  providerUnavailable,
   readOnly,
   robotEnded,
   tooMany,
@@ -28,6 +31,7 @@ import {
   verifyFailure,
   wrongPassword,
 } from "./failure.ts";
+import { createIdTokenLogin } from "./id-token-login.ts";
 import type { Identity } from "./identity.ts";
 import { actorOf, anonymous, scannedRepositoryOf } from "./identity.ts";
 import type { Need } from "./need.ts";
@@ -162,6 +166,8 @@ export interface AuthOptions {
   readonly mode: "token" | "none";
   /** The cost of a password hash, for tests. The default is `scryptCosts`. */
   readonly scrypt?: ScryptCosts;
+  /** How long a confirmation by the login provider lasts. The default is `recheckMsDefault`. */
+  readonly recheckMs?: number | undefined;
 }
 
 export function createAuth(env: Env, deps: { readonly store: Store }, options: AuthOptions): Auth {
@@ -170,7 +176,12 @@ export function createAuth(env: Env, deps: { readonly store: Store }, options: A
   const passwords = createPasswords(env, options.scrypt ?? scryptCosts);
   const configuration = createCurrentConfiguration(env, deps);
   const external = createExternalLogins(env, { store, configuration, passwords });
-  const login = createPasswordLogin(env, { store, passwords });
+  const rechecks = createRechecks(
+    env,
+    { store, external, passwords },
+    options.recheckMs ?? recheckMsDefault,
+  );
+  const login = createPasswordLogin(env, { store, passwords, external });
   const failedLogins = createFailedLogins(env, deps);
   const verification = createVerification(env, {
     store,
@@ -181,6 +192,8 @@ export function createAuth(env: Env, deps: { readonly store: Store }, options: A
       createRobotLogin(env, { store, configuration }),
     ],
     passwords: login,
+    idTokens: createIdTokenLogin(env, external),
+    rechecks,
     failedLogins,
   });
   let changes = 0;
@@ -207,7 +220,7 @@ export function createAuth(env: Env, deps: { readonly store: Store }, options: A
       const hash = await passwords.hash(password, laneOf(client));
       return hash.ok ? hash : err(tooMany(busyRetryAfterS));
     },
-    sessions: createSessions(env, { store, configuration }),
+    sessions: createSessions(env, { store, configuration, rechecks }),
     external,
     failedLogins,
     scannedRepository: async (identity: Identity, authorization: string | null) =>
@@ -326,6 +339,8 @@ async function identify(
   if (verified.ok || verified.error.code === "wrong") return err(wrongPassword);
   if (verified.error.code === "robot-ended") return err(robotEnded(verified.error));
   if (verified.error.code === "user-disabled") return err(userDisabled(verified.error));
+  if (verified.error.code === "account-refused") return err(accountRefused(verified.error));
+  if (verified.error.code === "provider-unavailable") return err(providerUnavailable);
   if (verified.error.code === "too-many") return err(tooMany(verified.error.retryAfterS));
   return err(unavailable);
 }

@@ -4,6 +4,7 @@ import type { RepositoryName } from "@sampan/oci/model";
 import { projectOf } from "../core/project-name.ts";
 import type { BearerError } from "./challenge.ts";
 import { basicChallenge, bearerChallenge } from "./challenge.ts";
+import type { AccountRefused } from "./external-logins.ts";
 import type { Identity, UserDisabled } from "./identity.ts";
 import type { Need } from "./need.ts";
 import type { RobotEnded } from "./robot-login.ts";
@@ -16,7 +17,7 @@ export type AuthFailure =
   | { readonly code: "denied"; readonly message: string }
   /** 429: too many wrong guesses, or too many passwords to check at once. */
   | { readonly code: "too-many-requests"; readonly message: string; readonly retryAfterS: number }
-  /** 503: the transaction that creates the token signing key did not commit. */
+  /** 503: a transaction did not commit, or the login provider is down. */
   | { readonly code: "unavailable"; readonly message: string };
 
 export const wrongPassword: AuthFailure = {
@@ -33,10 +34,28 @@ export function robotEnded({ robot, how }: RobotEnded): AuthFailure {
   return { code: "unauthorized", message, challenge: basicChallenge };
 }
 
-export function userDisabled({ user }: UserDisabled): AuthFailure {
-  const message = `the user ${user} is disabled; an administrator can run: sampan user enable ${user}`;
+export function userDisabled({ user, cause }: UserDisabled): AuthFailure {
+  const messages = {
+    disabled: `the user ${user} is disabled; an administrator can run: sampan user enable ${user}`,
+    removed: `the login provider no longer confirms the user ${user}; log in to the portal again`,
+    "other-provider": `the user ${user} belongs to a login provider that is not in use; ask an administrator`,
+  };
+  return {
+    code: "unauthorized",
+    message: messages[cause ?? "disabled"],
+    challenge: basicChallenge,
+  };
+}
+
+export function accountRefused({ message }: AccountRefused): AuthFailure {
   return { code: "unauthorized", message, challenge: basicChallenge };
 }
+
+export const providerUnavailable: AuthFailure = {
+  code: "unavailable",
+  message:
+    "cannot reach the login provider; try again, or ask an administrator to read the server's log",
+};
 
 export const unavailable: AuthFailure = {
   code: "unavailable",
@@ -140,6 +159,10 @@ export function verifyFailure(origin: string, need: Need, failure: VerifyFailure
       return rejected(need, robotEnded(failure));
     case "user-disabled":
       return rejected(need, userDisabled(failure));
+    case "account-refused":
+      return rejected(need, accountRefused(failure));
+    case "provider-unavailable":
+      return providerUnavailable;
     case "too-many":
       return tooMany(failure.retryAfterS);
     case "contended":

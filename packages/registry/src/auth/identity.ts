@@ -18,6 +18,8 @@ export type Identity =
       readonly limit?: Limit & { readonly admin: boolean };
       /** When the access token expires, in milliseconds since the epoch. Absent if it never does. */
       readonly expiresMs?: number;
+      /** Set for an external user, whom the provider must confirm (external-rechecks.ts). */
+      readonly externalUserId?: number;
       readonly credentialRef?: CredentialRef;
     }
   /** `name` is the login name: `robot$ci`, `robot$team-a+ci`. */
@@ -35,6 +37,7 @@ export type Identity =
       readonly type: "token";
       readonly name: string | null;
       readonly access: readonly TokenAccess[];
+      readonly externalUserId?: number;
       readonly credentialRef?: CredentialRef;
     };
 
@@ -45,6 +48,15 @@ export type Identity =
 export type CredentialRef =
   /** `stamp` is the fingerprint of the password hash. */
   | { readonly type: "password"; readonly userId: number; readonly stamp: string }
+  /** `stamp` is the fingerprint of the CLI secret's hash. */
+  | { readonly type: "cli-secret"; readonly userId: number; readonly stamp: string }
+  /** An ID token of the OIDC provider. `stamp` is as for a password. */
+  | {
+      readonly type: "id-token";
+      readonly userId: number;
+      readonly stamp: string;
+      readonly expiresMs: number;
+    }
   | { readonly type: "access-token"; readonly userId: number; readonly tokenId: number }
   /** `stamp` is the fingerprint of the secret's hash. */
   | { readonly type: "robot"; readonly robotId: number; readonly stamp: string }
@@ -57,6 +69,8 @@ export type CredentialRef =
 export interface UserDisabled {
   readonly code: "user-disabled";
   readonly user: string;
+  /** Absent if an administrator disabled the user. The others apply to external users. */
+  readonly cause?: "removed" | "other-provider";
 }
 
 /** Returns the identity of a user with all of their permissions. */
@@ -65,7 +79,15 @@ export function accountIdentity(
   credentialRef: CredentialRef,
 ): Identity & { readonly type: "user" } {
   const { id, name } = user;
-  return { type: "user", name, id, admin: isAdministrator(user), credentialRef };
+  const identity = { type: "user", name, id, admin: isAdministrator(user), credentialRef } as const;
+  return user.external === undefined ? identity : { ...identity, externalUserId: id };
+}
+
+/** Returns the id of the external user behind an identity, or null if there is none. */
+export function externalUserIdOf(identity: Identity): number | null {
+  return identity.type === "user" || identity.type === "token"
+    ? (identity.externalUserId ?? null)
+    : null;
 }
 
 export const anonymous: Identity = { type: "anonymous" };

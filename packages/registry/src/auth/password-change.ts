@@ -5,12 +5,10 @@ import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { setPasswordHash } from "../features/users/users.store.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
-import type { UserDisabled } from "./identity.ts";
 import type { LoginFailure, PasswordLogin } from "./password-login.ts";
 import { busyRetryAfterS } from "./password-login.ts";
 import type { Passwords } from "./passwords.ts";
 import { newPasswordWeakness } from "./passwords.ts";
-import type { RobotEnded } from "./robot-login.ts";
 
 export interface PasswordChange {
   readonly user: string;
@@ -23,7 +21,7 @@ export interface PasswordChange {
 }
 
 export type PasswordChangeFailure =
-  | Exclude<LoginFailure, RobotEnded | UserDisabled>
+  | Extract<LoginFailure, { readonly code: "wrong" | "too-many" }>
   | { readonly code: "password-weak"; readonly message: string }
   | { readonly code: "user-unknown" }
   | CommitFailure;
@@ -40,8 +38,9 @@ export async function changePassword(
   const login = await deps.login.login({ name: user, password: oldPassword, clientAddress });
   if (!login.ok) {
     const { error } = login;
-    const hasEnded = error.code === "robot-ended" || error.code === "user-disabled";
-    return err(hasEnded ? { code: "user-unknown" } : error);
+    return err(
+      error.code === "wrong" || error.code === "too-many" ? error : { code: "user-unknown" },
+    );
   }
   if (newPassword === oldPassword) {
     return err({ code: "password-weak", message: "the new password must differ from the old one" });

@@ -8,11 +8,23 @@ import type { Counter, Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { readConfiguration } from "../features/configuration/configuration.store.ts";
-import { findLogin, userNameCharsMax } from "../features/users/users.store.ts";
+import { findLogin, type User, userNameCharsMax } from "../features/users/users.store.ts";
 import { clientOf, shownAddress } from "../http/client-address.ts";
+import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { Lane } from "./check-queue.ts";
-import { actorOf, type Identity, type UserDisabled } from "./identity.ts";
+import {
+  createDirectoryLogin,
+  type DirectoryFailure,
+  type DirectoryLogin,
+} from "./directory-login.ts";
+import type {
+  AccountRefused,
+  ActiveProvider,
+  ExternalLogins,
+  ProviderUnavailable,
+} from "./external-logins.ts";
+import { accountIdentity, actorOf, type Identity, type UserDisabled } from "./identity.ts";
 import { redactLoginName } from "./login-name.ts";
 import type { LoginThrottle } from "./login-throttle.ts";
 import { createLoginThrottle } from "./login-throttle.ts";
@@ -20,7 +32,8 @@ import type { Passwords } from "./passwords.ts";
 import { passwordCharsMax } from "./passwords.ts";
 import { userIdentity } from "./revalidation.ts";
 import { endedOf, findRobotAs, type RobotEnded, robotIdentity } from "./robot-login.ts";
-import { isMadeSecret } from "./robot-secrets.ts";
+import { isMadeSecret, isRightSecret } from "./robot-secrets.ts";
+import { secretFingerprint } from "./secret-fingerprint.ts";
 import type { TrustedPasswords } from "./trusted-passwords.ts";
 import { createTrustedPasswords } from "./trusted-passwords.ts";
 
@@ -28,6 +41,9 @@ export type LoginFailure =
   | { readonly code: "wrong" }
   | RobotEnded
   | UserDisabled
+  | AccountRefused
+  | ProviderUnavailable
+  | CommitFailure
   | { readonly code: "too-many"; readonly retryAfterS: number };
 
 export interface LoginAttempt {
@@ -48,11 +64,12 @@ export const busyRetryAfterS = 2;
 
 export function createPasswordLogin(
   env: Env,
-  deps: { readonly store: Store; readonly passwords: Passwords },
+  deps: { readonly store: Store; readonly passwords: Passwords; readonly external: ExternalLogins },
 ): PasswordLogin {
   const state: LoginState = {
     env,
     ...deps,
+    directory: createDirectoryLogin(env, deps),
     throttle: createLoginThrottle(env),
     trusted: createTrustedPasswords(env),
     failures: env.metrics.counter("sampan_auth_login_failures_total", {
@@ -77,13 +94,24 @@ interface LoginState {
   readonly env: Env;
   readonly store: Store;
   readonly passwords: Passwords;
+  readonly external: ExternalLogins;
+  readonly directory: DirectoryLogin;
   readonly throttle: LoginThrottle;
   readonly trusted: TrustedPasswords;
   readonly failures: Counter;
 }
 
 interface Refusal {
-  readonly reason: "wrong" | "overlong" | "throttled" | "busy" | RobotEnded["how"];
+  readonly reason:
+    | "wrong"
+    | "overlong"
+    | "throttled"
+    | "busy"
+    | "unavailable"
+    | "refused"
+    | RobotEnded["how"];
+  /** The password was not checked, so the attempt is not counted as a guess. */
+  readonly isUnchecked?: boolean;
   readonly failure: LoginFailure;
   /** The account's name, if the password was checked against an account. */
   readonly account?: string;
@@ -94,6 +122,7 @@ const wrong: Refusal = { reason: "wrong", failure: { code: "wrong" } };
 const overlong: Refusal = { ...wrong, reason: "overlong" };
 const busy: Refusal = {
   reason: "busy",
+  isUnchecked: true,
   failure: { code: "too-many", retryAfterS: busyRetryAfterS },
 };
 
@@ -117,7 +146,7 @@ async function runGuess(
   attempt: LoginAttempt,
 ): Promise<Result<Identity, Refusal>> {
   const client = clientOf(attempt.clientAddress);
-  const entered = state.throttle.enter(client, attempt.name);
+  const entered = state.throttle.enter(client, throttledName(attempt.name));
   if (!entered.ok) {
     const retryAfterS = Math.ceil(entered.error.waitMs / 1000);
     return err({ reason: "throttled", failure: { code: "too-many", retryAfterS } });
@@ -128,11 +157,20 @@ async function runGuess(
   try {
     checked = await checkPassword(state, attempt, { type: "guess", client });
   } finally {
-    if (checked === null || (!checked.ok && checked.error === busy)) guess.withdraw();
-    else if (checked.ok || checked.error.reason !== "wrong") guess.right();
+    if (checked === null || (!checked.ok && checked.error.isUnchecked)) guess.withdraw();
+    // A timeout stays counted: a directory may delay its answer to wrong passwords only.
+    else if (checked.ok || !["wrong", "unavailable"].includes(checked.error.reason)) guess.right();
   }
   if (checked.ok) state.trusted.add(attempt.name, attempt.password);
   return checked;
+}
+
+/** A directory ignores case and extra spaces, so all spellings of a name share one count. */
+function throttledName(name: string): string {
+  return name
+    .normalize("NFKC")
+    .toLowerCase()
+    .replace(/[\s\p{C}\p{Default_Ignorable_Code_Point}]/gu, "");
 }
 
 async function checkPassword(
@@ -142,8 +180,19 @@ async function checkPassword(
 ): Promise<Result<Identity, Refusal>> {
   const { passwords } = state;
   const account = await readAccount(state, name);
-  const hash = account?.passwordHash ?? passwords.decoy;
-  const verified = await passwords.verify(password, hash, lane);
+  // The name of a local account or a robot never reaches the directory, and neither does its password.
+  const current = account === null ? await state.external.active() : null;
+  if (
+    current?.provider.checkPassword !== undefined &&
+    !name.startsWith(current.configuration.robot_name_prefix)
+  ) {
+    return checkAtDirectory(state, current, { name, password, lane });
+  }
+  const verified = await verifyHash(
+    passwords,
+    { password, hash: account?.passwordHash ?? passwords.decoy },
+    lane,
+  );
   if (!verified.ok) return err(busy);
   if (account === null) return err(wrong);
   const { ended, identity } = account;
@@ -151,6 +200,49 @@ async function checkPassword(
   if (ended === null) return ok(identity);
   const reason = ended.code === "robot-ended" ? ended.how : "disabled";
   return err({ reason, failure: ended, account: actorOf(identity) });
+}
+
+/** A generated CLI secret has a fast hash. A wrong one still takes as long as a password. */
+async function verifyHash(
+  passwords: Passwords,
+  { password, hash }: { readonly password: string; readonly hash: string },
+  lane: Lane,
+): Promise<Result<boolean, "busy">> {
+  if (!isMadeSecret(hash)) return passwords.verify(password, hash, lane);
+  return isRightSecret(password, hash)
+    ? ok(true)
+    : passwords.verify(password, passwords.decoy, lane);
+}
+
+async function checkAtDirectory(
+  { directory, passwords }: LoginState,
+  current: ActiveProvider,
+  {
+    name,
+    password,
+    lane,
+  }: { readonly name: string; readonly password: string; readonly lane: Lane },
+): Promise<Result<Identity, Refusal>> {
+  const isTrusted = lane.type === "trusted";
+  const check = () => directory(current, { name, password, isTrusted });
+  const checked = isTrusted ? ok(await check()) : await passwords.besideDecoy(check, lane);
+  if (!checked.ok) return err(busy);
+  return checked.value.ok ? checked.value : err(directoryRefusal(checked.value.error));
+}
+
+function directoryRefusal(failure: DirectoryFailure): Refusal {
+  switch (failure.code) {
+    case "wrong":
+      return wrong;
+    case "user-disabled":
+      return { reason: "disabled", failure, account: failure.user };
+    case "account-refused":
+      return { reason: "refused", failure };
+    case "provider-unavailable":
+      return { reason: "unavailable", failure, isUnchecked: !failure.isGuess };
+    default:
+      return { reason: "unavailable", failure };
+  }
 }
 
 /**
@@ -164,7 +256,7 @@ function logRefusal(
 ): void {
   const user = account ?? redactLoginName(name);
   const fields = { user, client: shownAddress(clientAddress), reason };
-  const isChecked = reason === "wrong" || reason === "disabled" || reason === "expired";
+  const isChecked = ["wrong", "disabled", "expired", "refused"].includes(reason);
   if (isChecked) log.info("login refused", fields);
   else log.debug("login refused", fields);
 }
@@ -175,14 +267,20 @@ interface Account {
   readonly ended: RobotEnded | UserDisabled | null;
 }
 
-/** Finds a user, or a robot whose secret was chosen instead of generated. */
+function accountOf(user: User): Account {
+  const ended = user.disabled ? ({ code: "user-disabled", user: user.name } as const) : null;
+  const hash = user.external?.cliSecret?.hash;
+  if (hash === undefined)
+    return { passwordHash: user.passwordHash, identity: userIdentity(user), ended };
+  const ref = { type: "cli-secret", userId: user.id, stamp: secretFingerprint(hash) } as const;
+  return { passwordHash: hash, identity: accountIdentity(user, ref), ended };
+}
+
+/** Finds a user whose secret is stored here, or a robot whose secret was chosen instead of generated. */
 async function readAccount({ env, store }: LoginState, name: string): Promise<Account | null> {
   return withSnapshot(store, async (snapshot) => {
     const user = await findLogin(snapshot, name.normalize("NFC"));
-    if (user !== null) {
-      const ended = user.disabled ? ({ code: "user-disabled", user: user.name } as const) : null;
-      return { passwordHash: user.passwordHash, identity: userIdentity(user), ended };
-    }
+    if (user !== null) return user.external?.provider === "ldap" ? null : accountOf(user);
     const { robot_name_prefix: prefix } = await readConfiguration(snapshot);
     const robot = name.startsWith(prefix)
       ? await findRobotAs(snapshot, name.slice(prefix.length))

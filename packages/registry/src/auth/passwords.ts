@@ -31,6 +31,11 @@ export const passwordCharsMax = 128;
 export interface Passwords {
   /** `busy`: too many are waiting. */
   verify(password: string, passwordHash: string, lane: Lane): Promise<Result<boolean, "busy">>;
+  /**
+   * Starts `check` together with a check of the decoy, and waits for both. So it has the same queue as
+   * a local password and takes at least as long, but a slow `check` does not block the queue.
+   */
+  besideDecoy<T>(check: () => Promise<T>, lane: Lane): Promise<Result<T, "busy">>;
   /** Pass the `guess` lane for an unauthenticated request, such as self-registration. */
   hash(password: string, lane?: Lane): Promise<Result<string, "busy">>;
   /**
@@ -54,6 +59,16 @@ export function createPasswords(env: Env, costs: ScryptCosts): Passwords {
       const { parameters, hash } = parseHash(passwordHash);
       const derived = await enter(lane, () => runScrypt(password, parameters));
       return derived.ok ? ok(timingSafeEqual(derived.value, hash)) : derived;
+    },
+    async besideDecoy(check, lane) {
+      const started = await enter(lane, async () => {
+        const checking = check();
+        // A failure is reported by the `await` below, and must not count as unhandled until then.
+        checking.catch(() => {});
+        await runScrypt("", { ...costs, salt: new Uint8Array(saltBytes) });
+        return { checking };
+      });
+      return started.ok ? ok(await started.value.checking) : started;
     },
     async hash(password, lane = { type: "trusted" }) {
       const parameters = { ...costs, salt: env.random.bytes(saltBytes) };

@@ -9,7 +9,13 @@ import { findRobot } from "../features/robots/robots.store.ts";
 import { findUserById, type User } from "../features/users/users.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { tokenIdentity } from "./access-token-login.ts";
-import { accountIdentity, anonymous, type CredentialRef, type Identity } from "./identity.ts";
+import {
+  accountIdentity,
+  anonymous,
+  type CredentialRef,
+  externalUserIdOf,
+  type Identity,
+} from "./identity.ts";
 import { withinPermissions } from "./permissions.ts";
 import { endedOf, robotIdentity } from "./robot-login.ts";
 import { scannerIdentity } from "./scanner-credential.ts";
@@ -37,7 +43,9 @@ export async function identityNow(
   const person =
     credentialRef === undefined ? anonymous : await identityOn(reader, credentialRef, nowMs);
   if (person === null) return null;
-  return { ...before, access: await withinPermissions(reader, person, before.access) };
+  const access = await withinPermissions(reader, person, before.access);
+  const externalUserId = externalUserIdOf(person);
+  return externalUserId === null ? { ...before, access } : { ...before, access, externalUserId };
 }
 
 /**
@@ -59,13 +67,16 @@ async function identityOn(
   nowMs: number,
 ): Promise<Identity | null> {
   switch (credentialRef.type) {
-    case "password": {
+    case "password":
+    case "cli-secret":
+    case "id-token": {
+      if (credentialRef.type === "id-token" && credentialRef.expiresMs <= nowMs) return null;
       const user = await findUserById(reader, credentialRef.userId);
-      return user !== null &&
-        !user.disabled &&
-        secretFingerprint(user.passwordHash) === credentialRef.stamp
-        ? userIdentity(user)
-        : null;
+      if (user === null || user.disabled) return null;
+      const isCliSecret = credentialRef.type === "cli-secret";
+      const hash = isCliSecret ? user.external?.cliSecret?.hash : user.passwordHash;
+      const holds = hash !== undefined && secretFingerprint(hash) === credentialRef.stamp;
+      return holds ? accountIdentity(user, credentialRef) : null;
     }
     case "access-token": {
       const user = await findUserById(reader, credentialRef.userId);

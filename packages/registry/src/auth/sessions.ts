@@ -20,7 +20,8 @@ import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { unnoted } from "./access-token-login.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
-import type { Identity } from "./identity.ts";
+import type { Rechecks } from "./external-rechecks.ts";
+import { externalUserIdOf, type Identity } from "./identity.ts";
 import { userIdentity } from "./revalidation.ts";
 import { secretFingerprint } from "./secret-fingerprint.ts";
 
@@ -46,7 +47,15 @@ const minuteMs = 60_000;
 
 export function createSessions(
   env: Env,
-  { store, configuration }: { readonly store: Store; readonly configuration: CurrentConfiguration },
+  {
+    store,
+    configuration,
+    rechecks,
+  }: {
+    readonly store: Store;
+    readonly configuration: CurrentConfiguration;
+    readonly rechecks: Rechecks;
+  },
 ): Sessions {
   const idleMs = async () => (await configuration.get()).session_timeout * minuteMs;
   return {
@@ -70,11 +79,15 @@ export function createSessions(
       const promisedMs = await idleMs();
       const unwrittenMs = promisedMs * unwrittenShare;
       if (found === null || isIdle(found.session, nowMs, promisedMs + unwrittenMs)) return null;
+      const userId = externalUserIdOf(found.identity);
+      const standing = userId === null ? "unchanged" : await rechecks.standing(userId);
+      if (typeof standing !== "string") return null;
       const isDue = nowMs - found.session.usedMs >= unwrittenMs;
       if (isUse && isDue) {
         await useSession(store, name, nowMs).catch((error: unknown) => unnoted(env, error));
       }
-      return found.identity;
+      if (standing === "unchanged") return found.identity;
+      return (await readSession(store, name))?.identity ?? null;
     },
     end: (secret) => deleteSession(store, nameOf(secret), env.clock.now()),
   };

@@ -11,8 +11,11 @@ import { withSnapshot } from "../meta/snapshot.ts";
 import { createCredentialCache, createCredentialKeys } from "./credential-cache.ts";
 import type { Credentials } from "./credentials.ts";
 import { parseAuthorization } from "./credentials.ts";
+import type { AccountRefused, ProviderUnavailable } from "./external-logins.ts";
+import type { Rechecks } from "./external-rechecks.ts";
 import type { FailedLogins } from "./failed-logins.ts";
-import type { Identity, UserDisabled } from "./identity.ts";
+import type { IdTokenLogin } from "./id-token-login.ts";
+import { externalUserIdOf, type Identity, type UserDisabled } from "./identity.ts";
 import type { PasswordLogin } from "./password-login.ts";
 import { identityNow, revalidateMs } from "./revalidation.ts";
 import type { RobotEnded } from "./robot-login.ts";
@@ -25,6 +28,8 @@ export type VerifyFailure =
   | { readonly code: "wrong"; readonly scheme: "basic" | "bearer" | "other" }
   | RobotEnded
   | UserDisabled
+  | AccountRefused
+  | ProviderUnavailable
   | { readonly code: "too-many"; readonly retryAfterS: number }
   | CommitFailure;
 
@@ -61,6 +66,8 @@ export interface VerificationDeps {
   readonly tokens: Tokens;
   readonly secrets: readonly SecretLogin[];
   readonly passwords: PasswordLogin;
+  readonly idTokens: IdTokenLogin;
+  readonly rechecks: Rechecks;
   readonly failedLogins: Pick<FailedLogins, "record">;
 }
 
@@ -86,14 +93,23 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
     if (credentials.type === "bearer") {
       const verified = await verifyToken(env, deps, credentials.token);
       if (!verified.ok) return verified;
-      const { identity, signed, forMs } = verified.value;
-      tokens.put(key, { identity, verified: signed, ...freshness(asOf) }, forMs);
-      return ok(identity);
+      const { signed, forMs } = verified.value;
+      const confirmed = await confirm(verified.value.identity, signed);
+      if (!confirmed.ok) return confirmed;
+      tokens.put(key, { identity: confirmed.value, verified: signed, ...freshness(asOf) }, forMs);
+      return confirmed;
     }
-    const verified = await verifyBasic(deps, credentials, presented.clientAddress);
+    const login = await verifyBasic(deps, credentials, presented.clientAddress);
+    const verified = login.ok ? await confirm(login.value, login.value) : login;
     if (verified.ok) {
       const identity = verified.value;
-      right.put(key, { identity, verified: identity, ...freshness(asOf) }, rightCachedMs);
+      // Only the directory knows whether a password has changed, so it is asked again.
+      const isDirectory =
+        identity.type === "user" &&
+        identity.externalUserId !== undefined &&
+        identity.credentialRef?.type === "password";
+      const forMs = isDirectory ? deps.rechecks.intervalMs : rightCachedMs;
+      right.put(key, { identity, verified: identity, ...freshness(asOf) }, forMs);
       return verified;
     }
     if (isRefusal(verified.error)) wrong.put(key, verified.error, wrongCachedMs);
@@ -113,8 +129,22 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
       tokens.delete(key);
       return afresh(key, presented);
     }
-    Object.assign(known, { identity, ...freshness(asOf) });
-    return ok(identity);
+    const confirmed = await confirm(identity, known.verified);
+    if (confirmed.ok) Object.assign(known, { identity: confirmed.value, ...freshness(asOf) });
+    return confirmed;
+  }
+
+  /** Applies the provider's view of an external user. `signed` has all grants of a token. */
+  async function confirm(identity: Identity, signed: Identity): Promise<Verified> {
+    const userId = externalUserIdOf(identity);
+    const standing = userId === null ? "unchanged" : await deps.rechecks.standing(userId);
+    if (standing === "unchanged") return ok(identity);
+    const isToken = identity.type === "token";
+    const invalid = err({ code: "wrong", scheme: isToken ? "bearer" : "basic" } as const);
+    // The client of a registry token gets a challenge, and learns the cause from the token service.
+    if (standing !== "changed") return isToken ? invalid : err(standing);
+    const changed = await readIdentity(env, deps.store, signed);
+    return changed === null ? invalid : ok(changed);
   }
 
   function verify(authorization: string, clientAddress: string | null) {
@@ -153,11 +183,14 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
 }
 
 /** Returns true if the same credential will fail again until an account changes. */
-function isRefusal({ code }: VerifyFailure): boolean {
+function isRefusal(failure: VerifyFailure): boolean {
+  const { code } = failure;
+  // A login in the browser restores an external user at once.
+  if (code === "user-disabled" && failure.cause !== undefined) return false;
   return code === "wrong" || code === "robot-ended" || code === "user-disabled";
 }
 
-/** Returns null for a failure of the store, which is not a failed login. */
+/** Returns null for a failure of the store or the provider, which is not a failed login. */
 function auditedReason(failure: VerifyFailure): LoginFailureReason | null {
   switch (failure.code) {
     case "wrong":
@@ -165,9 +198,11 @@ function auditedReason(failure: VerifyFailure): LoginFailureReason | null {
     case "robot-ended":
       return failure.how;
     case "user-disabled":
+    case "account-refused":
       return "disabled";
     case "too-many":
       return "throttled";
+    case "provider-unavailable":
     case "contended":
     case "undetermined":
       return null;
@@ -208,13 +243,16 @@ interface VerifiedIdentity {
 
 async function verifyToken(
   env: Env,
-  { tokens, store }: VerificationDeps,
+  { tokens, store, idTokens }: VerificationDeps,
   token: string,
 ): Promise<Result<VerifiedIdentity, VerifyFailure>> {
   const verified = await tokens.verify(token);
   if (!verified.ok) return verified;
   const wrong = err({ code: "wrong", scheme: "bearer" } as const);
-  if (verified.value === null) return wrong;
+  if (verified.value === null) {
+    const login = await idTokens(token);
+    return login === null ? wrong : ok({ ...login, signed: login.identity });
+  }
   const { user, credentialRef, access, expiresMs } = verified.value;
   const granted = { type: "token", name: user, access } as const;
   const signed: Identity = credentialRef === null ? granted : { ...granted, credentialRef };

@@ -9,6 +9,7 @@ export const systemInfoSchema = {
   properties: {
     auth_mode: { type: "string" },
     primary_auth_mode: { type: "boolean" },
+    oidc_provider_name: { type: "string" },
     self_registration: { type: "boolean" },
     banner_message: { type: "string" },
     /** Not in Harbor, whose `auth_mode` has no value for a registry without authentication. */

@@ -14,6 +14,20 @@ export const userSchema = {
     comment: { type: "string" },
     sysadmin_flag: { type: "boolean" },
     admin_role_in_auth: { type: "boolean" },
+    oidc_user_meta: {
+      type: "object",
+      properties: {
+        id: { type: "integer" },
+        user_id: { type: "integer" },
+        subiss: { type: "string" },
+        /** The CLI secret. Only its owner gets it, from /users/current. */
+        secret: { type: "string" },
+        creation_time: time,
+        update_time: time,
+      },
+    },
+    /** Not in Harbor. */
+    auth_source: { type: "string", enum: ["local", "ldap", "oidc"] },
     /** Not in Harbor. */
     disabled: { type: "boolean" },
     creation_time: time,
@@ -68,6 +82,12 @@ export const passwordRequestSchema = {
   },
 } as const;
 export type ApiPasswordRequest = XStatic<typeof passwordRequestSchema>;
+
+export const cliSecretRequestSchema = {
+  type: "object",
+  properties: { secret: { type: "string", maxLength: 1024 } },
+} as const;
+export type ApiCliSecretRequest = XStatic<typeof cliSecretRequestSchema>;
 
 /** For example `artifact`, `list`. The resource is a path, relative to the scope if requested. */
 export const permissionSchema = {

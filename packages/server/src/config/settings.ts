@@ -132,6 +132,10 @@ export const settings = {
     absent: "none",
     description: "File that contains the initial password of the user `admin`.",
   }),
+  loginRecheck: setting(duration({ min: "1s", max: "1h" }), {
+    default: "5m",
+    description: "How long a user who was removed at the LDAP or OIDC provider can keep access.",
+  }),
   uploadExpiry: setting(duration({ min: "1m", max: "30d" }), {
     default: "24h",
     description:

@@ -198,6 +198,7 @@ function registryOptions(
     portalDirectory,
     externalUrl: config.externalUrl,
     auth: config.auth,
+    loginRecheckMs: config.loginRecheck,
     uploadExpiryMs: config.uploadExpiry,
     graceMs: config.gcGrace,
     sparseIndexes: config.sparseIndexes,

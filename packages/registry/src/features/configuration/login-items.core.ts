@@ -1,5 +1,6 @@
 // The runtime settings of LDAP and OIDC logins, under Harbor's names.
 
+import { unsafeUrlReason } from "../oidc/issuer-url.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
 
 const textCharsMax = 2_048;
@@ -40,9 +41,11 @@ function ldapUrl(value: string): string | null {
 }
 
 function issuerUrl(value: string): string | null {
-  return isPlainUrl(value, ["https:", "http:"])
-    ? null
-    : "must be the issuer's URL, such as https://login.example.com/realms/staff";
+  if (!isPlainUrl(value, ["https:", "http:"])) {
+    return "must be the issuer's URL, such as https://login.example.com/realms/staff";
+  }
+  const unsafe = unsafeUrlReason(value);
+  return unsafe === null ? null : `is not safe: ${unsafe}`;
 }
 
 function pattern(value: string): string | null {
@@ -99,7 +102,10 @@ export const loginItems = {
   ldap_group_search_scope: scope("Scope of group searches"),
   ldap_group_attach_parallel: { default: false, means: "Look up a user's groups concurrently" },
   ldap_group_membership_attribute: {
-    ...text("Attribute of a user that lists their groups", attribute),
+    ...text(
+      "Attribute of a user that lists their groups; none searches the groups instead",
+      attribute,
+    ),
     default: "memberof",
     zeroIsDefault: true,
   },

@@ -66,7 +66,7 @@ async function login(
   }
   if (begun.error.code !== "no-password") return commitFailed(begun.error);
   return unauthorized(
-    "a browser session requires a user's password, not a token or a robot secret",
+    "a browser session requires a user's password, not a token, a CLI secret or a robot secret",
   );
 }
 

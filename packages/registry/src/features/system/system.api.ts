@@ -104,7 +104,10 @@ async function systemInfo(
   const configuration = await read(context, readConfiguration);
   const open: ApiSystemInfo = {
     auth_mode: configuration.auth_mode,
-    primary_auth_mode: false,
+    primary_auth_mode: configuration.primary_auth_mode,
+    ...(configuration.auth_mode === "oidc_auth"
+      ? { oidc_provider_name: configuration.oidc_name }
+      : {}),
     self_registration: configuration.self_registration,
     banner_message: configuration.banner_message,
     sampan_auth: context.auth.mode === "none" ? "none" : "password",

@@ -12,13 +12,14 @@ import { denyIfExpiringToken, denyTakeover } from "../../management/delegation.t
 import { authFailed, commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { read, reply } from "../../management/route.ts";
-import type { ApiPasswordRequest, ApiPermission } from "../../schema/index.ts";
+import type { ApiPasswordRequest, ApiPermission, ApiUser } from "../../schema/index.ts";
 import {
   arrayOf,
   passwordRequestSchema,
   permissionSchema,
   userSchema,
 } from "../../schema/index.ts";
+import { ownCliSecret } from "./cli-secret.api.ts";
 import { apiUser, type UserParams, userFor, userParams } from "./users.api.ts";
 import { findUserById, setPasswordHash } from "./users.store.ts";
 
@@ -54,21 +55,24 @@ export const accountRoutes: readonly Route[] = [
     schema: { params: userParams, body: passwordRequestSchema },
     handle: changePassword,
   },
-  {
-    operation: "setCliSecret",
-    method: "PUT",
-    path: `${base}/:user/cli_secret`,
-    access: "user",
-    schema: { params: userParams },
-    handle: setCliSecret,
-  },
 ];
 
 async function current(context: Context, { identity }: ApiRequest): Promise<ApiReply> {
   if (identity.type !== "user")
     return failed("precondition", "this operation requires a user account, not a robot");
   const user = await read(context, (reader) => findUserById(reader, identity.id));
-  return user === null ? failed("not-found", "the user was deleted") : reply(200, apiUser(user));
+  if (user === null) return failed("not-found", "the user was deleted");
+  const secret = await ownCliSecret(context, identity, user);
+  if (secret === null) return reply(200, apiUser(user));
+  return {
+    status: 200,
+    headers: { "Cache-Control": "no-store" },
+    body: withCliSecret(apiUser(user), secret),
+  };
+}
+
+function withCliSecret(user: ApiUser, secret: string): ApiUser {
+  return { ...user, oidc_user_meta: { ...user.oidc_user_meta, secret } };
 }
 
 /**
@@ -117,6 +121,7 @@ async function changePassword(
   const { identity, params, body } = request;
   const isOwn = identity.type === "user" && identity.id === params.user;
   if (!isOwn) return setPassword(context, request);
+  if (identity.externalUserId !== undefined) return refuseExternal(identity.name);
   const changed = await context.auth.changePassword({
     user: identity.name,
     oldPassword: body.old_password ?? "",
@@ -147,6 +152,7 @@ async function setPassword(
   const user = await userFor(context, request, "user:update");
   // Harbor's OpenAPI document has no 404 for this operation.
   if (!user.ok) return user.error.status === 404 ? noUser : user.error;
+  if (user.value.external !== undefined) return refuseExternal(user.value.name);
   const denied =
     denyIfExpiringToken(request.identity, "set the password of another user") ??
     (await read(context, (reader) => denyTakeover(reader, request.identity, user.value)));
@@ -168,9 +174,7 @@ async function setPassword(
 
 const noUser = failed("bad-request", "user not found");
 
-/**
- * Harbor has CLI secrets only for OIDC users, and also returns 412 with database authentication.
- */
-async function setCliSecret(): Promise<ApiReply> {
-  return failed("precondition", "CLI secrets are not supported; create an access token instead");
+function refuseExternal(name: string): ApiReply {
+  const message = `cannot set the password of ${name}: the login provider manages it; change it there`;
+  return failed("forbidden", message);
 }

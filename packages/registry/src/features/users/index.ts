@@ -2,8 +2,9 @@
 
 import type { Feature } from "../../management/feature.ts";
 import { accountRoutes } from "./account.api.ts";
+import { cliSecretRoutes } from "./cli-secret.api.ts";
 import { userRoutes } from "./users.api.ts";
 
 export function createUsersFeature(): Feature {
-  return { routes: [...accountRoutes, ...userRoutes] };
+  return { routes: [...accountRoutes, ...cliSecretRoutes, ...userRoutes] };
 }

@@ -56,6 +56,17 @@ export function profileProblem({ email, realName, comment }: Profile): string | 
     return `realname must have 1 to ${charsMax} characters`;
   }
   if (refusedChars.test(realName)) return 'realname must not contain any of , " ~ # % $';
+  return commentProblem(comment);
+}
+
+/** The provider sets an external user's address and real name. They may be omitted or repeated. */
+export function externalProfileProblem(before: Profile, after: Profile): string | null {
+  const isKept = (field: "email" | "realName") => [before[field], ""].includes(after[field]);
+  if (isKept("email") && isKept("realName")) return commentProblem(after.comment);
+  return "email and realname come from the login provider; change them there";
+}
+
+function commentProblem(comment: string): string | null {
   if (comment.length > commentCharsMax)
     return `comment must have at most ${commentCharsMax} characters`;
   return null;

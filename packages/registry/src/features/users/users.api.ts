@@ -35,13 +35,15 @@ import {
   userSchema,
 } from "../../schema/index.ts";
 import { adminId } from "../system/installation.store.ts";
-import { profileProblem, userNameProblem } from "./user-profile.core.ts";
+import { externalProfileProblem, profileProblem, userNameProblem } from "./user-profile.core.ts";
 import { deleteUser } from "./user-removal.store.ts";
 import {
   changeUser,
   createUser,
+  type External,
   findUserById,
   findUsers,
+  isAdministrator,
   type User,
   type UserChangeFailure,
   type UserCreationFailure,
@@ -222,7 +224,19 @@ async function search(
   return pagedReply(request.url, query, { total, body });
 }
 
+/** Harbor's `subiss` is the subject followed by the issuer. */
+function oidcMeta({ id, createdMs, updatedMs }: User, { subject, issuer }: External) {
+  return {
+    id,
+    user_id: id,
+    subiss: subject + issuer,
+    creation_time: isoTime(createdMs),
+    update_time: isoTime(updatedMs),
+  };
+}
+
 export function apiUser(user: User): ApiUser {
+  const { external } = user;
   return {
     user_id: user.id,
     username: user.name,
@@ -230,7 +244,9 @@ export function apiUser(user: User): ApiUser {
     realname: user.realName,
     comment: user.comment,
     sysadmin_flag: user.admin,
-    admin_role_in_auth: false,
+    admin_role_in_auth: external?.admin ?? false,
+    auth_source: external?.provider ?? "local",
+    ...(external?.provider === "oidc" ? { oidc_user_meta: oidcMeta(user, external) } : {}),
     disabled: user.disabled,
     creation_time: isoTime(user.createdMs),
     update_time: isoTime(user.updatedMs),
@@ -296,7 +312,8 @@ export async function userFor(
     const isHidden = !isSelf && !mayInSystem(subject, permission);
     if (isHidden) return err(failed("forbidden", `you lack the permission ${permission}`));
     if (user === null) return err(unknownUser(params.user));
-    const isAbove = user.admin && !isSelf && !isAdmin(identity) && permission !== "user:read";
+    const isAbove =
+      isAdministrator(user) && !isSelf && !isAdmin(identity) && permission !== "user:read";
     return isAbove
       ? err(failed("forbidden", "only an administrator can modify or delete another administrator"))
       : ok(user);
@@ -319,6 +336,11 @@ async function update(
   const user = await userFor(context, request, "user:update");
   if (!user.ok) return user.error;
   const fields = profileOf(request.body);
+  if (user.value.external !== undefined) {
+    const problem = externalProfileProblem(user.value, fields);
+    if (problem !== null) return failed("bad-request", problem);
+    return change(context, request, { comment: fields.comment });
+  }
   const problem = profileProblem(fields);
   if (problem !== null) return failed("bad-request", problem);
   return change(context, request, fields);
@@ -409,7 +431,7 @@ function userFailed(
     case "last-administrator":
       return failed(
         "forbidden",
-        `cannot remove administrator ${id}: it may be the last enabled one; ask another administrator`,
+        `cannot remove administrator ${id}: it may be the last enabled one; ask another local administrator`,
       );
     case "user-unknown":
       return unknownUser(id);

@@ -1,0 +1,41 @@
+// Login with the OIDC provider's ID token as a bearer token. It never creates an account, and never
+// counts as a confirmation by the provider, because it may have been issued before a removal.
+
+import type { Env } from "@sampan/env";
+import { type ExternalLogins, sourceOf } from "./external-logins.ts";
+import { accountIdentity, type Identity } from "./identity.ts";
+import { secretFingerprint } from "./secret-fingerprint.ts";
+import { tokenService } from "./tokens.ts";
+
+/** Returns null unless the token is a valid ID token of an enabled user. */
+export type IdTokenLogin = (
+  token: string,
+) => Promise<{ readonly identity: Identity; readonly forMs: number } | null>;
+
+export function createIdTokenLogin(env: Env, external: ExternalLogins): IdTokenLogin {
+  return async (token) => {
+    const current = await external.active();
+    if (current?.provider.checkBearer === undefined || isRegistryToken(token)) return null;
+    const verdict = await current.provider.checkBearer(current.configuration, token);
+    if (verdict.status === "unavailable") {
+      env.log.debug("cannot check an ID token", { reason: verdict.reason });
+    }
+    if (verdict.status !== "valid") return null;
+    const user = await external.find(sourceOf(current), verdict.subject);
+    if (user === null || user.disabled) return null;
+    const { expiresMs } = verdict;
+    const stamp = secretFingerprint(user.passwordHash);
+    const identity = accountIdentity(user, { type: "id-token", userId: user.id, stamp, expiresMs });
+    return { identity, forMs: expiresMs - env.clock.now() };
+  };
+}
+
+/** A local user whose registry token has expired must not wait for the provider. */
+function isRegistryToken(token: string): boolean {
+  try {
+    const claims = JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString());
+    return [claims.aud].flat().includes(tokenService) && "access" in claims;
+  } catch {
+    return false;
+  }
+}
