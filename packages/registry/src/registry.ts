@@ -54,6 +54,7 @@ import { type Connect, createConnect } from "./features/registries/connection.jo
 import { createRegistriesFeature } from "./features/registries/index.ts";
 import { createReplicationFeature, usedByPolicy } from "./features/replication/index.ts";
 import type { Replication } from "./features/replication/replication.job.ts";
+import { createRetentionFeature } from "./features/retention/index.ts";
 import { createRobotsFeature } from "./features/robots/index.ts";
 import { createSbomFeature, createSbomScans } from "./features/sbom/index.ts";
 import { createScannersFeature, createSelectScanner } from "./features/scanners/index.ts";
@@ -158,6 +159,7 @@ export function createApiFeatures(
     readonly localRepository?: OpenLocalRepository;
     readonly replication?: Feature;
     readonly backup?: Feature;
+    readonly flushPulls?: () => Promise<void>;
     readonly infrastructure?: Infrastructure | undefined;
     readonly swarm?: PreheatSwarm | undefined;
   },
@@ -191,6 +193,7 @@ export function createApiFeatures(
     createLdapFeature(env, deps),
     createWebhooksFeature(env, deps, options),
     createImmutabilityFeature(),
+    createRetentionFeature(env, deps, options),
     createQuotasFeature(env, deps),
     createRegistriesFeature(env, deps, [findProxyProjectUse, usedByPolicy]),
     given.replication ??
@@ -220,11 +223,12 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     { mode: options.auth === "none" ? "none" : "token", recheckMs: options.loginRecheckMs },
   );
   const pulls = createPullsFeature(env, { store });
+  const flushPulls = () => pulls.counter.flush();
   const backup = createBackupFeature(env, {
     store,
     blobs: deps.blobs,
     host: deps.backupHost,
-    flush: () => pulls.counter.flush(),
+    flush: flushPulls,
     version,
   });
   // Everything else deletes bytes through this store, which keeps those that a backup needs.
@@ -242,7 +246,10 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   );
   const { infrastructure, swarm } = deps;
   const featureDeps = { store, blobs, hash, localRepository, replication, infrastructure, swarm };
-  const features = [pulls, ...createApiFeatures(env, { ...featureDeps, backup }, options)];
+  const features = [
+    pulls,
+    ...createApiFeatures(env, { ...featureDeps, backup, flushPulls }, options),
+  ];
   auth.external.register(features.flatMap((feature) => feature.loginProvider ?? []));
   const checks = features.flatMap((feature) => feature.pullChecks ?? []);
   const proxyCache = createProxyCacheFeature(env, { store, blobs, auth, checks }, options);

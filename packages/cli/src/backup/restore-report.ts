@@ -49,8 +49,9 @@ export function restoreReport(
     if (names.length === 0) continue;
     if (disablePolicies) lines.push(`Disabled these ${kind} policies: ${some(names)}`);
     else {
+      const effect = kind === "retention" ? "delete artifacts" : "act on other systems";
       warnings.push(
-        `these ${kind} policies are enabled and will act on other systems once the registry ` +
+        `these ${kind} policies are enabled and will ${effect} once the registry ` +
           `starts: ${some(names)}; for a drill, restore to a new place with --disable-policies`,
       );
     }

@@ -47,7 +47,7 @@ async function isAttachment(reader: Reader, record: AccessoryTag): Promise<boole
 }
 
 /** Returns the subject that the tag names. A truncated sha512 hash names none. */
-function subjectOfTag(tag: Tag): Digest | null {
+export function subjectOfTag(tag: Tag): Digest | null {
   const hex = /^sha256-([0-9a-f]{64})(?:\.(?:sig|att|sbom))?$/.exec(tag)?.[1];
   return hex === undefined ? null : (`sha256:${hex}` as Digest);
 }

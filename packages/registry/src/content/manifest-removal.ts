@@ -65,7 +65,7 @@ export type ManifestDeletionFailure = { readonly code: "manifest-unknown" } | Ta
  * The most tags deleted in the same transaction as their manifest. More are deleted first, in
  * pages.
  */
-const tagsTogetherMax = 256;
+export const tagsTogetherMax = 256;
 
 /**
  * Removes the manifest from the repository, with its tags, labels, references and referrer entry.

@@ -27,7 +27,11 @@ export async function lastPushMs(
   const [link = null, repush = null] = await reader.getMany(keys);
   if (link === null) return null;
   if (repush === null) return decodeManifest(link).pushedMs;
-  return new RecordReader(repush, repushVersion).varint();
+  return decodeRepush(repush);
+}
+
+export function decodeRepush(value: Uint8Array): number {
+  return new RecordReader(value, repushVersion).varint();
 }
 
 export async function recordRepush(

@@ -165,7 +165,8 @@ export async function* scanTimedTags(
 
 const noBytes = Buffer.alloc(0);
 
-async function timedTags(
+/** Decodes the rows that list tags under their manifests. */
+export async function timedTags(
   reader: Reader,
   repository: RepositoryName,
   entries: readonly Entry[],

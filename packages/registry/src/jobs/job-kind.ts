@@ -27,6 +27,8 @@ export class FinalJobError extends Error {}
 
 export interface JobContext {
   readonly env: Env;
+  /** The id of the task's execution. */
+  readonly execution: number;
   /** The task's log, which is stored with it and served by the API. */
   readonly log: JobLog;
   /** Adds attributes that are merged into the execution's when the run ends. */

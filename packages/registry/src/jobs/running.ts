@@ -77,6 +77,7 @@ class Running {
     const { kind, run } = this.#deps;
     const context = {
       env: this.#env,
+      execution: run.task.execution,
       log: this.#log,
       report: (attributes: Attributes) => {
         this.#attributes = { ...this.#attributes, ...attributes };

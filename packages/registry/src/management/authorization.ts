@@ -31,7 +31,7 @@ export async function authorize(
   access: Exclude<Access, "open">,
   asked: Asked,
 ): Promise<Result<Project | null, ApiReply>> {
-  if (access === "anyone" || (typeof access === "object" && "ofSystem" in access)) return ok(null);
+  if (access === "anyone" || (typeof access === "object" && "ofProject" in access)) return ok(null);
   if (typeof access === "object" && "project" in access) {
     return read(context, (reader) => authorizeInProject(reader, access.project, asked));
   }

@@ -94,6 +94,7 @@ export function needsOf(access: Access): string {
   if ("system" in access) return `system permission \`${access.system}\``;
   if ("project" in access) return `project permission \`${access.project}\``;
   const { ofSystem, ofProject } = access;
+  if (ofSystem === undefined) return `project permission \`${ofProject}\``;
   return (
     `system permission \`${ofSystem}\`, or project permission \`${ofProject}\` for a ` +
     "project's resource"

@@ -26,9 +26,9 @@ export type Access =
   | { readonly project: ProjectPermission }
   /**
    * The resource is either system-level or in a project, depending on the request. The handler
-   * calls `authorize` with the permission that applies.
+   * calls `authorize` with the permission that applies. Without `ofSystem`, it is always in a project.
    */
-  | { readonly ofSystem: SystemPermission; readonly ofProject: ProjectPermission };
+  | { readonly ofSystem?: SystemPermission; readonly ofProject: ProjectPermission };
 
 /** What every handler gets. Anything that only one feature needs goes in that feature's `Deps`. */
 export interface Context {

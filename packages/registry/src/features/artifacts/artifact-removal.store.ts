@@ -41,6 +41,7 @@ import {
   type Dependant,
   dependantsOf,
   hasAccessories,
+  type IsChildKept,
   isDependantNeeded,
   nothingRemoved,
   planDeletion,
@@ -63,6 +64,9 @@ export interface ArtifactDeletion extends ManifestOf {
   readonly keepSinceMs?: number;
   /** Set by replication. A tagged artifact is not deleted and is reported as in use. */
   readonly onlyUntagged?: boolean;
+  /** Set by retention, and asked in the deleting transaction. A kept artifact is reported as in use. */
+  readonly isKept?: (transaction: Transaction) => Promise<boolean>;
+  readonly isChildKept?: IsChildKept;
   /** Called for the artifact and for each dependant once it is deleted. */
   readonly onDeleted?: (manifest: ManifestOf) => void;
 }
@@ -89,6 +93,7 @@ export async function deleteArtifact(
 ): Promise<Result<null, ArtifactDeletionFailure | CommitFailure>> {
   const { repository, digest, actor, nowMs, keepSinceMs = null, onDeleted = () => {} } = what;
   const root = { repository, digest };
+  const { isKept, isChildKept } = what;
   const gone = nothingRemoved.manifests;
   const read = readerOf(store);
   const blocked = await read(async (reader) => {
@@ -96,13 +101,23 @@ export async function deleteArtifact(
     if (immutable.isEmpty || (await reader.get(manifestKey(repository, digest))) === null) {
       return null;
     }
-    return immutableIn(await planDeletion(reader, root, { gone, keepSinceMs }), immutable);
+    const plan = await planDeletion(reader, root, { gone, keepSinceMs, isChildKept });
+    return immutableIn(plan, immutable);
   });
   if (blocked !== null) return err(blocked);
-  const run: Run = { store, actor, nowMs, keepSinceMs, onDeleted, isResumed: false, queue: [] };
+  const run: Run = {
+    store,
+    actor,
+    nowMs,
+    keepSinceMs,
+    onDeleted,
+    isChildKept,
+    isResumed: false,
+    queue: [],
+  };
   const deleted = await deleteOne(run, root, async (reader) => {
     if (keepSinceMs !== null) return isManifestNeeded(reader, root, { sinceMs: keepSinceMs, gone });
-    if (await isChild(reader, root)) return true;
+    if ((await isChild(reader, root)) || (await isKept?.(reader))) return true;
     if (what.onlyUntagged !== true) return false;
     return (await listTagsOf(reader, repository, { digest, limit: 1 })).length > 0;
   });
@@ -133,6 +148,7 @@ interface Run {
   readonly nowMs: number;
   readonly keepSinceMs: number | null;
   readonly onDeleted: (manifest: ManifestOf) => void;
+  readonly isChildKept?: IsChildKept | undefined;
   readonly isResumed: boolean;
   /** Deleted manifests that have a pending record. */
   readonly queue: ManifestOf[];
@@ -215,6 +231,7 @@ async function deleteDependant(
   const deleted = await deleteOne(run, dependant, async (transaction) => {
     if (relation !== "child" && (await isBack(transaction, subject))) return true;
     if (run.isResumed && ((await lastPushMs(transaction, dependant)) ?? 0) > run.nowMs) return true;
+    if (relation === "child" && (await run.isChildKept?.(transaction, dependant))) return true;
     const { keepSinceMs } = run;
     return isDependantNeeded(transaction, dependant, { removed: nothingRemoved, keepSinceMs });
   });

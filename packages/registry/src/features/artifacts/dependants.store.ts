@@ -148,12 +148,20 @@ export interface DeletionPlan {
   readonly tags: ReadonlySet<Tag>;
 }
 
+/** A caller's own reason to keep a child of a deleted index. */
+export type IsChildKept = (reader: Reader, child: ManifestOf) => Promise<boolean>;
+
 /** Returns what deleting `root` would delete, if the manifests of `gone` were deleted before. */
 export async function planDeletion(
   reader: Reader,
   root: ManifestOf,
-  { gone, keepSinceMs }: { readonly gone: ManifestSet; readonly keepSinceMs: number | null },
+  options: {
+    readonly gone: ManifestSet;
+    readonly keepSinceMs: number | null;
+    readonly isChildKept?: IsChildKept | undefined;
+  },
 ): Promise<DeletionPlan> {
+  const { gone, keepSinceMs, isChildKept } = options;
   const { repository } = root;
   const planned = new Map([[manifestName(root), root]]);
   const tags = new Set<Tag>();
@@ -164,6 +172,7 @@ export async function planDeletion(
   const consider = async (dependant: Dependant): Promise<void> => {
     if (!(await exists(reader, repository, dependant.digest, removed))) return;
     if (await isDependantNeeded(reader, dependant, { removed, keepSinceMs })) return;
+    if (dependant.relation === "child" && (await isChildKept?.(reader, dependant))) return;
     planned.set(manifestName(dependant), dependant);
     for await (const tag of tagsOf(reader, dependant)) tags.add(tag);
   };

@@ -1,12 +1,16 @@
-// The policies with which a restored registry would act on other systems.
+// The policies with which a restored registry would act on other systems, or delete what was restored.
 
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import { listExecutions, stopExecution } from "../../jobs/executions.ts";
+import { isFinal } from "../../jobs/jobs.core.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { savePolicy } from "../preheat/policies.job.ts";
 import { listPolicies as listPreheatPolicies } from "../preheat/records.store.ts";
 import { updatePolicy } from "../replication/policies.job.ts";
 import { listPolicies as listReplicationPolicies } from "../replication/policies.store.ts";
+import { savePolicy as saveRetentionPolicy } from "../retention/policies.job.ts";
+import { scanPolicies, vendorOf } from "../retention/records.store.ts";
 import {
   listPolicies as listWebhookPolicies,
   savePolicy as saveWebhookPolicy,
@@ -17,6 +21,8 @@ export interface EnabledPolicies {
   readonly replication: readonly string[];
   readonly preheat: readonly string[];
   readonly webhook: readonly string[];
+  /** The projects whose policy has a schedule or an unfinished run. */
+  readonly retention: readonly string[];
 }
 
 export async function listEnabledPolicies(store: Store): Promise<EnabledPolicies> {
@@ -25,6 +31,7 @@ export async function listEnabledPolicies(store: Store): Promise<EnabledPolicies
     replication: replication.map(({ name }) => name),
     webhook: webhook.map(({ project, name }) => `${project}/${name}`),
     preheat: preheat.map(({ project, name }) => `${project}/${name}`),
+    retention: (await readActiveRetention(store)).map(({ policy }) => policy.project),
   };
 }
 
@@ -49,6 +56,28 @@ export async function disablePolicies(store: Store, nowMs: number): Promise<void
       throw notDisabled(policy.name, saved.error.code);
     }
   }
+  for (const { policy, unfinished } of await readActiveRetention(store)) {
+    const saved = await saveRetentionPolicy(store, { ...policy, cron: "" }, by);
+    if (!saved.ok && saved.error.code !== "not-found") {
+      throw notDisabled(policy.project, saved.error.code);
+    }
+    for (const { id } of unfinished) {
+      const stopped = await stopExecution(store, id, by);
+      if (!stopped.ok) throw notDisabled(policy.project, stopped.error.code);
+    }
+  }
+}
+
+function readActiveRetention(store: Store) {
+  return withSnapshot(store, async (snapshot) => {
+    const active = [];
+    for await (const policy of scanPolicies(snapshot)) {
+      const executions = await listExecutions(snapshot, vendorOf(policy.id));
+      const unfinished = executions.filter(({ status }) => !isFinal(status));
+      if (policy.cron !== "" || unfinished.length > 0) active.push({ policy, unfinished });
+    }
+    return active;
+  });
 }
 
 function readEnabled(store: Store) {

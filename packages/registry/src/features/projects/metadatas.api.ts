@@ -129,6 +129,9 @@ async function write(
   value: string | null,
 ): Promise<ApiReply> {
   const { name, metadata } = projectIn(request);
+  if (key === "retention_id" && Object.hasOwn(metadata, key)) {
+    return failed("bad-request", "cannot remove retention_id; delete the retention policy instead");
+  }
   const filter = parseRepositoryFilter({ ...metadata, [key]: value ?? "" });
   if (!filter.ok) return failed("bad-request", filter.error);
   const change = key === "public" ? { public: value === "true" } : { metadata: { [key]: value } };

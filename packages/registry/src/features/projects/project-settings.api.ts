@@ -19,11 +19,14 @@ export interface ProjectSettings {
 export function readSettings(
   body: ApiProjectRequest | ApiProjectUpdate,
   proxyMetadata: ProjectMetadata | null,
+  retentionId?: string,
 ): Result<ProjectSettings, string> {
   const metadata: Record<string, string> = {};
   for (const [key, value] of Object.entries(body.metadata ?? {})) {
     // Go clients send an empty string for an unset value. An empty filter means no filter.
     if (value === null || (value === "" && key !== "proxy_cache_filter_pattern")) continue;
+    // A client may send back the metadata that it has read.
+    if (key === "retention_id" && value === retentionId) continue;
     // A newer client may send unknown keys, which are harmless unless they are enabled.
     if (!isMetadataKey(key) && value !== "true") continue;
     const parsed = readMetadata(key, value, proxyMetadata !== null);

@@ -255,7 +255,8 @@ async function update(
   if ((request.body.registry_id || registryId) !== registryId) {
     return failed("bad-request", "registry_id can be set only when a project is created");
   }
-  const settings = readSettings(request.body, registryId === undefined ? null : metadata);
+  const proxyMetadata = registryId === undefined ? null : metadata;
+  const settings = readSettings(request.body, proxyMetadata, metadata["retention_id"]);
   if (!settings.ok) return failed("bad-request", settings.error);
   const changed = await changeProject(context.store, {
     name,

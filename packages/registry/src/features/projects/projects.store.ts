@@ -308,6 +308,17 @@ export function changeProject(
   });
 }
 
+/** Changes metadata that another feature owns, in that feature's transaction. */
+export async function putProjectMetadata(
+  transaction: Transaction,
+  name: ProjectName,
+  change: Readonly<Record<string, string | null>>,
+): Promise<void> {
+  const record = await findRecord(transaction, name);
+  if (record === null) return;
+  putProject(transaction, { ...record, metadata: changedMetadata(record.metadata, change) });
+}
+
 function changedMetadata(
   before: ProjectMetadata,
   change: Readonly<Record<string, string | null>>,

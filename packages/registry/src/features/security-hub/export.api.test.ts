@@ -131,7 +131,7 @@ check("a large export is served complete, and one above the limit leaves nothing
   const job = createExportJob({ store, reports }, 2 * 2 ** 20);
   const all = { labels: [], repositories: "", tags: "", cveIds: "" };
   const parameters = { ...all, owner: "test", projectId: await teamId(api) };
-  const context = { env, log: new JobLog(env.clock, 0), report: () => undefined };
+  const context = { env, log: new JobLog(env.clock, 0), execution: 1, report: () => undefined };
   await assert.rejects(job.run(context, parameters, new AbortController().signal), /exceeds 2 MiB/);
   assert.deepEqual([await countKeys(store, 1), await countKeys(store, 2)], [1, 3]);
 });

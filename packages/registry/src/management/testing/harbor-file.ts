@@ -91,6 +91,10 @@ const alsoAnswered: Readonly<Record<string, readonly number[]>> = {
   getCurrentUserInfo: [412],
   CreateRobot: [409],
   CreateImmuRule: [409],
+  createRetention: [404, 409],
+  updateRetention: [409],
+  // Unlike Harbor, Sampan runs one execution of a policy at a time.
+  triggerRetentionExecution: [409],
   createScanner: [409],
   updateScanner: [409],
   setScannerAsDefault: [404],

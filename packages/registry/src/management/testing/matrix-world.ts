@@ -14,6 +14,7 @@ import type { RobotGrant, Role } from "../../core/rbac.ts";
 import { createLabel } from "../../features/labels/labels.store.ts";
 import { addMember } from "../../features/members/members.store.ts";
 import { findProject, type Project } from "../../features/projects/projects.store.ts";
+import { savePolicy } from "../../features/retention/policies.job.ts";
 import { createRobot } from "../../features/robots/robots.store.ts";
 import { pushImage, repository, testImage, value } from "../../meta/testing/meta-world.ts";
 import { createRegistry } from "../../registry.ts";
@@ -169,7 +170,10 @@ export async function makePeople(world: MatrixWorld): Promise<Record<Caller, str
 let made = 0;
 
 /** Creates fresh targets for each row, because a row's request may delete them. */
-export async function makeTargets({ store }: MatrixWorld, { id, name }: Project): Promise<Targets> {
+export async function makeTargets(world: MatrixWorld, { id, name }: Project): Promise<Targets> {
+  const { store } = world;
+  const retention = (await readProject(world, name)).metadata["retention_id"];
+  const policy = { id: null, projectId: id, rules: [], unit: "artifact", cron: "" } as const;
   made += 1;
   const owner = { id, name };
   const label = { name: `label-${made}`, description: "", color: "", ...by };
@@ -177,6 +181,7 @@ export async function makeTargets({ store }: MatrixWorld, { id, name }: Project)
   return {
     project: name,
     projectId: id,
+    retention: retention ? Number(retention) : value(await savePolicy(store, policy, by)),
     label: value(await createLabel(store, { ...label, project: owner })).id,
     systemLabel: value(await createLabel(store, { ...label, project: null })).id,
     robot: value(await createRobot(store, { ...robot, project: owner })).id,

@@ -18,6 +18,7 @@ export interface SampleRequest {
 export interface Targets {
   readonly project: string;
   readonly projectId: number;
+  readonly retention: number;
   readonly label: number;
   readonly systemLabel: number;
   readonly robot: number;
@@ -69,6 +70,7 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
     body: { secret: "weak" },
   }),
   "DeleteRobot/system": ({ systemRobot }) => ({ params: { robot: systemRobot } }),
+  createRetention: ({ projectId }) => ({ body: { scope: { ref: projectId } } }),
   exportScanData: ({ projectId }) => ({ body: { projects: [projectId] } }),
   ListLabels: ({ projectId }) => ({ query: `scope=p&project_id=${projectId}` }),
   CreateLabel: ({ projectId }) => ({ body: { name: "made", scope: "p", project_id: projectId } }),
@@ -113,7 +115,7 @@ function distributionRequest(row: string, { project }: Targets): SampleRequest |
 function managementRequest(
   { method, path, schema }: Route,
   sample: Sample | undefined,
-  { project }: Targets,
+  { project, retention }: Targets,
 ): SampleRequest {
   const params: Readonly<Record<string, string | number>> = {
     project,
@@ -123,6 +125,7 @@ function managementRequest(
     tag: "none",
     key: "severity",
     queue: "all",
+    ...(path.includes("/retentions/") ? { policy: retention } : {}),
     ...sample?.params,
   };
   const filled = path.replace(/:(\w+)/g, (_, name) => String(params[name] ?? 999_999));

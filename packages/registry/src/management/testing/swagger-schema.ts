@@ -3,9 +3,14 @@
 
 export type Schema = Readonly<Record<string, unknown>>;
 
+const retentionCounts = ["deleted_artifacts", "deleted_tags", "freed_bytes"];
+
 /** Sampan's extra fields in Harbor's objects. Harbor's generated clients ignore unknown fields. */
 const ownFields: Readonly<Record<string, readonly string[]>> = {
   GeneralInfo: ["sampan_auth", "sampan_version"],
+  RetentionPolicy: ["unit"],
+  RetentionExecution: ["status_message", "total", "retained", ...retentionCounts],
+  RetentionExecutionTask: retentionCounts,
   SBOMOverview: ["error", "cyclonedx_digest"],
   NativeReportSummary: ["coverage", "error"],
   SecuritySummary: ["not_covered_cnt"],

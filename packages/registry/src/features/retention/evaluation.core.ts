@@ -1,0 +1,95 @@
+// Decides what the rules retain, as Harbor does. Each rule selects some of a repository's artifacts and
+// applies its template to those. Whatever any rule retains is retained.
+
+import { assert } from "@sampan/env";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { matchesPattern, parsePattern } from "../../core/doublestar.ts";
+import type { PolicyFields, Rule, Selector } from "./policy.core.ts";
+
+/** An artifact that the rules apply to. Times are milliseconds since the epoch. */
+export interface Candidate {
+  readonly digest: Digest;
+  readonly createdMs: number;
+  /** When it was last pushed by digest, or else `createdMs`. */
+  readonly repushedMs: number;
+  /** Its last pull, by any tag or by digest; 0 if it was never pulled. */
+  readonly pulledMs: number;
+  readonly tags: readonly { readonly tag: Tag; readonly pushedMs: number }[];
+}
+
+/** What a rule counts: an artifact with all its tags, or with one of them if the unit is `tag`. */
+export interface Item {
+  readonly candidate: Candidate;
+  readonly tags: readonly Tag[];
+  readonly pushedMs: number;
+}
+
+export function itemsOf(candidate: Candidate, unit: PolicyFields["unit"]): Item[] {
+  const { tags, createdMs } = candidate;
+  if (unit === "tag" && tags.length > 0) {
+    return tags.map(({ tag, pushedMs }) => ({ candidate, tags: [tag], pushedMs }));
+  }
+  const pushedMs = tags.reduce((latest, each) => Math.max(latest, each.pushedMs), createdMs);
+  return [{ candidate, tags: tags.map(({ tag }) => tag), pushedMs }];
+}
+
+function compile({ pattern, excludes }: Selector): (name: string) => boolean {
+  const parsed = parsePattern(pattern);
+  assert(parsed.ok, "the patterns of a stored policy are valid");
+  return (name) => matchesPattern(parsed.value, name) !== excludes;
+}
+
+/** Returns the enabled rules that select the repository. Without any, it is left untouched. */
+export function rulesFor(rules: readonly Rule[], repository: RepositoryName): Rule[] {
+  const name = repository.slice(repository.indexOf("/") + 1);
+  return rules.filter(
+    (rule) => !rule.disabled && rule.repositories.every((selector) => compile(selector)(name)),
+  );
+}
+
+export function dependsOnPulls({ template }: Rule): boolean {
+  return ["latestPulledN", "nDaysSinceLastPull", "latestActiveK"].includes(template);
+}
+
+/** Returns a predicate for the items that the rule's tag selectors select. */
+export function selectorOf(rule: Rule): (item: Item) => boolean {
+  const selectors = rule.tags.map((selector) => {
+    const { excludes, untagged } = selector;
+    const selectsTag = compile(selector);
+    // Without `extras`, both decorations select untagged artifacts.
+    const selectsUntagged = untagged === null || untagged !== excludes;
+    return ({ tags }: Item) => (tags.length === 0 ? selectsUntagged : tags.some(selectsTag));
+  });
+  return (item) => selectors.every((selects) => selects(item));
+}
+
+const dayMs = 24 * 60 * 60 * 1_000;
+
+/** Returns the items that the rule's template retains, of those that the rule has selected. */
+export function retainedBy(rule: Rule, selected: readonly Item[], nowMs: number): readonly Item[] {
+  const sinceMs = nowMs - rule.amount * dayMs;
+  const latest = (timeOf: (item: Item) => number) =>
+    selected.toSorted((a, b) => timeOf(b) - timeOf(a) || newestFirst(a, b)).slice(0, rule.amount);
+  switch (rule.template) {
+    case "always":
+      return selected;
+    case "latestPushedK":
+      return latest(({ pushedMs }) => pushedMs);
+    case "latestPulledN":
+      return latest(({ candidate }) => candidate.pulledMs);
+    case "latestActiveK":
+      return latest(({ candidate, pushedMs }) => Math.max(candidate.pulledMs, pushedMs));
+    case "nDaysSinceLastPush":
+    case "lastXDays":
+      return selected.filter(({ pushedMs }) => pushedMs >= sinceMs);
+    case "nDaysSinceLastPull":
+      return selected.filter(({ candidate: { pulledMs } }) => pulledMs > 0 && pulledMs >= sinceMs);
+  }
+}
+
+/** A total order, so that a dry run, a real run and a repeated run all retain the same items. */
+function newestFirst(a: Item, b: Item): number {
+  if (a.pushedMs !== b.pushedMs) return b.pushedMs - a.pushedMs;
+  if (a.candidate !== b.candidate) return a.candidate.digest < b.candidate.digest ? 1 : -1;
+  return (a.tags[0] ?? "") < (b.tags[0] ?? "") ? 1 : -1;
+}

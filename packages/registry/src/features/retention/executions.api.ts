@@ -1,0 +1,203 @@
+// Harbor's routes for the executions of a retention policy, their tasks and the tasks' logs.
+
+import type { XStatic } from "typebox/schema";
+import { listExecutions, stopExecution } from "../../jobs/executions.ts";
+import { type Execution, findExecution } from "../../jobs/records.ts";
+import { commitFailed, failed } from "../../management/failure.ts";
+import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
+import { read, reply } from "../../management/route.ts";
+import { requestActor } from "../../management/system-job.ts";
+import { isoTime } from "../../management/time.ts";
+import { isSequenceNumber } from "../../meta/settings.ts";
+import {
+  type ApiRetentionExecution,
+  type ApiRetentionTask,
+  arrayOf,
+  retentionExecutionSchema,
+  retentionTaskSchema,
+  startRetentionSchema,
+  stopRetentionSchema,
+} from "../../schema/index.ts";
+import {
+  type PolicyParams,
+  policyParams,
+  policyPath,
+  retentionFailed,
+  withPolicy,
+} from "./policies.api.ts";
+import { startRun } from "./policies.job.ts";
+import type { Policy } from "./policy.core.ts";
+import {
+  type Counts,
+  noCounts,
+  pageTasks,
+  readTaskLog,
+  retentionJob,
+  type Task,
+  vendorOf,
+} from "./records.store.ts";
+
+const all = `${policyPath}/executions`;
+const one = `${all}/:execution`;
+
+const params = {
+  type: "object",
+  required: ["policy", "execution"],
+  properties: { ...policyParams.properties, execution: { type: "integer" } },
+} as const;
+type Params = XStatic<typeof params>;
+
+const taskParams = {
+  type: "object",
+  required: [...params.required, "task"],
+  properties: { ...params.properties, task: { type: "integer" } },
+} as const;
+
+const query = {
+  type: "object",
+  required: ["page", "page_size"],
+  properties: { page: pageQuery.page, page_size: pageQuery.page_size },
+} as const;
+
+export const executionRoutes: readonly Route[] = [
+  {
+    operation: "triggerRetentionExecution",
+    method: "POST",
+    path: all,
+    schema: { params: policyParams, body: startRetentionSchema },
+    ...withPolicy("update", start),
+  },
+  {
+    operation: "listRetentionExecutions",
+    method: "GET",
+    path: all,
+    schema: { params: policyParams, query, reply: arrayOf(retentionExecutionSchema) },
+    ...withPolicy("list", list),
+  },
+  {
+    operation: "operateRetentionExecution",
+    method: "PATCH",
+    path: one,
+    schema: { params, body: stopRetentionSchema },
+    ...withPolicy("update", withExecution(stop)),
+  },
+  {
+    operation: "listRetentionTasks",
+    method: "GET",
+    path: `${one}/tasks`,
+    schema: { params, query, reply: arrayOf(retentionTaskSchema) },
+    ...withPolicy("list", withExecution(tasks)),
+  },
+  {
+    operation: "getRetentionTaskLog",
+    method: "GET",
+    path: `${one}/tasks/:task`,
+    schema: { params: taskParams },
+    ...withPolicy("read", withExecution(log)),
+  },
+];
+
+/** The job queue is shared, so an id may belong to another policy or to another type of job. */
+function withExecution<Request extends ApiRequest<Params>>(
+  handle: (context: Context, request: Request, execution: Execution) => Promise<ApiReply>,
+) {
+  return async (context: Context, request: Request, policy: Policy): Promise<ApiReply> => {
+    const id = request.params.execution;
+    const found = isSequenceNumber(id) ? await read(context, (at) => findExecution(at, id)) : null;
+    if (found?.vendor.type !== retentionJob || found.vendor.id !== policy.id) {
+      return failed("not-found", `retention policy ${policy.id} has no execution ${id}`);
+    }
+    return handle(context, request, found);
+  };
+}
+
+async function start(
+  context: Context,
+  request: ApiRequest<PolicyParams, unknown, XStatic<typeof startRetentionSchema>>,
+  { id }: Policy,
+): Promise<ApiReply> {
+  // A misspelled `dry_run` must not start a real run.
+  const unknown = Object.keys(request.body).find((name) => name !== "dry_run");
+  if (unknown !== undefined) {
+    return failed("bad-request", `unknown field ${JSON.stringify(unknown)}; did you mean dry_run?`);
+  }
+  const run = { id, isDryRun: request.body.dry_run === true };
+  const started = await startRun(context.store, run, requestActor(context, request.identity));
+  if (!started.ok) return retentionFailed(started.error);
+  context.jobs.wake();
+  const Location = `${all.replace(":policy", String(id))}/${started.value}`;
+  return { status: 201, headers: { Location }, body: null };
+}
+
+async function list(context: Context, request: ApiRequest<PolicyParams, PageQuery>, of: Policy) {
+  const found = await read(context, (reader) => listExecutions(reader, vendorOf(of.id)));
+  const body = pageOf(found, request.query).map(apiExecution);
+  return pagedReply(request.url, request.query, { total: found.length, body });
+}
+
+async function stop(
+  context: Context,
+  request: ApiRequest<Params, unknown, XStatic<typeof stopRetentionSchema>>,
+  { id }: Execution,
+): Promise<ApiReply> {
+  if (request.body.action !== "stop") return failed("bad-request", "action must be stop");
+  const stopped = await stopExecution(context.store, id, requestActor(context, request.identity));
+  if (!stopped.ok && stopped.error.code !== "execution-unknown") return commitFailed(stopped.error);
+  return reply(200, null);
+}
+
+async function tasks(context: Context, request: ApiRequest<Params, PageQuery>, of: Execution) {
+  const { page, page_size: limit } = request.query;
+  const range = { skip: (page - 1) * limit, limit };
+  const found = await read(context, (reader) => pageTasks(reader, request.params, range));
+  const body = found.tasks.map((task) => apiTask(task, of));
+  return pagedReply(request.url, request.query, { total: found.total, body });
+}
+
+async function log(context: Context, { params }: ApiRequest<XStatic<typeof taskParams>>) {
+  const text = await read(context, (reader) => readTaskLog(reader, params, params.task));
+  if (text !== null) return reply(200, text);
+  return failed("not-found", `retention execution ${params.execution} has no task ${params.task}`);
+}
+
+function apiResult(counts: Counts, { startMs, endMs }: Task | Execution) {
+  return {
+    start_time: isoTime(startMs),
+    ...(endMs === null ? {} : { end_time: isoTime(endMs) }),
+    total: counts.total,
+    retained: counts.retained,
+    deleted_artifacts: counts.deletedArtifacts,
+    deleted_tags: counts.deletedTags,
+    freed_bytes: counts.freedBytes,
+  };
+}
+
+function apiExecution(execution: Execution): ApiRetentionExecution {
+  const { id, vendor, status, message, trigger, attributes } = execution;
+  return {
+    id,
+    policy_id: vendor.id,
+    status,
+    ...(message === "" ? {} : { status_message: message }),
+    trigger,
+    dry_run: attributes["isDryRun"] === true,
+    ...apiResult((attributes["counts"] as Counts | undefined) ?? noCounts, execution),
+  };
+}
+
+function apiTask(task: Task, execution: Execution): ApiRetentionTask {
+  // The process of a task may have died, and its execution then ended without it.
+  const isAbandoned = task.status === "Running" && execution.endMs !== null;
+  const status = isAbandoned ? "Stopped" : task.status;
+  return {
+    id: task.id,
+    execution_id: execution.id,
+    repository: task.repository.slice(task.repository.indexOf("/") + 1),
+    job_id: String(execution.firstTask),
+    status,
+    // Harbor gives all final statuses the same code.
+    status_code: status === "Running" ? 2 : 3,
+    ...apiResult(task, task),
+  };
+}

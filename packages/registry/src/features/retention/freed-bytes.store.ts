@@ -1,0 +1,55 @@
+// Counts the bytes that deletions free. A blob counts once, and only if no manifest that remains, in any
+// repository of any project, references it.
+
+import type { Reader } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { decodeBlob } from "../../content/blob-records.ts";
+import { decodeOutline } from "../../content/content.ts";
+import { heldBlobs } from "../../content/held-blobs.ts";
+import type { ManifestOf } from "../../content/manifest-records.ts";
+import { blobKey, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
+import { type ManifestSet, manifestName } from "../gc/untagged.store.ts";
+
+/** Adds the manifest's blobs to `sizes`. Call it before the deletion, while the records exist. */
+export async function addBlobSizes(
+  reader: Reader,
+  manifest: ManifestOf,
+  sizes: Map<Digest, number>,
+): Promise<void> {
+  const outline = await reader.get(outlineKey(manifest.digest));
+  if (outline === null) return;
+  const held = await heldBlobs(reader, manifest, decodeOutline(outline));
+  const blobs = held.filter((blob) => !sizes.has(blob));
+  if (blobs.length === 0) return;
+  const values = await reader.getMany(blobs.map(blobKey));
+  for (const [index, blob] of blobs.entries()) {
+    const value = values[index] ?? null;
+    if (value !== null) sizes.set(blob, decodeBlob(value).bytes);
+  }
+}
+
+const firstReferencesPage = 4;
+const referencesPage = 1_000;
+
+/** Returns true if a manifest that is not in `gone` references the blob. */
+export async function isReferenced(
+  reader: Reader,
+  blob: Digest,
+  gone: ManifestSet,
+): Promise<boolean> {
+  let range = referencesRange(blob, "blob", null);
+  for (let limit = firstReferencesPage; ; limit = referencesPage) {
+    // A run visits repositories in key order, so a reference that remains is most likely at the end.
+    const entries = await reader.scan(range, { limit, reverse: true, keysOnly: true });
+    for (const { key } of entries) {
+      const segments = readKey(key);
+      segments.digest();
+      segments.u8();
+      const repository = segments.text() as RepositoryName;
+      if (!gone.has(manifestName({ repository, digest: segments.digest() }))) return true;
+    }
+    const last = entries[limit - 1];
+    if (last === undefined) return false;
+    range = { start: range.start, end: Buffer.from(last.key) };
+  }
+}

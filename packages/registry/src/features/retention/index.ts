@@ -1,0 +1,44 @@
+// Retention policies, which delete the artifacts or tags of a project that no rule retains.
+
+import type { Env } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import type { JobKind } from "../../jobs/job-kind.ts";
+import type { Feature } from "../../management/feature.ts";
+import { executionRoutes } from "./executions.api.ts";
+import { policyRoutes } from "./policies.api.ts";
+import { createProjectCleanup } from "./policies.job.ts";
+import { type RunParameters, retentionJob, sweepJob } from "./records.store.ts";
+
+export function createRetentionFeature(
+  env: Env,
+  deps: { readonly store: Store; readonly flushPulls?: () => Promise<void> },
+  { graceMs }: { readonly graceMs: number },
+): Feature {
+  const { store, flushPulls = async () => {} } = deps;
+  const run: JobKind = {
+    name: retentionJob,
+    runsMax: 2,
+    triesMax: 3,
+    kept: 20,
+    async run(context, parameters, signal) {
+      const { runExecution } = await import("./execution.job.ts");
+      const given = { ...(parameters as RunParameters), store, flushPulls, graceMs };
+      await runExecution(context, given, signal);
+    },
+  };
+  const sweep: JobKind = {
+    name: sweepJob,
+    runsMax: 1,
+    triesMax: 20,
+    kept: 10,
+    async run(_context, parameters) {
+      const { sweepPolicy } = await import("./history.job.ts");
+      await sweepPolicy(store, Number(parameters["policy"]));
+    },
+  };
+  return {
+    routes: [...policyRoutes, ...executionRoutes],
+    jobKinds: [run, sweep],
+    consumers: [createProjectCleanup(env)],
+  };
+}

@@ -1,0 +1,207 @@
+// Harbor's routes for retention policies: /api/v2.0/retentions.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { XStatic } from "typebox/schema";
+import { findSchedule } from "../../jobs/records.ts";
+import { authorize } from "../../management/authorization.ts";
+import { commitFailed, failed } from "../../management/failure.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
+import { read, reply } from "../../management/route.ts";
+import { requestActor } from "../../management/system-job.ts";
+import { isoTime } from "../../management/time.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
+import {
+  type ApiRetentionMetadata,
+  type ApiRetentionPolicy,
+  retentionMetadataSchema,
+  retentionPolicySchema,
+  retentionTemplates,
+} from "../../schema/index.ts";
+import { deletePolicy, policyNotFound, type RetentionFailure, savePolicy } from "./policies.job.ts";
+import {
+  apiRule,
+  type Policy,
+  type PolicyFields,
+  parseRules,
+  repositoryDecorations,
+  tagDecorations,
+} from "./policy.core.ts";
+import { findPolicy, vendorOf } from "./records.store.ts";
+
+const all = "/api/v2.0/retentions";
+export const policyPath = `${all}/:policy`;
+
+export const policyParams = {
+  type: "object",
+  required: ["policy"],
+  properties: { policy: { type: "integer" } },
+} as const;
+export type PolicyParams = XStatic<typeof policyParams>;
+
+type Action = "create" | "read" | "update" | "delete" | "list";
+
+export const accessTo = (action: Action) => ({ ofProject: `tag-retention:${action}` }) as const;
+
+/** The access and the handler of a route whose path names a policy, which decides the project. */
+export function withPolicy<Request extends ApiRequest<PolicyParams>>(
+  action: Action,
+  handle: (context: Context, request: Request, policy: Policy) => Promise<ApiReply>,
+): Pick<Route, "access" | "handle"> {
+  return {
+    access: accessTo(action),
+    async handle(context: Context, request: Request) {
+      const id = request.params.policy;
+      const policy = await read(context, (reader) => findPolicy(reader, id));
+      const denial = await denialOf(context, request, { action, projectId: policy?.projectId });
+      if (denial !== null) return denial;
+      return policy === null
+        ? retentionFailed(policyNotFound(id))
+        : handle(context, request, policy);
+    },
+  };
+}
+
+/** Without a project, it only requires a login. */
+async function denialOf(
+  context: Context,
+  { identity }: ApiRequest,
+  { action, projectId }: { readonly action: Action; readonly projectId: number | undefined },
+): Promise<ApiReply | null> {
+  const access = projectId === undefined ? "user" : { project: accessTo(action).ofProject };
+  const asked = { identity, project: projectId ?? 0, isName: false };
+  const allowed = await authorize(context, access, asked);
+  return allowed.ok ? null : allowed.error;
+}
+
+export const policyRoutes: readonly Route[] = [
+  {
+    // The spelling is Harbor's.
+    operation: "getRentenitionMetadata",
+    method: "GET",
+    path: `${all}/metadatas`,
+    access: "user",
+    schema: { reply: retentionMetadataSchema },
+    handle: async () => reply(200, describeRules()),
+  },
+  {
+    operation: "createRetention",
+    method: "POST",
+    path: all,
+    access: accessTo("create"),
+    schema: { body: retentionPolicySchema },
+    handle: create,
+  },
+  {
+    operation: "getRetention",
+    method: "GET",
+    path: policyPath,
+    schema: { params: policyParams, reply: retentionPolicySchema },
+    ...withPolicy("read", get),
+  },
+  {
+    operation: "updateRetention",
+    method: "PUT",
+    path: policyPath,
+    schema: { params: policyParams, body: retentionPolicySchema },
+    ...withPolicy("update", update),
+  },
+  {
+    operation: "deleteRetention",
+    method: "DELETE",
+    path: policyPath,
+    schema: { params: policyParams },
+    ...withPolicy("delete", remove),
+  },
+];
+
+/** Harbor's portal looks up its translations by these texts. */
+const listedTemplates = [
+  ["latestPushedK", "the most recently pushed # artifacts"],
+  ["latestPulledN", "the most recently pulled # artifacts"],
+  ["nDaysSinceLastPush", "pushed within the last # days"],
+  ["nDaysSinceLastPull", "pulled within the last # days"],
+  ["always", "always"],
+] as const;
+
+function describeRules(): ApiRetentionMetadata {
+  const templates = listedTemplates.map(([template, text]) => {
+    const unit = retentionTemplates[template];
+    const params = unit === null ? [] : [{ type: "int", unit, required: true }];
+    return { rule_template: template, display_text: text, action: "retain", params };
+  });
+  const kind = "doublestar";
+  return {
+    templates,
+    scope_selectors: [
+      { display_text: "Repositories", kind, decorations: [...repositoryDecorations] },
+    ],
+    tag_selectors: [{ display_text: "Tags", kind, decorations: [...tagDecorations] }],
+  };
+}
+
+async function create(context: Context, request: ApiRequest<unknown, unknown, ApiRetentionPolicy>) {
+  const projectId = request.body.scope?.ref;
+  const denial = await denialOf(context, request, { action: "create", projectId });
+  if (denial !== null) return denial;
+  if (projectId === undefined) return failed("bad-request", "scope.ref must be a project's id");
+  const fields = fieldsOf(request.body, "artifact");
+  if (!fields.ok) return retentionFailed(fields.error);
+  const by = requestActor(context, request.identity);
+  const saved = await savePolicy(context.store, { ...fields.value, id: null, projectId }, by);
+  if (!saved.ok) return retentionFailed(saved.error);
+  return { status: 201, headers: { Location: `${all}/${saved.value}` }, body: null };
+}
+
+async function get(context: Context, _request: ApiRequest<PolicyParams>, policy: Policy) {
+  const { id, rules, cron, projectId, unit } = policy;
+  const schedule = await read(context, (reader) => findSchedule(reader, vendorOf(id)));
+  const next = schedule === null ? {} : { next_scheduled_time: isoTime(schedule.nextMs) };
+  const body: ApiRetentionPolicy = {
+    id,
+    algorithm: "or",
+    rules: rules.map(apiRule),
+    trigger: { kind: "Schedule", settings: { cron, ...next } },
+    scope: { level: "project", ref: projectId },
+    unit,
+  };
+  return reply(200, body);
+}
+
+async function update(
+  context: Context,
+  request: ApiRequest<PolicyParams, unknown, ApiRetentionPolicy>,
+  { id, projectId, unit }: Policy,
+): Promise<ApiReply> {
+  if ((request.body.scope?.ref ?? projectId) !== projectId) {
+    return failed("bad-request", `scope.ref must be ${projectId}: a policy stays in its project`);
+  }
+  const fields = fieldsOf(request.body, unit);
+  if (!fields.ok) return retentionFailed(fields.error);
+  const by = requestActor(context, request.identity);
+  const saved = await savePolicy(context.store, { ...fields.value, id, projectId }, by);
+  return saved.ok ? reply(200, null) : retentionFailed(saved.error);
+}
+
+async function remove(context: Context, request: ApiRequest<PolicyParams>, { id }: Policy) {
+  const removed = await deletePolicy(context.store, id, requestActor(context, request.identity));
+  return removed.ok ? reply(200, null) : retentionFailed(removed.error);
+}
+
+function fieldsOf(
+  { algorithm, scope, trigger, rules, unit }: ApiRetentionPolicy,
+  defaultUnit: Policy["unit"],
+): Result<PolicyFields, RetentionFailure> {
+  const invalid = (message: string) => err({ code: "bad-request" as const, message });
+  if ((algorithm || "or").toLowerCase() !== "or") return invalid("algorithm must be or");
+  if ((scope?.level || "project") !== "project") return invalid("scope.level must be project");
+  const cron = trigger?.settings?.cron?.trim() ?? "";
+  if (trigger?.kind !== "Schedule" && (trigger?.kind || cron)) {
+    return invalid("trigger.kind must be Schedule; with an empty cron it runs only on request");
+  }
+  const parsed = parseRules(rules ?? []);
+  return parsed.ok ? ok({ rules: parsed.value, unit: unit ?? defaultUnit, cron }) : parsed;
+}
+
+export function retentionFailed(failure: RetentionFailure | CommitFailure): ApiReply {
+  return "message" in failure ? failed(failure.code, failure.message) : commitFailed(failure);
+}

@@ -1,0 +1,149 @@
+// Deletes one artifact or tag that no rule retains or, in a dry run, records that it would be deleted. The
+// deleting transaction checks again that the policy and the artifact are as they were when evaluated.
+
+import type { Env } from "@sampan/env";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { decodeTag } from "../../content/manifest-records.ts";
+import { deleteTagUnless } from "../../content/manifest-removal.ts";
+import { lastPushMs } from "../../content/repushes.ts";
+import { FinalJobError } from "../../jobs/job-kind.ts";
+import { tagKey } from "../../meta/keys.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { deleteArtifact, immutableIn } from "../artifacts/artifact-removal.store.ts";
+import { type IsChildKept, planDeletion } from "../artifacts/dependants.store.ts";
+import { readConfiguration } from "../configuration/configuration.store.ts";
+import { hasParent, manifestName } from "../gc/untagged.store.ts";
+import type { ImmutableTags } from "../immutability/immutable-tags.store.ts";
+import { manifestPullKey } from "../pulls/pull-keys.store.ts";
+import { readPullTimes } from "../pulls/pulls.store.ts";
+import { hasChanged } from "./candidates.store.ts";
+import type { Candidate, Item } from "./evaluation.core.ts";
+import { addBlobSizes } from "./freed-bytes.store.ts";
+import { findPolicy, type RunParameters } from "./records.store.ts";
+import type { Verdict } from "./task-log.core.ts";
+
+export interface RetentionDeps {
+  readonly store: Store;
+  /** Writes the pulls that this process has collected. */
+  readonly flushPulls: () => Promise<void>;
+  /** How long an untagged manifest is left for its index or tag to arrive. */
+  readonly graceMs: number;
+}
+
+export interface Removal extends RetentionDeps, RunParameters {
+  readonly env: Env;
+  readonly repository: RepositoryName;
+  readonly immutable: ImmutableTags;
+  /** True if a rule of the repository depends on pull times. */
+  readonly pullsCount: boolean;
+  /** The artifacts that get a verdict of their own, and so never go with an index. */
+  readonly evaluated: ReadonlySet<Digest>;
+  /** The manifests that a dry run would have deleted so far. */
+  readonly gone: Set<string>;
+  /** The blobs of the deleted manifests, with their sizes. */
+  readonly sizes: Map<Digest, number>;
+}
+
+/** Returns the reason why the run must end, or null. */
+export async function whyToEnd(reader: Reader, run: RunParameters): Promise<string | null> {
+  const policy = await findPolicy(reader, run.policy);
+  if (policy === null) return "the retention policy was deleted";
+  if (policy.revision !== run.revision) return "the retention policy was changed; run it again";
+  if (run.isDryRun || !(await readConfiguration(reader)).read_only) return null;
+  return "cannot apply the retention policy: the registry is read-only";
+}
+
+/** Also ends the run if that is why a deleting transaction did nothing. */
+async function verdictOf(removal: Removal, code: string): Promise<Verdict> {
+  const reason = await withSnapshot(removal.store, (reader) => whyToEnd(reader, removal));
+  if (reason !== null) throw new FinalJobError(reason);
+  if (code === "tag-immutable") return "IMMUTABLE";
+  return code === "contended" || code === "undetermined" ? "ERR" : "CHANGED";
+}
+
+/** Returns the verdict. It is `DEL` if nothing prevents the deletion, which a dry run then records. */
+export async function planRemoval(
+  reader: Reader,
+  removal: Removal,
+  candidate: Candidate,
+): Promise<Verdict> {
+  const { repository, immutable, gone } = removal;
+  const root = { repository, digest: candidate.digest };
+  if (candidate.tags.some(({ tag }) => immutable.has(tag))) return "IMMUTABLE";
+  const isChildKept = childKeeper(removal, candidate);
+  const [isReferenced, plan] = await Promise.all([
+    hasParent(reader, root, gone),
+    planDeletion(reader, root, { gone, keepSinceMs: null, isChildKept }),
+  ]);
+  if (isReferenced) return "REFERENCED";
+  if (immutableIn(plan, immutable) !== null) return "IMMUTABLE";
+  for (const manifest of plan.manifests) {
+    await addBlobSizes(reader, manifest, removal.sizes);
+    if (removal.isDryRun) gone.add(manifestName(manifest));
+  }
+  return "DEL";
+}
+
+/** A child that was recently pushed again, after its index, is probably part of a push in progress. */
+function childKeeper({ env, graceMs, evaluated }: Removal, index: Candidate): IsChildKept {
+  return async (reader, child) => {
+    if (evaluated.has(child.digest)) return true;
+    const pushedMs = (await lastPushMs(reader, child)) ?? 0;
+    return pushedMs > Math.max(index.createdMs, env.clock.now() - graceMs);
+  };
+}
+
+export async function removeArtifact(removal: Removal, candidate: Candidate): Promise<Verdict> {
+  const { env, store, repository, actor, pullsCount } = removal;
+  const root = { repository, digest: candidate.digest };
+  if (pullsCount) await removal.flushPulls();
+  let isDeleted = false;
+  const deleted = await deleteArtifact(store, {
+    ...root,
+    actor,
+    nowMs: env.clock.now(),
+    // A push, a new tag and a pull each write or lock a key that the deletion writes, so whatever
+    // commits after this check makes the transaction run again.
+    isKept: async (transaction) =>
+      (await whyToEnd(transaction, removal)) !== null ||
+      hasChanged(transaction, root, { before: candidate, pullsCount }),
+    isChildKept: childKeeper(removal, candidate),
+    onDeleted: () => {
+      isDeleted = true;
+    },
+  });
+  // Garbage collection finishes a deletion that failed after the artifact itself was removed.
+  if (deleted.ok || isDeleted) return "DEL";
+  const { error } = deleted;
+  if (error.code === "manifest-in-use" && error.index !== null) return "REFERENCED";
+  return verdictOf(removal, error.code);
+}
+
+/** Removes the item's one tag and leaves the artifact. */
+export async function removeTag(removal: Removal, item: Item): Promise<Verdict> {
+  const { env, store, repository, actor, pullsCount } = removal;
+  const { digest, pulledMs } = item.candidate;
+  const [tag] = item.tags;
+  if (tag === undefined) return "REFERENCED";
+  if (removal.immutable.has(tag)) return "IMMUTABLE";
+  if (removal.isDryRun) return "DEL";
+  if (pullsCount) await removal.flushPulls();
+  const mustKeep = async (transaction: Transaction): Promise<boolean> => {
+    if ((await whyToEnd(transaction, removal)) !== null) return true;
+    const record = await transaction.get(tagKey(repository, tag));
+    if (record === null || decodeTag(record).pushedMs !== item.pushedMs) return true;
+    if (!pullsCount) return false;
+    await transaction.lock([manifestPullKey(repository, digest)]);
+    const [lastPullMs] = await readPullTimes(transaction, repository, [digest]);
+    return (lastPullMs ?? 0) > pulledMs;
+  };
+  let isKept = false;
+  const deletion = { repository, tag, digest, actor, nowMs: env.clock.now() };
+  const deleted = await deleteTagUnless(store, deletion, async (transaction) => {
+    isKept = await mustKeep(transaction);
+    return isKept;
+  });
+  if (deleted.ok && !isKept) return "DEL";
+  return verdictOf(removal, deleted.ok ? "kept" : deleted.error.code);
+}

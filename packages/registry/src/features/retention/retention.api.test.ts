@@ -1,0 +1,154 @@
+import assert from "node:assert/strict";
+import { setTimeout } from "node:timers/promises";
+import { decodeEvent } from "../../events/outbox.ts";
+import { type Api, check } from "../../management/testing/api-world.ts";
+import { featurePrefix, outboxRange, under } from "../../meta/keys.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { repository, testImage } from "../../meta/testing/meta-world.ts";
+import { disablePolicies, listEnabledPolicies } from "../backup/restore-policies.job.ts";
+import { dayMs, exists, pushAt, ruleOf } from "./testing/retention-world.ts";
+
+const all = "/api/v2.0/retentions";
+const library = "/api/v2.0/projects/library";
+const app = repository("library/app");
+const keepNewest = ruleOf("latestPushedK", 1, { repositories: "app" });
+
+async function policyOf({ call }: Api, rules: readonly object[], cron = "") {
+  const scope = { level: "project", ref: (await call(`GET ${library}`)).json.project_id };
+  return { algorithm: "or", rules, trigger: { kind: "Schedule", settings: { cron } }, scope };
+}
+
+async function create({ call }: Api, body: object): Promise<string> {
+  const created = await call(`POST ${all}`, { body });
+  assert.equal(created.status, 201, created.text);
+  return created.headers.get("location") ?? "";
+}
+
+async function ended({ call }: Api, policy: string) {
+  for (;;) {
+    const [newest] = (await call(`GET ${policy}/executions`)).json;
+    if (newest !== undefined && newest.status !== "Running") return newest;
+    await setTimeout(10);
+  }
+}
+
+check("a policy is bound to its project, its schedule and the audit log", async (api) => {
+  const { call, store } = api;
+  assert.equal((await call(`GET ${all}/metadatas`)).json.templates.length, 5);
+  const body = await policyOf(api, [keepNewest], "0 0 3 * * *");
+  const path = await create(api, { ...body, unit: "tag" });
+  const { metadata } = (await call(`GET ${library}`)).json;
+  assert.equal(`${all}/${metadata.retention_id}`, path);
+  assert.match((await call(`POST ${all}`, { body })).text, /already has retention policy/);
+  assert.equal((await call(`PUT ${library}`, { body: { metadata } })).status, 200);
+  const other = { metadata: { retention_id: "99" } };
+  assert.equal((await call(`PUT ${library}`, { body: other })).status, 400);
+  assert.equal((await call(`DELETE ${library}/metadatas/retention_id`)).status, 400);
+
+  // Harbor's clients do not know the unit, and must not reset it.
+  assert.equal((await call(`PUT ${path}`, { body })).status, 200);
+  const { json } = await call(`GET ${path}`);
+  assert.deepEqual(json.rules, [{ ...keepNewest, id: 1, priority: 0, disabled: false }]);
+  assert.equal(json.unit, "tag");
+  assert.match(json.trigger.settings.next_scheduled_time, /T03:00:00/);
+
+  assert.deepEqual((await listEnabledPolicies(store)).retention, ["library"]);
+  await disablePolicies(store, api.env.clock.now());
+  const disabled = (await call(`GET ${path}`)).json;
+  assert.deepEqual([disabled.trigger.settings, disabled.rules], [{ cron: "" }, json.rules]);
+
+  assert.equal((await call(`DELETE ${path}`)).status, 200);
+  assert.equal((await call(`GET ${path}`)).status, 404);
+  assert.equal((await call(`GET ${library}`)).json.metadata.retention_id, undefined);
+  const rows = await withSnapshot(store, (at) => at.scan(outboxRange(0n), { limit: 100 }));
+  const operations = rows
+    .map(({ value }) => decodeEvent(value))
+    .flatMap((event) =>
+      event.type === "managed" && event.resource === "retention-policy" ? event.operation : [],
+    );
+  assert.deepEqual(operations, ["create", "update", "update", "delete"]);
+});
+
+check("a policy that could delete the wrong artifacts is refused", async (api) => {
+  const body = await policyOf(api, [keepNewest]);
+  const selector = (fields: object) => ({
+    rules: [{ ...keepNewest, tag_selectors: [{ ...keepNewest.tag_selectors?.[0], ...fields }] }],
+  });
+  const cases: [object, RegExp][] = [
+    [{ rules: [ruleOf("latestPushedK", -1)] }, /whole number/],
+    [{ rules: [ruleOf("latestPushedK", null)] }, /whole number/],
+    [{ rules: [ruleOf("latestPushedK", 1.5)] }, /whole number/],
+    [{ rules: [ruleOf("latestPushedK", 32_767)] }, /from 0 to 32766/],
+    [{ rules: [ruleOf("constructor", 1)] }, /template must be/],
+    [{ rules: [{ ...keepNewest, action: "delete" }] }, /action must be/],
+    [{ rules: [{ ...keepNewest, tag_selectors: [] }] }, /at least one selector/],
+    [{ rules: [{ ...keepNewest, scope_selectors: {} }] }, /at least one selector/],
+    [{ rules: [keepNewest, { ...keepNewest, id: 7 }] }, /CONFLICT.*same as rule 1/],
+    [{ rules: Array.from({ length: 16 }, (_, k) => ruleOf("latestPushedK", k)) }, /at most 15/],
+    [selector({ decoration: "repoMatches" }), /decoration must be/],
+    [selector({ kind: "label" }), /kind must be/],
+    [selector({ pattern: "{v1, v2}" }), /remove the spaces/],
+    [selector({ pattern: "v1,v2" }), /in braces/],
+    [selector({ pattern: "" }), /pattern is missing/],
+    [selector({ extras: '{"untagged":"true"}' }), /extras must be/],
+    [{ algorithm: "and" }, /algorithm must be/],
+    [{ trigger: { kind: "Schedule", settings: { cron: "often" } } }, /cron/],
+    [{ scope: { ...body.scope, level: "system" } }, /scope.level/],
+  ];
+  for (const [change, expected] of cases) {
+    const answer = await api.call(`POST ${all}`, { body: { ...body, ...change } });
+    assert.match(answer.text, expected, JSON.stringify(change));
+  }
+  assert.equal((await api.call(`GET ${library}`)).json.metadata.retention_id, undefined);
+});
+
+check("a dry run reports what the real run then deletes", async (api) => {
+  const { call, store, env } = api;
+  const [old, recent] = [
+    testImage("old", { layers: ["base", "a"] }),
+    testImage("recent", { layers: ["base"] }),
+  ];
+  const nowMs = env.clock.now();
+  await pushAt(store, old, { repository: app, tags: ["v1"], nowMs: nowMs - dayMs });
+  await pushAt(store, recent, { repository: app, tags: ["v2"], nowMs });
+  const path = await create(api, await policyOf(api, [keepNewest]));
+  const misspelled = await call(`POST ${path}/executions`, { body: { dryRun: true } });
+  assert.match(misspelled.text, /did you mean dry_run/);
+
+  for (const isDryRun of [true, false]) {
+    const started = await call(`POST ${path}/executions`, { body: { dry_run: isDryRun } });
+    const { status, dry_run, total, retained, freed_bytes } = await ended(api, path);
+    // The config and one layer of 7 bytes each; the base layer is shared.
+    assert.deepEqual(
+      [status, dry_run, total, retained, freed_bytes],
+      ["Success", isDryRun, 2, 1, 14],
+    );
+    const tasks = `${started.headers.get("location")}/tasks`;
+    const [task] = (await call(`GET ${tasks}`)).json;
+    assert.deepEqual([task.repository, task.deleted_artifacts, task.deleted_tags], ["app", 1, 1]);
+    assert.match((await call(`GET ${tasks}/${task.id}`)).text, /\| v1 .*DEL .*\n.*\| v2 .*RETAIN/);
+    assert.equal((await call(`GET ${tasks}/2`)).status, 404);
+    assert.equal(await exists(store, app, old), isDryRun);
+  }
+
+  await call(`DELETE ${path}`);
+  const own = under(featurePrefix("retention", 0).slice(0, -1));
+  while ((await withSnapshot(store, (at) => at.scan(own, { limit: 1 }))).length > 0) {
+    await setTimeout(10);
+  }
+});
+
+check("a waiting execution blocks another one, and can be stopped", async (api) => {
+  const { call } = api;
+  const path = await create(api, await policyOf(api, [keepNewest]));
+  await call("PUT /api/v2.0/jobservice/queues/RETENTION", { body: { action: "pause" } });
+  const execution = (await call(`POST ${path}/executions`, { body: {} })).headers.get("location");
+  assert.equal((await call(`POST ${path}/executions`, { body: {} })).status, 409);
+  assert.equal((await call(`PATCH ${execution}`, { body: { action: "go" } })).status, 400);
+  assert.equal((await call(`PATCH ${execution}`, { body: { action: "stop" } })).status, 200);
+  assert.equal((await ended(api, path)).status, "Stopped");
+
+  const ref = (await call("GET /api/v2.0/projects/team")).json.project_id;
+  const ofTeam = await create(api, { scope: { level: "project", ref } });
+  assert.equal((await call(`GET ${execution?.replace(path, ofTeam)}/tasks`)).status, 404);
+});

@@ -1,0 +1,70 @@
+// The table in a task's log, with one row for each artifact or tag.
+
+import type { Item } from "./evaluation.core.ts";
+
+/** The first four are Harbor's. Everything but `DEL` stays. */
+export type Verdict =
+  | "RETAIN"
+  | "DEL"
+  | "IMMUTABLE"
+  | "ERR"
+  /** An index that stays lists it. */
+  | "REFERENCED"
+  /** It is untagged and new, so its index or tag may be about to arrive. */
+  | "RECENT"
+  /** It was pushed, tagged or pulled during the run. */
+  | "CHANGED";
+
+const rowTagsMax = 10;
+const taskRowsMax = 10_000;
+
+/** The rows that an execution's logs may still take. */
+export interface RowBudget {
+  retained: number;
+  others: number;
+}
+
+export const newRowBudget = (): RowBudget => ({ retained: 10_000, others: 100_000 });
+
+export class TaskLog {
+  readonly #budget: RowBudget;
+  readonly #retained: string[] = [];
+  readonly #others: string[] = [];
+  #omitted = 0;
+
+  constructor(budget: RowBudget) {
+    this.#budget = budget;
+  }
+
+  add({ candidate, tags, pushedMs }: Item, verdict: Verdict): void {
+    const kind = verdict === "RETAIN" ? "retained" : "others";
+    const rows = verdict === "RETAIN" ? this.#retained : this.#others;
+    if (this.#budget[kind] === 0 || rows.length === taskRowsMax) {
+      this.#omitted += 1;
+      return;
+    }
+    this.#budget[kind] -= 1;
+    const more = tags.length > rowTagsMax ? ` and ${tags.length - rowTagsMax} more` : "";
+    const names = tags.slice(0, rowTagsMax).join(",") + more;
+    const times = [pushedMs, candidate.pulledMs, candidate.createdMs].map(timeOf);
+    rows.push(rowOf([candidate.digest, names, ...times, verdict]));
+  }
+
+  /** The rows of what no rule retains come first. */
+  lines(): string[] {
+    const head = ["Digest", "Tag", "PushedTime", "PulledTime", "CreatedTime", "Retention"];
+    const omitted = this.#omitted === 0 ? [] : [`${this.#omitted} more rows are not shown.`];
+    const rule = rowOf(widths.map((width) => "-".repeat(width)));
+    return [rowOf(head), rule, ...this.#others, ...this.#retained, ...omitted];
+  }
+}
+
+const widths = [71, 20, 20, 20, 20, 10];
+
+function rowOf(cells: readonly string[]): string {
+  return `| ${cells.map((cell, index) => cell.padEnd(widths[index] ?? 0)).join(" | ")} |`;
+}
+
+function timeOf(ms: number): string {
+  return ms === 0 ? "" : `${new Date(ms).toISOString().slice(0, 19)}Z`;
+}
