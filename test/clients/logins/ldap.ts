@@ -1,7 +1,7 @@
 // Signs in against a real OpenLDAP server: in the browser, with podman and through the API. The checks
 // build on one another.
 
-import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import type { Bench, Check, Client } from "../client.ts";
 import { expectRefusal, run } from "../command.ts";
 import { browserNeeds, launchBrowser, openTab } from "../portal/browser.ts";
@@ -153,10 +153,10 @@ function accountChecks(site: Site): Check[] {
       async run() {
         const local = { username: "local", realname: "Local", password: "Local-secret-1" };
         expectStatus(await admin("POST /users", { ...local, email: "frank@example.test" }), 201);
-        for (const name of ["admin", "ADMIN", "local", "frank"]) {
-          const { status } = await as(name)(me);
-          ok(status === 401 || status === 403, `${name} got ${status}`);
-        }
+        for (const name of ["admin", "ADMIN", "local"]) expectStatus(await as(name)(me), 401);
+        // The directory ignores the space, so this name reaches the entry `admin`.
+        match(expectStatus(await as("admin ")(me), 401).text, /another account has this name/);
+        match(expectStatus(await as("frank")(me), 401).text, /the same email address/);
         equal(expectStatus(await as("local", local.password)(me), 200).json.realname, "Local");
         const names = { ldap_uid_list: ["local", "frank", "nobody", "", "user1"] };
         const { json } = expectStatus(await admin("POST /ldap/users/import", names), 404);
@@ -216,10 +216,10 @@ function removalChecks(site: Site): Check[] {
         await awaitStatus(() => token(me), 401);
         const dave = as("dave");
         await awaitStatus(() => dave(me), 401);
-        const another = person("dave") as Record<string, string>;
+        const another = person("dave", { userPassword: "other" }) as Record<string, string>;
         await directory.change((client) => client.add(personDn("dave"), another));
-        const { status } = await as("dave")(me);
-        ok(status === 401 || status === 403, `another entry with the same name got ${status}`);
+        const refusal = expectStatus(await as("dave", "other")(me), 401);
+        match(refusal.text, /another account has this name/);
         expectStatus(await token(me), 401);
       },
     },
