@@ -17,7 +17,11 @@ export function unsafeUrlReason(text: string): string | null {
   return null;
 }
 
-/** Ignores a trailing slash, which some issuers have and people often add or omit. */
+/** Drops a trailing slash, which some issuers have and people often add or omit. */
+export function issuerName(url: string): string {
+  return url.replace(/\/+$/, "");
+}
+
 export function isSameIssuer(first: string, second: string): boolean {
-  return first.replace(/\/+$/, "") === second.replace(/\/+$/, "");
+  return issuerName(first) === issuerName(second);
 }

@@ -4,7 +4,7 @@
 import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { createHttpClient, type HttpClientOptions } from "@sampan/oci/remote";
 import { createLocalJWKSet, errors, type JWTPayload, type JWTVerifyGetKey, jwtVerify } from "jose";
-import { isSameIssuer, unsafeUrlReason } from "./issuer-url.core.ts";
+import { isSameIssuer, issuerName, unsafeUrlReason } from "./issuer-url.core.ts";
 
 /** An issuer's discovery document. */
 export interface IssuerMetadata {
@@ -117,7 +117,7 @@ export function createIssuers(
   }
 
   const documents = createDocumentCache(env, async (issuer): Promise<IssuerMetadata> => {
-    const url = `${issuer.replace(/\/+$/, "")}/.well-known/openid-configuration`;
+    const url = `${issuerName(issuer)}/.well-known/openid-configuration`;
     const json = await getJson(url);
     const { issuer: named, jwks_uri: keys } = json;
     if (typeof named !== "string" || typeof keys !== "string") {

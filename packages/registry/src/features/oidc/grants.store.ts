@@ -1,0 +1,105 @@
+// The tokens that the provider issued for each person. The keys follow `featurePrefix("oidc", kind)`:
+//
+//   1  digest of the issuer and the subject      Grant
+//
+// A grant is written only after the provider has authenticated the person. A refresh token may be
+// valid only once, so a process takes the grant's lease before it uses the token.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Key, Reader, Store } from "@sampan/kv/txn";
+import { computeDigest } from "@sampan/oci/model";
+import { digestSegment } from "../../meta/key-segments.ts";
+import { bytes, featurePrefix, keyAfter, under } from "../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+
+const version = 1;
+const prefix = featurePrefix("oidc", 1);
+
+export interface GrantId {
+  readonly issuer: string;
+  readonly subject: string;
+}
+
+export interface Grant extends GrantId {
+  /** The encrypted tokens and claims. */
+  readonly sealed: string;
+  /** When the provider issued the tokens, in milliseconds since the epoch. */
+  readonly issuedMs: number;
+  readonly lease: Lease | null;
+}
+
+export interface Lease {
+  readonly id: string;
+  readonly untilMs: number;
+}
+
+function grantKey({ issuer, subject }: GrantId): Key {
+  const digest = computeDigest(Buffer.from(JSON.stringify([issuer, subject])));
+  return bytes(prefix + digestSegment(digest));
+}
+
+export async function findGrant(reader: Reader, id: GrantId): Promise<Grant | null> {
+  const value = await reader.get(grantKey(id));
+  return value === null ? null : decodeJson<Grant>(value, version);
+}
+
+export async function listGrants(
+  reader: Reader,
+  { after, limit }: { readonly after: GrantId | null; readonly limit: number },
+): Promise<Grant[]> {
+  const { start, end } = under(prefix);
+  const range = { start: after === null ? start : keyAfter(grantKey(after)), end };
+  const entries = await reader.scan(range, { limit });
+  return entries.map(({ value }) => decodeJson<Grant>(value, version));
+}
+
+/** Stores the grant of a new sign-in. It ends any lease, so an older refresh cannot overwrite it. */
+export function putGrant(
+  store: Store,
+  grant: Omit<Grant, "lease">,
+): Promise<Result<null, CommitFailure>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    transaction.put(grantKey(grant), encodeJson(version, { ...grant, lease: null }));
+    return ok(null);
+  });
+}
+
+type LeaseFailure = { readonly code: "grant-unknown" | "leased" };
+
+export function leaseGrant(
+  store: Store,
+  id: GrantId,
+  { lease, nowMs }: { readonly lease: Lease; readonly nowMs: number },
+): Promise<Result<Grant, LeaseFailure | CommitFailure>> {
+  return runTransaction<Grant, LeaseFailure>(store, async (transaction) => {
+    const grant = await findGrant(transaction, id);
+    if (grant === null) return err({ code: "grant-unknown" });
+    const held = grant.lease;
+    if (held !== null && held.id !== lease.id && held.untilMs > nowMs) {
+      return err({ code: "leased" });
+    }
+    const leased = { ...grant, lease };
+    transaction.put(grantKey(id), encodeJson(version, leased));
+    return ok(leased);
+  });
+}
+
+/**
+ * Changes a grant, or deletes it if `change` is null. Does nothing if a sign-in or another process
+ * has replaced the lease of `grant`, or the grant itself if it had no lease.
+ */
+export function changeGrant(
+  store: Store,
+  grant: Grant,
+  change: Partial<Omit<Grant, keyof GrantId>> | null,
+): Promise<Result<null, CommitFailure>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    const current = await findGrant(transaction, grant);
+    if (current === null || current.lease?.id !== grant.lease?.id) return ok(null);
+    if (grant.lease === null && current.sealed !== grant.sealed) return ok(null);
+    if (change === null) transaction.delete(grantKey(grant));
+    else transaction.put(grantKey(grant), encodeJson(version, { ...current, ...change }));
+    return ok(null);
+  });
+}

@@ -1,0 +1,59 @@
+// Providers let unused refresh tokens expire, which would end the CLI secret and the access tokens
+// of an idle user. This loop uses each token once a day, and deletes grants that have no account.
+
+import type { Env } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { readConfiguration } from "../configuration/configuration.store.ts";
+import { findExternalUser } from "../users/external-users.store.ts";
+import { changeGrant, type Grant, listGrants } from "./grants.store.ts";
+import { issuerName } from "./issuer-url.core.ts";
+import type { OidcProvider } from "./provider.job.ts";
+
+/** How long a person has to finish a sign-in, and then to choose a user name. */
+export const signInMs: number = 10 * 60_000;
+const refreshAfterMs = 24 * 60 * 60_000;
+const pageSize = 100;
+/** A pass ends after this many failures in a row, because the provider is probably down. */
+const failuresMax = 5;
+
+export interface KeepAliveDeps {
+  readonly store: Store;
+  provider(): Promise<OidcProvider>;
+}
+
+/** Makes one pass over all grants. */
+export async function keepGrantsAlive(
+  env: Env,
+  { store, provider }: KeepAliveDeps,
+  signal: AbortSignal,
+): Promise<void> {
+  let failures = 0;
+  for await (const grant of allGrants(store)) {
+    if (signal.aborted || failures >= failuresMax) return;
+    const { issuer, subject } = grant;
+    const ageMs = env.clock.now() - grant.issuedMs;
+    const user = await withSnapshot(store, (reader) =>
+      findExternalUser(reader, { provider: "oidc", issuer, subject }),
+    );
+    if (user === null && ageMs > signInMs) await changeGrant(store, grant, null);
+    if (user === null || user.disabled || ageMs < refreshAfterMs) continue;
+    const configuration = await withSnapshot(store, readConfiguration);
+    const { auth_mode: mode, oidc_endpoint: endpoint } = configuration;
+    if (mode !== "oidc_auth" || issuerName(endpoint) !== issuer) continue;
+    const verdict = await (await provider()).recheck(configuration, subject);
+    failures = verdict.status === "unavailable" ? failures + 1 : 0;
+    if (verdict.status === "unavailable") {
+      env.log.warn("cannot refresh an OIDC token", { user: user.name, reason: verdict.reason });
+    }
+  }
+}
+
+async function* allGrants(store: Store): AsyncGenerator<Grant> {
+  let page: Grant[] = [];
+  do {
+    const after = page.at(-1) ?? null;
+    page = await withSnapshot(store, (reader) => listGrants(reader, { after, limit: pageSize }));
+    yield* page;
+  } while (page.length === pageSize);
+}

@@ -1,0 +1,160 @@
+// A real OpenID Connect provider (`oidc-provider`) on a free loopback port, for tests. It rotates
+// refresh tokens, and revokes the whole grant if one is used twice.
+
+import { generateKeyPairSync, type KeyObject, randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { SignJWT } from "jose";
+import Provider from "oidc-provider";
+
+export const clientId = "sampan";
+export const clientSecret = "a client-secret+with/punctuation";
+
+export interface TestProvider {
+  readonly issuer: string;
+  /** The claims of each account, by subject. Delete an entry to remove the account. */
+  readonly accounts: Map<string, Record<string, unknown>>;
+  /** The path of every request so far. */
+  readonly requests: string[];
+  /** While true, the provider drops every connection. */
+  isDown: boolean;
+  /** Claims to change in the ID tokens that the token endpoint returns. */
+  alteredClaims: Record<string, unknown> | null;
+  /** If true, those ID tokens are signed with a key that the provider does not publish. */
+  usesUnknownKey: boolean;
+  /** Replaces the signing key, and withdraws the old one. */
+  rotateKey(): void;
+  /** Signs an ID token for the registry with the current key. */
+  sign(claims: Record<string, unknown>): Promise<string>;
+  close(): Promise<void>;
+}
+
+const newKey = () => ({
+  kid: randomUUID(),
+  key: generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey,
+});
+
+/** `registry` is the origin of the registry that the provider redirects to. */
+export async function startProvider(registry: string): Promise<TestProvider> {
+  const server = createServer((request, response) => {
+    const { pathname } = new URL(request.url ?? "", issuer);
+    self.requests.push(pathname);
+    if (self.isDown) request.socket.destroy();
+    else if (!pathname.startsWith("/interaction/")) void provider.callback()(request, response);
+    else interact(provider, request, response).catch(() => response.writeHead(500).end());
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  let signer = newKey();
+
+  const signWith = (key: KeyObject, claims: Record<string, unknown>) => {
+    const iat = Math.floor(Date.now() / 1000);
+    return new SignJWT({ iss: issuer, aud: clientId, iat, exp: iat + 86_400, ...claims })
+      .setProtectedHeader({ alg: "ES256", kid: signer.kid })
+      .sign(key);
+  };
+
+  function createProvider(): Provider {
+    const created = new Provider(issuer, {
+      clients: [
+        {
+          client_id: clientId,
+          client_secret: clientSecret,
+          redirect_uris: [`${registry}/c/oidc/callback`],
+          post_logout_redirect_uris: [`${registry}/sign-in`],
+          grant_types: ["authorization_code", "refresh_token"],
+          id_token_signed_response_alg: "ES256",
+        },
+      ],
+      jwks: { keys: [{ ...signer.key.export({ format: "jwk" }), kid: signer.kid }] },
+      cookies: { keys: ["cookie key of the test provider"] },
+      claims: {
+        email: ["email", "email_verified"],
+        profile: ["name", "preferred_username"],
+        groups: ["groups"],
+      },
+      findAccount(_context, sub) {
+        const claims = self.accounts.get(sub);
+        return claims && { accountId: sub, claims: () => ({ ...claims, sub }) };
+      },
+      pkce: { required: () => true },
+      rotateRefreshToken: true,
+      ttl: Object.fromEntries(
+        ["AccessToken", "IdToken", "RefreshToken", "Grant", "Session", "Interaction"].map(
+          (name) => [name, 3600],
+        ),
+      ),
+      // The default pages load fonts from the internet.
+      renderError(context, out) {
+        context.body = out;
+      },
+      features: {
+        devInteractions: { enabled: false },
+        rpInitiatedLogout: {
+          logoutSource(context, form) {
+            const button = `<button form="op.logoutForm" name="logout" value="yes">Leave</button>`;
+            context.body = page(form + button);
+          },
+        },
+      },
+    });
+    created.use(async (context, next) => {
+      await next();
+      const body = context.body as { id_token?: string } | undefined;
+      const { alteredClaims, usesUnknownKey } = self;
+      if (body?.id_token === undefined || (alteredClaims === null && !usesUnknownKey)) return;
+      const payload = Buffer.from(body.id_token.split(".")[1] ?? "", "base64url").toString();
+      const { key } = usesUnknownKey ? newKey() : signer;
+      body.id_token = await signWith(key, { ...JSON.parse(payload), ...alteredClaims });
+    });
+    return created;
+  }
+
+  let provider = createProvider();
+  const self: TestProvider = {
+    issuer,
+    accounts: new Map(),
+    requests: [],
+    isDown: false,
+    alteredClaims: null,
+    usesUnknownKey: false,
+    rotateKey() {
+      signer = newKey();
+      // Grants survive, because all instances share the library's in-memory storage.
+      provider = createProvider();
+    },
+    sign: (claims) => signWith(signer.key, claims),
+    async close() {
+      server.closeAllConnections();
+      await new Promise((resolve) => server.close(resolve));
+    },
+  };
+  return self;
+}
+
+function page(body: string): string {
+  return `<!doctype html><title>Provider</title><link rel="icon" href="data:,">${body}`;
+}
+
+/** The sign-in page asks only for the subject. An empty one cancels the sign-in. */
+async function interact(
+  provider: Provider,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const accountId = new URL(request.url ?? "", provider.issuer).searchParams.get("account");
+  if (accountId === null) {
+    response.writeHead(200, { "Content-Type": "text/html" });
+    response.end(page(`<form><input name="account" aria-label="Account"><button>Continue</button>`));
+    return;
+  }
+  if (accountId === "") {
+    return provider.interactionFinished(request, response, { error: "access_denied" });
+  }
+  const { params } = await provider.interactionDetails(request, response);
+  const grant = new provider.Grant({ accountId, clientId });
+  grant.addOIDCScope(String(params["scope"]));
+  const result = { login: { accountId }, consent: { grantId: await grant.save() } };
+  await provider.interactionFinished(request, response, result);
+}
