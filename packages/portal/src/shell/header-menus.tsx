@@ -87,12 +87,17 @@ export function AccountMenu(): ReactNode {
           {t("tokens")}
         </Menu.Item>
         <Menu.Divider />
-        <Menu.Item onClick={signOut} leftSection={<LogOut size={15} />}>
+        <Menu.Item onClick={user.oidc_user_meta === undefined ? signOut : signOutOfOidc} leftSection={<LogOut size={15} />}>
           {t("signOut")}
         </Menu.Item>
       </Menu.Dropdown>
     </Menu>
   );
+}
+
+/** The registry may send the browser on to the provider's logout page. */
+function signOutOfOidc(): void {
+  location.assign("/c/oidc/logout");
 }
 
 /** Loads the portal again, so that none of the user's data stays in memory. */

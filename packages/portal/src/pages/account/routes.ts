@@ -7,6 +7,10 @@ export const signInRoutes: RouteObject[] = [
     path: "sign-in",
     lazy: async () => ({ Component: (await import("./sign-in.tsx")).SignInPage }),
   },
+  {
+    path: "oidc-onboard",
+    lazy: async () => ({ Component: (await import("./onboard.tsx")).OnboardPage }),
+  },
 ];
 
 export const accountRoutes: RouteObject[] = [

@@ -26,11 +26,15 @@ import logo from "../../shell/logo.svg";
 import { required } from "./fields.ts";
 import { logIn } from "./log-in.ts";
 import { useText } from "./messages.ts";
+import { useOidcText } from "./oidc-messages.ts";
+import { OidcSignIn } from "./oidc-sign-in.tsx";
 import { RegisterForm } from "./register-form.tsx";
 import { returnPath } from "./return-path.ts";
 
 export function SignInPage(): ReactNode {
   const t = useText();
+  const oidc = useOidcText();
+  const hasExpired = useOutletContext<boolean | null>();
   const { user, info } = useSession();
   const [parameters] = useSearchParams();
   const next = returnPath(parameters.get("next"));
@@ -39,6 +43,40 @@ export function SignInPage(): ReactNode {
   const isRegistering = info.self_registration && parameters.has("register");
   const title = t(isRegistering ? "register" : "signIn");
   const otherForm = new URLSearchParams(isRegistering ? { next } : { next, register: "1" });
+  const hasOidc = info.auth_mode === "oidc_auth" && !isRegistering;
+  // The local form stays one click away, because the provider may be down.
+  const hidesForm = hasOidc && info.primary_auth_mode === true && !parameters.has("local");
+  return (
+    <SignInLayout title={title}>
+      {hasExpired && (
+        <Alert color="yellow" icon={<Clock size={18} />}>
+          {t("sessionExpired")}
+        </Alert>
+      )}
+      {hasOidc && <OidcSignIn next={next} />}
+      {hasOidc && !hidesForm && <Divider label={t("or")} />}
+      {hidesForm && (
+        <Anchor component={Link} to={`?${new URLSearchParams({ next, local: "1" })}`} size="sm" ta="center">
+          {oidc("localAccount")}
+        </Anchor>
+      )}
+      {isRegistering ? <RegisterForm /> : !hidesForm && <SignInForm />}
+      {info.self_registration && (
+        <Text size="sm" ta="center">
+          <Anchor component={Link} to={`?${otherForm}`}>
+            {t(isRegistering ? "haveAccount" : "register")}
+          </Anchor>
+        </Text>
+      )}
+      <Divider label={t("or")} />
+      <Button component={Link} to="/projects" variant="default">
+        {t("browsePublic")}
+      </Button>
+    </SignInLayout>
+  );
+}
+
+export function SignInLayout({ title, children }: { readonly title: string; readonly children: ReactNode }): ReactNode {
   return (
     <div className="sign-in">
       <title>{`${title} · Sampan`}</title>
@@ -55,18 +93,7 @@ export function SignInPage(): ReactNode {
               {location.host}
             </Text>
           </div>
-          {isRegistering ? <RegisterForm /> : <SignInForm />}
-          {info.self_registration && (
-            <Text size="sm" ta="center">
-              <Anchor component={Link} to={`?${otherForm}`}>
-                {t(isRegistering ? "haveAccount" : "register")}
-              </Anchor>
-            </Text>
-          )}
-          <Divider label={t("or")} />
-          <Button component={Link} to="/projects" variant="default">
-            {t("browsePublic")}
-          </Button>
+          {children}
         </Stack>
       </Stack>
     </div>
@@ -75,7 +102,6 @@ export function SignInPage(): ReactNode {
 
 function SignInForm(): ReactNode {
   const t = useText();
-  const hasExpired = useOutletContext<boolean | null>();
   const form = useForm({
     initialValues: { username: "", password: "" },
     validate: { username: required, password: required },
@@ -86,11 +112,6 @@ function SignInForm(): ReactNode {
   return (
     <form noValidate onSubmit={form.onSubmit(() => action.mutate())}>
       <Stack>
-        {hasExpired && action.isIdle && (
-          <Alert color="yellow" icon={<Clock size={18} />}>
-            {t("sessionExpired")}
-          </Alert>
-        )}
         <ErrorAlert error={action.error} />
         <TextInput
           label={t("username")}

@@ -82,7 +82,7 @@ export async function startProvider(registry: string): Promise<TestProvider> {
       rotateRefreshToken: true,
       ttl: Object.fromEntries(
         ["AccessToken", "IdToken", "RefreshToken", "Grant", "Session", "Interaction"].map(
-          (name) => [name, 3600],
+          (name) => [name, name === "IdToken" ? 172_800 : 3600],
         ),
       ),
       // The default pages load fonts from the internet.

@@ -1,0 +1,271 @@
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import type { AddressInfo } from "node:net";
+import { basic } from "../../auth/testing/auth-world.ts";
+import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { listGrants } from "./grants.store.ts";
+import { issuerLimits } from "./issuers.job.ts";
+import { keepGrantsAlive } from "./keep-alive.job.ts";
+import { createOidcProvider } from "./provider.job.ts";
+import { clientId, clientSecret, startProvider, type TestProvider } from "./testing/provider.ts";
+import { createVisitor, type Visitor } from "./testing/visitor.ts";
+
+const minuteMs = 60_000;
+const current = "GET /api/v2.0/users/current";
+
+interface World extends Api {
+  readonly provider: TestProvider;
+  visitor(): Visitor;
+  configure(items: object): Promise<void>;
+  /** Signs `ann` in, in a new browser. */
+  signedIn(): Promise<Visitor>;
+  subjects(): Promise<string[]>;
+}
+
+function checkOidc(sentence: string, body: (world: World) => Promise<void>): void {
+  check(sentence, async (api) => {
+    const origin = `http://127.0.0.1:${(api.server.address() as AddressInfo).port}`;
+    const provider = await startProvider(origin);
+    provider.accounts.set("ann", { name: "Ann Lee", email: "ann@example.com", groups: ["dev"] });
+    const configure = async (items: object) => {
+      const answer = await api.call("PUT /api/v2.0/configurations", { body: items });
+      equal(answer.status, 200, answer.text);
+    };
+    const visitor = () => createVisitor(origin);
+    const signedIn = async () => {
+      const ann = visitor();
+      equal(await ann.signIn("ann"), "/projects");
+      return ann;
+    };
+    const subjects = async () => {
+      const all = { after: null, limit: 10 };
+      const grants = await withSnapshot(api.store, (reader) => listGrants(reader, all));
+      return grants.map((grant) => grant.subject).sort();
+    };
+    try {
+      await configure({
+        auth_mode: "oidc_auth",
+        oidc_name: "Staff",
+        oidc_endpoint: provider.issuer,
+        oidc_client_id: clientId,
+        oidc_client_secret: clientSecret,
+        oidc_scope: "openid,profile,email,groups,offline_access",
+        oidc_extra_redirect_parms: '{"prompt":"consent"}',
+        oidc_groups_claim: "groups",
+        oidc_admin_group: "admins",
+        oidc_auto_onboard: true,
+        session_timeout: 10_000,
+      });
+      await body({ ...api, provider, visitor, configure, signedIn, subjects });
+    } finally {
+      await provider.close();
+    }
+  });
+}
+
+const errorOf = (page: string) => new URLSearchParams(page.split("?")[1]).get("oidc_error");
+
+checkOidc("a sign-in returns to the requested page, and only on this portal", async (world) => {
+  const ann = world.visitor();
+  equal(await ann.signIn("ann", "/projects/team?tab=1"), "/projects/team?tab=1");
+  equal(await ann.userName(), "Ann_Lee");
+  ok(!ann.cookies.has("oidc"));
+  const elsewhere = await ann.send("/c/oidc/login?redirect_url=//example.com");
+  equal(elsewhere.status, 400);
+  await world.configure({ auth_mode: "db_auth" });
+  equal((await ann.send("/c/oidc/login")).status, 412);
+});
+
+checkOidc("a visitor who is not authenticated writes nothing to the store", async (world) => {
+  const everything = { start: new Uint8Array(), end: new Uint8Array([255]) };
+  const dump = () => withSnapshot(world.store, (reader) => reader.scan(everything, { limit: 999 }));
+  const before = await dump();
+  const visitor = world.visitor();
+  const state = new URL(await visitor.follow("/c/oidc/login")).searchParams.get("state");
+  const query = `code=guess&state=${state}&iss=${world.provider.issuer}`;
+  equal(errorOf(await visitor.follow(`/c/oidc/callback?${query}`)), "rejected");
+  equal((await visitor.send("/c/oidc/onboard", { username: "eve" })).status, 412);
+  equal(errorOf(await visitor.signIn("")), "denied");
+  deepEqual(await dump(), before);
+});
+
+checkOidc("a callback needs the state of this browser's recent sign-in", async (world) => {
+  const ann = world.visitor();
+  const callback = await ann.authorize("ann");
+  equal(errorOf(await ann.follow(callback.replace("state=", "state=x"))), "state");
+  const other = world.visitor();
+  equal(errorOf(await other.follow(callback)), "state");
+  // With its own state, another browser still lacks the PKCE verifier of the code.
+  const state = new URL(await other.follow("/c/oidc/login")).searchParams.get("state");
+  equal(errorOf(await other.follow(callback.replace(/state=[^&]+/, `state=${state}`))), "rejected");
+  world.pass(11 * minuteMs);
+  equal(errorOf(await ann.follow(callback)), "state");
+  deepEqual([await ann.userName(), await other.userName()], [null, null]);
+});
+
+checkOidc("an ID token with a wrong claim or signature signs nobody in", async (world) => {
+  const { provider, lines } = world;
+  const rejected = async (reason: RegExp) => {
+    equal(errorOf(await world.visitor().signIn("ann")), "rejected");
+    match(lines.findLast((line) => line.includes("OIDC sign-in failed")) ?? "", reason);
+  };
+  for (const [claim, value] of Object.entries({ aud: "other", nonce: "x", iss: "x", exp: 1 })) {
+    provider.alteredClaims = { [claim]: value };
+    await rejected(new RegExp(`\\b${claim}\\b`));
+  }
+  provider.alteredClaims = null;
+  provider.usesUnknownKey = true;
+  await rejected(/not signed with a current key/);
+  deepEqual(await world.subjects(), []);
+});
+
+checkOidc("bearer ID tokens and sign-ins follow a rotated signing key", async (world) => {
+  const { provider, call } = world;
+  const status = async (token: string) =>
+    (await call(current, { authorization: `Bearer ${token}` })).status;
+  const old = await provider.sign({ sub: "ann" });
+  equal(await status(old), 401, "the person has no account yet");
+  await world.signedIn();
+  equal(await status(old), 200);
+  equal(await status(await provider.sign({ sub: "ann", aud: "other" })), 401);
+  equal(await status(await provider.sign({ sub: "ann", exp: 1 })), 401);
+
+  provider.rotateKey();
+  await world.signedIn();
+  provider.rotateKey();
+  world.pass(issuerLimits.cooldownMs);
+  equal(await status(await provider.sign({ sub: "ann" })), 200);
+  world.pass(6 * minuteMs);
+  equal(await status(old), 401);
+});
+
+checkOidc("onboarding asks for a free name, and never takes over an account", async (world) => {
+  const local = await world.addUser("bob");
+  world.provider.accounts.set("other-bob", { name: "bob", email: "bob@example.org" });
+  const bob = world.visitor();
+  equal(await bob.signIn("other-bob"), "/oidc-onboard?username=bob&redirect_url=%2Fprojects");
+  const cookie = bob.cookies.get("oidc") ?? "";
+  const onboard = async (username: string) =>
+    (await bob.send("/c/oidc/onboard", { username })).status;
+  deepEqual([await onboard("bob"), await onboard("a:b"), await bob.userName()], [409, 400, null]);
+  deepEqual([await onboard(" robert "), await bob.userName()], [200, "robert"]);
+  bob.cookies.set("oidc", cookie);
+  equal(await onboard("robert"), 412);
+
+  world.provider.accounts.set("same-email", { name: "rob", email: "bob@example.com" });
+  equal(errorOf(await world.visitor().signIn("same-email")), "email");
+  equal((await world.call(current, local)).json.user_id, local.id);
+
+  await world.configure({ oidc_auto_onboard: false });
+  const ann = world.visitor();
+  match(await ann.signIn("ann"), /^\/oidc-onboard\?username=Ann_Lee&/);
+  world.provider.accounts.delete("ann");
+  equal((await ann.send("/c/oidc/onboard", { username: "ann" })).status, 412);
+});
+
+checkOidc("a recheck applies new groups, and a removal ends every credential", async (world) => {
+  const { provider, call } = world;
+  const ann = await world.signedIn();
+  const user = (await (await ann.send("/api/v2.0/users/current")).json()) as {
+    oidc_user_meta: { secret: string };
+  };
+  const cli = { authorization: basic("Ann_Lee", user.oidc_user_meta.secret) };
+  equal((await call("GET /api/v2.0/configurations", cli)).status, 403);
+  provider.accounts.set("ann", { name: "Ann Lee", groups: ["admins"] });
+  world.pass(6 * minuteMs);
+  equal((await call("GET /api/v2.0/configurations", cli)).status, 200);
+  provider.accounts.delete("ann");
+  world.pass(6 * minuteMs);
+  equal((await call(current, cli)).status, 401);
+  equal(await ann.userName(), null);
+  deepEqual(await world.subjects(), []);
+  ok(!world.lines.some((line) => line.includes(clientSecret)));
+});
+
+checkOidc("an outage or a wrong client secret removes no user", async (world) => {
+  const { provider } = world;
+  const ann = await world.signedIn();
+  const callback = world.visitor();
+  const url = await callback.authorize("ann");
+  provider.isDown = true;
+  equal(errorOf(await callback.follow(url)), "unavailable");
+  world.pass(6 * minuteMs);
+  equal(await ann.userName(), "Ann_Lee");
+  world.pass(60 * minuteMs);
+  equal(await ann.userName(), null);
+  equal(errorOf(await callback.follow("/c/oidc/login")), "unavailable");
+
+  provider.isDown = false;
+  await world.configure({ oidc_client_secret: "mistyped" });
+  world.pass(6 * minuteMs);
+  equal(await ann.userName(), null);
+  await world.configure({ oidc_client_secret: clientSecret });
+  world.pass(6 * minuteMs);
+  equal(await ann.userName(), "Ann_Lee");
+});
+
+checkOidc("without a refresh token, access ends with the access token", async (world) => {
+  await world.configure({ oidc_scope: "openid,profile" });
+  const ann = await world.signedIn();
+  world.pass(50 * minuteMs);
+  equal(await ann.userName(), "Ann_Lee");
+  world.pass(11 * minuteMs);
+  equal(await ann.userName(), null);
+
+  const again = await world.signedIn();
+  world.provider.accounts.delete("ann");
+  world.pass(6 * minuteMs);
+  equal(await again.userName(), null);
+});
+
+checkOidc("several registries never use a rotating refresh token twice", async (world) => {
+  await world.signedIn();
+  const configuration = await world.auth.configuration();
+  const registries = [1, 2, 3].map(() => createOidcProvider(world.env, world));
+  const verdicts = await Promise.all(registries.map((each) => each.recheck(configuration, "ann")));
+  for (const each of registries) each.close();
+  deepEqual(
+    verdicts.map((verdict) => verdict.status),
+    ["active", "active", "active"],
+  );
+});
+
+checkOidc("idle tokens are refreshed daily, and those without an account go", async (world) => {
+  const { provider, env, store } = world;
+  await world.signedIn();
+  await world.configure({ oidc_auto_onboard: false });
+  provider.accounts.set("undecided", {});
+  await world.visitor().signIn("undecided");
+  const oidc = createOidcProvider(env, { store });
+  const refreshesInPass = async () => {
+    provider.requests.length = 0;
+    await keepGrantsAlive(env, { store, provider: async () => oidc }, new AbortController().signal);
+    return provider.requests.filter((path) => path === "/token").length;
+  };
+  deepEqual([await refreshesInPass(), await world.subjects()], [0, ["ann", "undecided"]]);
+  world.pass(25 * 60 * minuteMs);
+  deepEqual([await refreshesInPass(), await world.subjects()], [1, ["ann"]]);
+  equal(await refreshesInPass(), 0);
+  oidc.close();
+});
+
+checkOidc("logout goes to the provider only with oidc_logout", async (world) => {
+  const ann = await world.signedIn();
+  const session = ann.cookies.get("sid") ?? "";
+  equal(await ann.follow("/c/oidc/logout"), "/sign-in");
+  ann.cookies.set("sid", session);
+  equal(await ann.userName(), null);
+  await world.configure({ oidc_logout: true });
+  const url = new URL(await (await world.signedIn()).follow("/c/oidc/logout"));
+  equal(url.origin, world.provider.issuer);
+  ok(url.searchParams.has("id_token_hint"));
+});
+
+checkOidc("a ping says why a URL is not a usable issuer", async ({ call, provider }) => {
+  const ping = (url: string) => call("POST /api/v2.0/system/oidc/ping", { body: { url } });
+  equal((await ping(`${provider.issuer}/`)).status, 200);
+  match((await ping(`${provider.issuer}/realm`)).text, /returned status 404/);
+  match((await ping("issuer")).text, /not a URL that starts with https/);
+  provider.isDown = true;
+  equal(codeOf(await ping(`${provider.issuer}/`)), "400 BAD_REQUEST");
+});
