@@ -39,7 +39,7 @@ export function CliSecretSection({ user }: { readonly user: ApiUser }): ReactNod
           title={t("replace")}
           submitLabel={t("replace")}
           success={t("replaced")}
-          onSubmit={replace}
+          submit={replace}
           onClose={() => setReplacing(false)}
         >
           {t("replaceWarning")}

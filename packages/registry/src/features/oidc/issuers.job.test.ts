@@ -23,7 +23,7 @@ test("unknown keys cause few requests, and cached keys outlast a short outage", 
 
   const unsigned = `${Buffer.from('{"alg":"none"}').toString("base64url")}.${token.split(".")[1]}.`;
   equal(await verify(unsigned), "invalid");
-  provider.isDown = true;
+  provider.downPaths = /^/;
   nowMs = issuerLimits.staleMs - 1;
   equal(await verify(token), "ann");
   nowMs = issuerLimits.staleMs;

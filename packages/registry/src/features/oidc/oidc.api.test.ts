@@ -187,7 +187,7 @@ checkOidc("an outage or a wrong client secret removes no user", async (world) =>
   const ann = await world.signedIn();
   const callback = world.visitor();
   const url = await callback.authorize("ann");
-  provider.isDown = true;
+  provider.downPaths = /^/;
   equal(errorOf(await callback.follow(url)), "unavailable");
   world.pass(6 * minuteMs);
   equal(await ann.userName(), "Ann_Lee");
@@ -195,7 +195,7 @@ checkOidc("an outage or a wrong client secret removes no user", async (world) =>
   equal(await ann.userName(), null);
   equal(errorOf(await callback.follow("/c/oidc/login")), "unavailable");
 
-  provider.isDown = false;
+  provider.downPaths = null;
   await world.configure({ oidc_client_secret: "mistyped" });
   world.pass(6 * minuteMs);
   equal(await ann.userName(), null);
@@ -266,6 +266,6 @@ checkOidc("a ping says why a URL is not a usable issuer", async ({ call, provide
   equal((await ping(`${provider.issuer}/`)).status, 200);
   match((await ping(`${provider.issuer}/realm`)).text, /returned status 404/);
   match((await ping("issuer")).text, /not a URL that starts with https/);
-  provider.isDown = true;
+  provider.downPaths = /^/;
   equal(codeOf(await ping(`${provider.issuer}/`)), "400 BAD_REQUEST");
 });

@@ -17,8 +17,8 @@ export interface TestProvider {
   readonly accounts: Map<string, Record<string, unknown>>;
   /** The path of every request so far. */
   readonly requests: string[];
-  /** While true, the provider drops every connection. */
-  isDown: boolean;
+  /** The provider drops the connection of a request for one of these paths. */
+  downPaths: RegExp | null;
   /** Claims to change in the ID tokens that the token endpoint returns. */
   alteredClaims: Record<string, unknown> | null;
   /** If true, those ID tokens are signed with a key that the provider does not publish. */
@@ -40,7 +40,7 @@ export async function startProvider(registry: string): Promise<TestProvider> {
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url ?? "", issuer);
     self.requests.push(pathname);
-    if (self.isDown) request.socket.destroy();
+    if (self.downPaths?.test(pathname)) request.socket.destroy();
     else if (!pathname.startsWith("/interaction/")) void provider.callback()(request, response);
     else interact(provider, request, response).catch(() => response.writeHead(500).end());
   });
@@ -116,7 +116,7 @@ export async function startProvider(registry: string): Promise<TestProvider> {
     issuer,
     accounts: new Map(),
     requests: [],
-    isDown: false,
+    downPaths: null,
     alteredClaims: null,
     usesUnknownKey: false,
     rotateKey() {
