@@ -14,6 +14,7 @@ import { jobNoun } from "./admin/job.ts";
 import { labelNoun } from "./admin/label.ts";
 import { ldapNoun } from "./admin/ldap.ts";
 import { memberNoun } from "./admin/member.ts";
+import { oidcNoun } from "./admin/oidc.ts";
 import { preheatInstanceNoun } from "./admin/preheat-instance.ts";
 import { preheatPolicyNoun } from "./admin/preheat-policy.ts";
 import { projectNoun } from "./admin/project.ts";
@@ -148,6 +149,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   addResetPassword(addNoun(program, terminal, userNoun), terminal);
   for (const noun of [memberNoun, robotNoun, tokenNoun]) addNoun(program, terminal, noun);
   addNoun(program, terminal, ldapNoun);
+  addNoun(program, terminal, oidcNoun);
   program.commandsGroup("Administration:");
   const upkeep = [quotaNoun, gcNoun, storeNoun, jobNoun, auditNoun, configNoun, registryNoun];
   for (const noun of upkeep) addNoun(program, terminal, noun);

@@ -41,6 +41,7 @@ import { createLabelsFeature } from "./features/labels/index.ts";
 import { createLdapFeature } from "./features/ldap/index.ts";
 import { createLoginsFeature } from "./features/logins/index.ts";
 import { createMembersFeature } from "./features/members/index.ts";
+import { createOidcFeature } from "./features/oidc/index.ts";
 import { createPreheatFeature, type PreheatSwarm } from "./features/preheat/index.ts";
 import { createProjectsFeature } from "./features/projects/index.ts";
 import {
@@ -180,6 +181,7 @@ export function createApiFeatures(
     createStorageFeature(env, deps, options),
     createInfrastructureFeature(env, given.infrastructure),
     createLoginsFeature(),
+    createOidcFeature(env, deps),
     createProjectsFeature(),
     createMembersFeature(),
     createRobotsFeature(),

@@ -65,7 +65,11 @@ export async function startOidcSite({ folder, atEnd }: Bench): Promise<OidcSite>
     ok(answer.status < 300, answer.text);
   }
 
-  async function getUntil(credentials: Credentials, path: string, isDone: (status: number) => boolean) {
+  async function getUntil(
+    credentials: Credentials,
+    path: string,
+    isDone: (status: number) => boolean,
+  ) {
     const end = Date.now() + changeTimeoutMs;
     for (;;) {
       const { status, text } = await send(credentials, "GET", path);

@@ -30,8 +30,16 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
   provider.accounts.set("2", { name: "admin", email: "bob@example.test", groups: ["guests"] });
   const environment = await containersEnvironment({ ...bench, registry });
   const call = (...args: string[]) => run("podman", args, { environment });
-  const refused = (...args: string[]) => expectRefusal("podman", args, { environment, says: denied });
-  const login = (name: string, secret: string) => ["login", "-u", name, "-p", secret, registry.host];
+  const refused = (...args: string[]) =>
+    expectRefusal("podman", args, { environment, says: denied });
+  const login = (name: string, secret: string) => [
+    "login",
+    "-u",
+    name,
+    "-p",
+    secret,
+    registry.host,
+  ];
   bench.atEnd(async () => void (await call("system", "reset", "--force")));
   const layout = await bench.images.small(bench.folder);
   const image = `${registry.host}/team-a/app:1`;
@@ -178,5 +186,6 @@ async function signIn(page: Page, account: string, next: string): Promise<void> 
 async function readCliSecret(page: Page): Promise<string> {
   await page.goto("/account");
   await button(page, "Show secret").click();
-  return page.locator(".code", { has: button(page, "Copy secret") }).locator("code").innerText();
+  const line = page.locator(".code", { has: button(page, "Copy secret") });
+  return (await line.locator("code").textContent()) ?? "";
 }

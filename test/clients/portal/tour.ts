@@ -28,7 +28,11 @@ export const tours: readonly TabCheck[] = [
   {
     name: "has an accessible sign-in page that fits a phone",
     user: null,
-    run: (tab) => tour(tab, [["/sign-in", "Browse public projects", both]]),
+    run: (tab) =>
+      tour(tab, [
+        ["/sign-in", "Browse public projects", both],
+        ["/oidc-onboard?username=ann", "Choose a username"],
+      ]),
   },
   {
     name: "has accessible project and account pages that fit a phone",

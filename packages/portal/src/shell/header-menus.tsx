@@ -87,7 +87,10 @@ export function AccountMenu(): ReactNode {
           {t("tokens")}
         </Menu.Item>
         <Menu.Divider />
-        <Menu.Item onClick={user.oidc_user_meta === undefined ? signOut : signOutOfOidc} leftSection={<LogOut size={15} />}>
+        <Menu.Item
+          onClick={user.oidc_user_meta === undefined ? signOut : signOutOfOidc}
+          leftSection={<LogOut size={15} />}
+        >
           {t("signOut")}
         </Menu.Item>
       </Menu.Dropdown>

@@ -56,7 +56,12 @@ export function SignInPage(): ReactNode {
       {hasOidc && <OidcSignIn next={next} />}
       {hasOidc && !hidesForm && <Divider label={t("or")} />}
       {hidesForm && (
-        <Anchor component={Link} to={`?${new URLSearchParams({ next, local: "1" })}`} size="sm" ta="center">
+        <Anchor
+          component={Link}
+          to={`?${new URLSearchParams({ next, local: "1" })}`}
+          size="sm"
+          ta="center"
+        >
           {oidc("localAccount")}
         </Anchor>
       )}
@@ -76,7 +81,13 @@ export function SignInPage(): ReactNode {
   );
 }
 
-export function SignInLayout({ title, children }: { readonly title: string; readonly children: ReactNode }): ReactNode {
+export function SignInLayout({
+  title,
+  children,
+}: {
+  readonly title: string;
+  readonly children: ReactNode;
+}): ReactNode {
   return (
     <div className="sign-in">
       <title>{`${title} · Sampan`}</title>

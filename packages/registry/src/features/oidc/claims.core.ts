@@ -22,7 +22,11 @@ export function usedClaims(claims: Claims, settings: ClaimSettings): Claims {
 }
 
 /** The profile's name is empty if the claim is missing. */
-export function profileOf(subject: string, claims: Claims, settings: ClaimSettings): ExternalProfile {
+export function profileOf(
+  subject: string,
+  claims: Claims,
+  settings: ClaimSettings,
+): ExternalProfile {
   const text = (claim: string): string => textsOf(claims[claim])[0]?.trim() ?? "";
   const { oidc_user_claim: userClaim, oidc_admin_group: adminGroup } = settings;
   const name = userClaim === "" ? text("name") || text("preferred_username") : text(userClaim);

@@ -14,7 +14,11 @@ export function sealJson(
   return sealSecret(env, store, { secret: JSON.stringify(value), address: `oidc ${purpose}` });
 }
 
-export async function openJson<T>(store: Store, purpose: string, sealed: string): Promise<T | null> {
+export async function openJson<T>(
+  store: Store,
+  purpose: string,
+  sealed: string,
+): Promise<T | null> {
   const address = `oidc ${purpose}`;
   const text = await withSnapshot(store, (reader) => openSecret(reader, { sealed, address }));
   return text === null ? null : JSON.parse(text);

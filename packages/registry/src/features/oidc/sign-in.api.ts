@@ -125,7 +125,10 @@ export async function onboard(
     const { error } = signedIn;
     if (error.code === "user-disabled") return expired;
     if (error.code !== "account-refused") return commitFailed(error);
-    return failed(error.message.includes("another account") ? "conflict" : "bad-request", error.message);
+    return failed(
+      error.message.includes("another account") ? "conflict" : "bad-request",
+      error.message,
+    );
   }
   const headers = await beginSession(context, request, signedIn.value.identity);
   return headers === null ? expired : { status: 200, headers, body: null };

@@ -42,6 +42,8 @@ const inSystem = [{ kind: "system", namespace: "/", access: createRobots }];
 const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanPostToken: () => ({ body: { grant_type: "other" } }),
   sampanLogin: () => ({ body: { principal: "admin", password: adminPassword } }),
+  sampanOidcOnboard: () => ({ body: { username: "ann" } }),
+  pingOIDC: () => ({ body: {} }),
   sampanGetBackupBlob: () => ({ query: "location=none&bytes=0" }),
   ListWebhookJobs: () => ({ query: "policy_id=1" }),
   headProject: () => ({ query: "project_name=none" }),

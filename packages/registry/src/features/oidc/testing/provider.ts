@@ -146,7 +146,9 @@ async function interact(
   const accountId = new URL(request.url ?? "", provider.issuer).searchParams.get("account");
   if (accountId === null) {
     response.writeHead(200, { "Content-Type": "text/html" });
-    response.end(page(`<form><input name="account" aria-label="Account"><button>Continue</button>`));
+    response.end(
+      page(`<form><input name="account" aria-label="Account"><button>Continue</button>`),
+    );
     return;
   }
   if (accountId === "") {
