@@ -38,7 +38,7 @@ export function profileOf(
     // An unverified address could be another person's, and would block that person's sign-in.
     email: String(claims["email_verified"]) === "false" ? "" : text("email"),
     realName: text("name"),
-    groups: groups.filter((group) => filter.test(group)).map((group) => ({ name: group })),
+    groups: groups.filter((group) => filter.test(group)).map((group) => ({ type: "oidc", name: group })),
     // As in Harbor, the filter does not apply to the administrators' group.
     admin: groups.includes(adminGroup),
   };

@@ -5,7 +5,7 @@ import { createIssuers, issuerLimits } from "./issuers.job.ts";
 import { clientId, startProvider } from "./testing/provider.ts";
 
 test("unknown keys cause few requests, and cached keys outlast a short outage", async (t) => {
-  const node = createNodeEnv({ service: "test" });
+  const node = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
   let nowMs = 0;
   const issuers = createIssuers({ clock: { ...node.clock, monotonic: () => nowMs } });
   const provider = await startProvider("http://127.0.0.1");
