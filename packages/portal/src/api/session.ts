@@ -44,7 +44,8 @@ export async function loadSession(): Promise<Session> {
   // Only authenticated callers get the version, so a visitor causes no 401 in the console.
   const user = isOpen || info.sampan_version === undefined ? null : await loadUser();
   const registryHost = info.registry_url ?? location.host;
-  return { user, info, registryHost, isAdmin: isOpen || user?.sysadmin_flag === true };
+  const isAdmin = isOpen || user?.sysadmin_flag === true || user?.admin_role_in_auth === true;
+  return { user, info, registryHost, isAdmin };
 }
 
 function loadUser(): Promise<ApiUser | null> {

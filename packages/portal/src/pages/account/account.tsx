@@ -12,7 +12,7 @@ import { useText } from "./messages.ts";
 
 export function AccountPage(): ReactNode {
   const t = useText();
-  const { user } = useSession();
+  const { user, isAdmin } = useSession();
   const isTokens = useMatch("/account/tokens") !== null;
   if (user === null) return <EmptyState icon={UserRound} title={t("noAccounts")} />;
   return (
@@ -20,7 +20,7 @@ export function AccountPage(): ReactNode {
       <PageHeader
         title={t("account")}
         description={t("signedInAs", { name: user.username })}
-        badges={user.sysadmin_flag && <Badge>{t("administrator")}</Badge>}
+        badges={isAdmin && <Badge>{t("administrator")}</Badge>}
       />
       <TabLinks
         label={t("account")}

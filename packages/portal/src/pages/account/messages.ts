@@ -21,6 +21,7 @@ export const { useText, text } = defineMessages(
     userDisabled: "This account is disabled. Ask an administrator to enable it.",
     noCookie:
       "The browser rejected the session cookie. Allow cookies for this site, or open it over HTTPS.",
+    externalProfileHint: "Your login provider manages your profile and password.",
     username: "Username",
     password: "Password",
     email: "Email",
@@ -92,6 +93,7 @@ export const { useText, text } = defineMessages(
     lockedOut: "登录尝试次数过多，请在 {{count}} 秒后重试。",
     userDisabled: "此账户已被禁用，请联系管理员启用。",
     noCookie: "浏览器拒绝了会话 Cookie。请允许此站点使用 Cookie，或通过 HTTPS 访问。",
+    externalProfileHint: "你的个人资料和密码由身份提供方管理。",
     username: "用户名",
     password: "密码",
     email: "邮箱",

@@ -10,6 +10,7 @@ import { useAction } from "../../api/queries.ts";
 import { Section } from "../../components/page.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { CliSecretSection } from "./cli-secret.tsx";
 import {
   emailProblem,
   passwordProblem,
@@ -24,6 +25,19 @@ import { NewPassword } from "./new-password.tsx";
 export function ProfilePage(): ReactNode {
   const t = useText();
   const user = useOutletContext<ApiUser>();
+  if (user.auth_source === "ldap" || user.auth_source === "oidc") {
+    return (
+      <SimpleGrid cols={{ base: 1, sm: 2 }}>
+        <Section title={t("profile")} description={t("externalProfileHint")}>
+          <Stack>
+            <TextInput label={t("realName")} value={user.realname} readOnly />
+            <TextInput label={t("email")} value={user.email} readOnly />
+          </Stack>
+        </Section>
+        {user.auth_source === "oidc" && <CliSecretSection user={user} />}
+      </SimpleGrid>
+    );
+  }
   return (
     <SimpleGrid cols={{ base: 1, sm: 2 }}>
       <Section title={t("profile")} description={t("profileHint")}>
