@@ -3,5 +3,6 @@
 
 import type { Client } from "../client.ts";
 import { ldap } from "./ldap.ts";
+import { oidc } from "./oidc.ts";
 
-export const logins: readonly Client[] = [ldap];
+export const logins: readonly Client[] = [ldap, oidc];
