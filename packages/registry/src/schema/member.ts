@@ -1,20 +1,23 @@
 // Members of projects.
 
 import type { XStatic } from "typebox/schema";
+import { groupRequestSchema } from "./group.ts";
 
 export const memberSchema = {
   type: "object",
   required: ["id", "project_id", "entity_id", "entity_name", "entity_type", "role_id", "role_name"],
   properties: {
-    /** Equal to the user's id. */
+    /** The user's id, or 1,000,000,000 plus the group's id. */
     id: { type: "integer" },
     project_id: { type: "integer" },
     entity_id: { type: "integer" },
     entity_name: { type: "string" },
-    /** `u`: a user. */
+    /** `u` for a user, `g` for a group. */
     entity_type: { type: "string" },
     role_id: { type: "integer" },
     role_name: { type: "string" },
+    /** Only an LDAP group has it. */
+    sampan_ldap_group_dn: { type: "string" },
   },
 } as const;
 export type ApiMember = XStatic<typeof memberSchema>;
@@ -31,15 +34,7 @@ export const memberRequestSchema = {
         username: { type: "string", maxLength: 255 },
       },
     },
-    member_group: {
-      type: ["object", "null"],
-      properties: {
-        id: { type: "integer" },
-        group_name: { type: "string" },
-        group_type: { type: "integer" },
-        ldap_group_dn: { type: "string" },
-      },
-    },
+    member_group: { ...groupRequestSchema, type: ["object", "null"] },
   },
 } as const;
 export type ApiMemberRequest = XStatic<typeof memberRequestSchema>;

@@ -52,7 +52,7 @@ check("who cannot become a member is refused with a word about it", async (api) 
   await refuse({ role_id: 2 }, /username is required/);
   await refuse({ role_id: 2, member_user: { username: "absent" } }, /user absent not found/);
   await refuse({ role_id: 2, member_user: { user_id: 99 } }, /user 99 not found/);
-  await refuse({ role_id: 2, member_group: { group_name: "all" } }, /groups are not supported/);
+  await refuse({ role_id: 2, member_group: { group_name: "all" } }, /groups need a login provider/);
   await refuse({ role_id: 6, member_user: { username: "ann" } }, /1 \(projectAdmin\)/);
 });
 

@@ -1,5 +1,5 @@
-// The routes of /api/v2.0/projects/{project}/members. A member's id is the user's id, so it stays
-// the same if the user is removed and added again.
+// The routes of /api/v2.0/projects/{project}/members. A member's id follows from the id of its user or
+// group, so it stays the same if the member is removed and added again.
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
@@ -21,13 +21,19 @@ import {
   memberSchema,
   roleRequestSchema,
 } from "../../schema/index.ts";
+import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
+import { findGroupsById } from "../groups/group-records.store.ts";
+import { resolveGroup } from "../groups/group-request.api.ts";
 import type { Project } from "../projects/projects.store.ts";
 import { findUser, findUserById, findUserNames } from "../users/users.store.ts";
 import {
   addMember,
-  findMember,
+  findNamedMember,
+  idOf,
+  listGroupMembers,
+  type MemberRef,
+  type NamedMember,
   listMembers,
-  type Member,
   type MemberFailure,
   membersMax,
   removeMember,
@@ -36,6 +42,17 @@ import {
 
 const all = "/api/v2.0/projects/:project/members";
 const one = `${all}/:member`;
+
+/** Added to a group's id to form its member id. It is above every user id, and leaves room in 31 bits. */
+const groupMemberIdBase = 1_000_000_000;
+
+function memberIdOf(member: MemberRef): number {
+  return "userId" in member ? member.userId : groupMemberIdBase + member.groupId;
+}
+
+function memberOfId(id: number): MemberRef {
+  return id > groupMemberIdBase ? { groupId: id - groupMemberIdBase } : { userId: id };
+}
 
 const memberParams = {
   type: "object",
@@ -50,7 +67,7 @@ const listQuery = {
   properties: {
     page: pageQuery.page,
     page_size: pageQuery.page_size,
-    entityname: { type: "string", maxLength: 255 },
+    entityname: { type: "string", maxLength: dnCharsMax },
   },
 } as const;
 
@@ -109,8 +126,10 @@ async function list(
   const project = projectIn(request);
   const { query } = request;
   const members = await read(context, (reader) => namedMembers(reader, project));
+  const wanted = query.entityname ?? "";
   const found = members.filter(
-    ({ entity_name: name }) => (query.entityname ?? "") === "" || name === query.entityname,
+    ({ entity_name: name, sampan_ldap_group_dn: dn }) =>
+      wanted === "" || name === wanted || (dn !== undefined && isSameDn(dn, wanted)),
   );
   return pagedReply(request.url, query, { total: found.length, body: pageOf(found, query) });
 }
@@ -121,22 +140,30 @@ async function namedMembers(reader: Reader, project: Project): Promise<ApiMember
     reader,
     members.map(({ userId }) => userId),
   );
-  const named = members.flatMap((member) => {
-    const name = names.get(member.userId);
-    return name === undefined ? [] : apiMember(project, member, name);
+  const users = members.flatMap(({ userId, role }) => {
+    const name = names.get(userId);
+    return name === undefined ? [] : apiMember(project, { userId }, { name, dn: "", role });
   });
-  return named.sort((a, b) => (a.entity_name < b.entity_name ? -1 : 1));
+  const roles = new Map((await listGroupMembers(reader, project.name)).map(({ groupId, role }) => [groupId, role]));
+  const groups = (await findGroupsById(reader, [...roles.keys()])).flatMap(({ id, name, dn }) => {
+    const role = roles.get(id);
+    return role === undefined ? [] : apiMember(project, { groupId: id }, { name, dn, role });
+  });
+  return [...users, ...groups].sort((a, b) =>
+    a.entity_name === b.entity_name ? a.id - b.id : a.entity_name < b.entity_name ? -1 : 1,
+  );
 }
 
-function apiMember(project: Project, { userId, role }: Member, name: string): ApiMember {
+function apiMember(project: Project, member: MemberRef, { name, dn, role }: NamedMember): ApiMember {
   return {
-    id: userId,
+    id: memberIdOf(member),
     project_id: project.id,
-    entity_id: userId,
+    entity_id: idOf(member),
     entity_name: name,
-    entity_type: "u",
+    entity_type: "userId" in member ? "u" : "g",
     role_id: roleIds[role],
     role_name: role,
+    ...(dn === "" ? {} : { sampan_ldap_group_dn: dn }),
   };
 }
 
@@ -147,36 +174,59 @@ async function create(
   const project = projectIn(request);
   const role = readRole(request.body);
   if (!role.ok) return role.error;
-  const userId = await read(context, (reader) => readUser(reader, request.body));
-  if (!userId.ok) return failed("bad-request", userId.error);
+  // This check comes first, because resolving the member may create a user or a group.
   const missing = await missingRight(context, request, role.value);
   if (missing !== null) return missing;
-  const change = { ...changeBy(context, request), userId: userId.value, role: role.value };
+  const member = await resolveMember(context, request);
+  if (!member.ok) return member.error;
+  const change = { ...changeBy(context, request), ...member.value, role: role.value };
   const added = await addMember(context.store, change);
   if (!added.ok) return memberFailed(added.error, project.name);
-  const location = `/api/v2.0/projects/${request.params.project}/members/${userId.value}`;
+  const location = `/api/v2.0/projects/${request.params.project}/members/${memberIdOf(member.value)}`;
   return { status: 201, headers: { Location: location }, body: null };
 }
 
-/** Returns the user's id or an error message. An id wins over a name, and a user over a group. */
-async function readUser(
-  reader: Reader,
-  { member_user: person, member_group: group }: ApiMemberRequest,
-): Promise<Result<number, string>> {
-  const { user_id: id = 0, username: name = "" } = person ?? {};
-  if (id > 0) {
-    const user = await findUserById(reader, id);
-    return user === null ? err(`user ${id} not found`) : ok(id);
+/** As in Harbor, an id wins over a name, and then a user over a group. */
+async function resolveMember(
+  context: Context,
+  request: ApiRequest<unknown, unknown, ApiMemberRequest>,
+): Promise<Result<MemberRef, ApiReply>> {
+  const { user_id: userId = 0, username = "" } = request.body.member_user ?? {};
+  const group = request.body.member_group ?? {};
+  const { id: groupId = 0, group_name: groupName = "", ldap_group_dn: dn = "" } = group;
+  if (userId > 0) {
+    const user = await read(context, (reader) => findUserById(reader, userId));
+    return user === null ? err(failed("bad-request", `user ${userId} not found`)) : ok({ userId });
   }
-  if (name !== "") {
-    const user = await findUser(reader, name);
-    return user === null ? err(`user ${name} not found`) : ok(user.id);
+  if (username !== "" && groupId <= 0) return resolveUser(context, username, actorOf(request.identity));
+  if (groupId <= 0 && groupName === "" && dn === "") {
+    const message = "member_group, member_user.user_id or member_user.username is required";
+    return err(failed("bad-request", message));
   }
-  const { id: groupId = 0, group_name: groupName = "", ldap_group_dn: dn = "" } = group ?? {};
-  if (groupId > 0 || groupName !== "" || dn !== "") {
-    return err("groups are not supported yet; add each user with member_user");
+  const resolved = await resolveGroup(context, group, changeBy(context, request));
+  return resolved.ok ? ok({ groupId: resolved.value }) : resolved;
+}
+
+/** A person in the LDAP directory who has never logged in gets an account now. */
+async function resolveUser(
+  context: Context,
+  name: string,
+  actor: string,
+): Promise<Result<MemberRef, ApiReply>> {
+  const known = await read(context, (reader) => findUser(reader, name));
+  const found = known === null ? await context.auth.external.resolveUser(name, actor) : ok(known);
+  if (found.ok) {
+    if (found.value === null) return err(failed("bad-request", `user ${name} not found`));
+    return ok({ userId: found.value.id });
   }
-  return err("member_user.user_id or member_user.username is required");
+  switch (found.error.code) {
+    case "account-refused":
+      return err(failed("bad-request", found.error.message));
+    case "provider-unavailable":
+      return err(failed("unavailable", `cannot look up user ${name}: the login provider is unavailable; try again later`));
+    default:
+      return err(commitFailed(found.error));
+  }
 }
 
 function readRole({ role_id: id }: ApiRoleRequest): Result<Role, ApiReply> {
@@ -211,13 +261,9 @@ async function missingRight(
 
 async function get(context: Context, request: ApiRequest<MemberParams>): Promise<ApiReply> {
   const project = projectIn(request);
-  const { member: userId } = request.params;
-  return read(context, async (reader) => {
-    const member = await findMember(reader, project.name, userId);
-    const user = member === null ? null : await findUserById(reader, userId);
-    if (member === null || user === null) return unknownMember(project.name);
-    return reply(200, apiMember(project, member, user.name));
-  });
+  const ref = memberOfId(request.params.member);
+  const member = await read(context, (reader) => findNamedMember(reader, { project: project.name, ...ref }));
+  return member === null ? unknownMember(project.name) : reply(200, apiMember(project, ref, member));
 }
 
 async function update(
@@ -226,19 +272,19 @@ async function update(
 ): Promise<ApiReply> {
   const role = readRole(request.body);
   if (!role.ok) return role.error;
-  const { member: userId } = request.params;
   const { name } = projectIn(request);
-  const member = await read(context, (reader) => findMember(reader, name, userId));
+  const ref = memberOfId(request.params.member);
+  const member = await read(context, (reader) => findNamedMember(reader, { project: name, ...ref }));
   if (member === null) return unknownMember(name);
   const missing = await missingRight(context, request, role.value);
   if (missing !== null) return missing;
-  const change = { ...changeBy(context, request), userId, role: role.value };
+  const change = { ...changeBy(context, request), ...ref, role: role.value };
   const changed = await setMemberRole(context.store, change);
   return changed.ok ? reply(200, null) : memberFailed(changed.error, change.project);
 }
 
 async function remove(context: Context, request: ApiRequest<MemberParams>): Promise<ApiReply> {
-  const change = { ...changeBy(context, request), userId: request.params.member };
+  const change = { ...changeBy(context, request), ...memberOfId(request.params.member) };
   const removed = await removeMember(context.store, change);
   return removed.ok ? reply(200, null) : memberFailed(removed.error, change.project);
 }
@@ -261,7 +307,7 @@ function memberFailed(failure: MemberFailure | CommitFailure, project: string): 
     case "group-unknown":
       return failed("bad-request", "the group was deleted");
     case "member-exists":
-      return failed("conflict", `the user is already a member of project ${project}`);
+      return failed("conflict", `the user or group is already a member of project ${project}`);
     case "members-too-many":
       return failed("bad-request", `a project can have at most ${membersMax} members`);
     case "member-unknown":

@@ -253,17 +253,24 @@ export function removeMember(
   });
 }
 
+export interface NamedMember {
+  readonly name: string;
+  /** Empty unless the member is an LDAP group. */
+  readonly dn: string;
+  readonly role: Role;
+}
+
 type InProject = MemberRef & { readonly project: ProjectName };
 
 /** Returns the name and the assigned role of a user or group, or null if it is not a member. */
 export async function findNamedMember(
   reader: Reader,
   what: InProject,
-): Promise<{ readonly name: string; readonly role: Role } | null> {
+): Promise<NamedMember | null> {
   const value = await readMembership(reader, what);
   const role = value === null ? null : decodeRole(value);
   const entity = role === null ? null : await findEntity(reader, what);
-  return role === null || entity === null ? null : { name: entity.name, role };
+  return role === null || entity === null ? null : { name: entity.name, dn: entity.dn, role };
 }
 
 async function readMembership(reader: Reader, what: InProject): Promise<Uint8Array | null> {
@@ -274,13 +281,13 @@ async function readMembership(reader: Reader, what: InProject): Promise<Uint8Arr
 async function findEntity(
   reader: Reader,
   what: MemberRef,
-): Promise<{ readonly name: string; readonly keys: readonly Key[] } | null> {
+): Promise<{ readonly name: string; readonly dn: string; readonly keys: readonly Key[] } | null> {
   if ("userId" in what) {
     const user = await findUserById(reader, what.userId);
-    return user && { name: user.name, keys: [userIdKey(user.id), userKey(user.name)] };
+    return user && { name: user.name, dn: "", keys: [userIdKey(user.id), userKey(user.name)] };
   }
   const group = await findGroupById(reader, what.groupId);
-  return group && { name: group.name, keys: [groupKey(group.id)] };
+  return group && { name: group.name, dn: group.dn, keys: [groupKey(group.id)] };
 }
 
 export function idOf(member: MemberRef): number {

@@ -1,0 +1,208 @@
+// The routes of /api/v2.0/usergroups.
+
+import type { XStatic } from "typebox/schema";
+import { actorOf } from "../../auth/auth.ts";
+import { isAdmin } from "../../auth/permissions.ts";
+import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
+import { denyIfExpiring } from "../../management/delegation.ts";
+import { failed } from "../../management/failure.ts";
+import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
+import { read, reply } from "../../management/route.ts";
+import type { ApiFoundGroup, ApiGroup, ApiGroupRequest } from "../../schema/index.ts";
+import { arrayOf, foundGroupSchema, groupRequestSchema, groupSchema } from "../../schema/index.ts";
+import { listGroupMemberships } from "../members/members.store.ts";
+import { groupNameCharsMax, groupNameFault, groupTypeIds, parseGroup } from "./group.core.ts";
+import { findGroup, findGroupById, type Group, listGroups } from "./group-records.store.ts";
+import { checkInDirectory, groupFailed, readGroup } from "./group-request.api.ts";
+import { createGroup, deleteGroup, renameGroup } from "./groups.store.ts";
+
+const all = "/api/v2.0/usergroups";
+const one = `${all}/:group`;
+
+const params = {
+  type: "object",
+  required: ["group"],
+  properties: { group: { type: "integer", minimum: 1 } },
+} as const;
+type Params = XStatic<typeof params>;
+
+const paging = { page: pageQuery.page, page_size: pageQuery.page_size } as const;
+
+const listQuery = {
+  type: "object",
+  required: ["page", "page_size"],
+  properties: {
+    ...paging,
+    group_name: { type: "string", maxLength: groupNameCharsMax },
+    ldap_group_dn: { type: "string", maxLength: dnCharsMax },
+  },
+} as const;
+
+const searchQuery = {
+  type: "object",
+  required: ["page", "page_size", "groupname"],
+  properties: { ...paging, groupname: { type: "string", minLength: 1, maxLength: groupNameCharsMax } },
+} as const;
+
+export const groupRoutes: readonly Route[] = [
+  {
+    operation: "listUserGroups",
+    method: "GET",
+    path: all,
+    access: { system: "user-group:list" },
+    schema: { query: listQuery, reply: arrayOf(groupSchema) },
+    handle: list,
+  },
+  {
+    operation: "createUserGroup",
+    method: "POST",
+    path: all,
+    access: { system: "user-group:create" },
+    schema: { body: groupRequestSchema },
+    handle: create,
+  },
+  {
+    operation: "searchUserGroups",
+    method: "GET",
+    path: `${all}/search`,
+    access: "user",
+    schema: { query: searchQuery, reply: arrayOf(foundGroupSchema) },
+    handle: search,
+  },
+  {
+    operation: "getUserGroup",
+    method: "GET",
+    path: one,
+    access: { system: "user-group:read" },
+    schema: { params, reply: groupSchema },
+    handle: get,
+  },
+  {
+    operation: "updateUserGroup",
+    method: "PUT",
+    path: one,
+    access: { system: "user-group:update" },
+    schema: { params, body: groupRequestSchema },
+    handle: update,
+  },
+  {
+    operation: "deleteUserGroup",
+    method: "DELETE",
+    path: one,
+    access: { system: "user-group:delete" },
+    schema: { params },
+    handle: remove,
+  },
+];
+
+async function list(
+  context: Context,
+  request: ApiRequest<unknown, XStatic<typeof listQuery>>,
+): Promise<ApiReply> {
+  const { group_name: part = "", ldap_group_dn: dn = "" } = request.query;
+  const matches = nameContains(part);
+  if (dn === "") {
+    return pageReply(request, await read(context, (reader) => listGroups(reader, matches)), apiGroup);
+  }
+  const fields = parseGroup({ type: "ldap", dn });
+  const group = fields.ok ? await read(context, (reader) => findGroup(reader, fields.value)) : null;
+  return pageReply(request, group !== null && matches(group) ? [group] : [], apiGroup);
+}
+
+async function search(
+  context: Context,
+  request: ApiRequest<unknown, XStatic<typeof searchQuery>>,
+): Promise<ApiReply> {
+  const matches = nameContains(request.query.groupname);
+  return pageReply(request, await read(context, (reader) => listGroups(reader, matches)), foundGroup);
+}
+
+function nameContains(part: string): (group: Group) => boolean {
+  const wanted = part.toLowerCase();
+  return ({ name }) => name.toLowerCase().includes(wanted);
+}
+
+/** Orders by name, and groups of the same name by id. */
+function pageReply(
+  { url, query }: ApiRequest<unknown, PageQuery>,
+  groups: readonly Group[],
+  show: (group: Group) => object,
+): ApiReply {
+  const sorted = groups.toSorted((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
+  return pagedReply(url, query, { total: groups.length, body: pageOf(sorted, query).map(show) });
+}
+
+function foundGroup({ id, name, type }: Group): ApiFoundGroup {
+  return { id, group_name: name, group_type: groupTypeIds[type] };
+}
+
+function apiGroup(group: Group): ApiGroup {
+  return { ...foundGroup(group), ...(group.type === "ldap" ? { ldap_group_dn: group.dn } : {}) };
+}
+
+async function create(
+  context: Context,
+  request: ApiRequest<unknown, unknown, ApiGroupRequest>,
+): Promise<ApiReply> {
+  const fields = await readGroup(context, request.body);
+  if (!fields.ok) return fields.error;
+  const refused = await checkInDirectory(context, fields.value);
+  if (refused !== null) return refused;
+  const created = await createGroup(context.store, fields.value, changeBy(context, request));
+  if (!created.ok) return groupFailed(created.error);
+  return { status: 201, headers: { Location: `${all}/${created.value}` }, body: null };
+}
+
+async function get(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
+  const group = await read(context, (reader) => findGroupById(reader, request.params.group));
+  return group === null ? groupFailed({ code: "group-unknown" }) : reply(200, apiGroup(group));
+}
+
+async function update(
+  context: Context,
+  request: ApiRequest<Params, unknown, ApiGroupRequest>,
+): Promise<ApiReply> {
+  const { group_type: type = 0, ldap_group_dn: dn = "" } = request.body;
+  const name = request.body.group_name?.trim() ?? "";
+  const fault = groupNameFault(name);
+  if (fault !== null) return failed("bad-request", fault);
+  const group = await read(context, (reader) => findGroupById(reader, request.params.group));
+  if (group === null) return groupFailed({ code: "group-unknown" });
+  if ((type !== 0 && type !== groupTypeIds[group.type]) || (dn !== "" && !isSameDn(dn, group.dn))) {
+    return failed("bad-request", `cannot change the type or DN of group ${group.name}; create another group`);
+  }
+  const denied = group.type === "oidc" && name !== group.name ? await denyHandover(context, request, group) : null;
+  if (denied !== null) return denied;
+  const renamed = await renameGroup(context.store, { id: group.id, name, ...changeBy(context, request) });
+  return renamed.ok ? reply(200, null) : groupFailed(renamed.error);
+}
+
+/** Renaming an OIDC group hands its roles to other people, so it is restricted like granting them. */
+async function denyHandover(
+  context: Context,
+  { identity }: ApiRequest,
+  group: Group,
+): Promise<ApiReply | null> {
+  const memberships = await read(context, (reader) => listGroupMemberships(reader, [group.id]));
+  if (memberships.length === 0) return null;
+  if (!isAdmin(identity)) {
+    return failed(
+      "forbidden",
+      `cannot rename group ${group.name}: its project roles would pass to other users; ask an administrator`,
+    );
+  }
+  return memberships.some(({ role }) => role === "projectAdmin")
+    ? denyIfExpiring(identity, "rename an OIDC group that administers a project")
+    : null;
+}
+
+async function remove(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
+  const id = request.params.group;
+  const removed = await deleteGroup(context.store, { id, ...changeBy(context, request) });
+  return removed.ok ? reply(200, null) : groupFailed(removed.error);
+}
+
+function changeBy(context: Context, { identity }: ApiRequest) {
+  return { actor: actorOf(identity), nowMs: context.env.clock.now() };
+}
