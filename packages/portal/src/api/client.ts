@@ -16,10 +16,13 @@ export interface RequestOptions {
 /** A request that failed. `status` is 0 if the registry could not be reached. */
 export class ApiError extends Error {
   readonly status: number;
+  /** The response's JSON, or null. */
+  readonly body: unknown;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, body: unknown = null) {
     super(message);
     this.status = status;
+    this.body = body;
   }
 }
 
@@ -80,7 +83,7 @@ export async function request(
   csrfToken = response.headers.get(csrfHeader) ?? csrfToken;
   if (response.ok) return response;
   const failure = (await response.json().catch(() => null)) as Partial<ApiErrors> | null;
-  throw new ApiError(response.status, failure?.errors?.[0]?.message ?? `HTTP ${response.status}`);
+  throw new ApiError(response.status, failure?.errors?.[0]?.message ?? `HTTP ${response.status}`, failure);
 }
 
 export async function getJson<Body>(target: string, options?: RequestOptions): Promise<Body> {

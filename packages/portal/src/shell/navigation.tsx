@@ -17,6 +17,8 @@ import {
   Tags,
   Trash2,
   Users,
+  UsersRound,
+  KeyRound,
 } from "lucide-react";
 import { Fragment, type ReactNode } from "react";
 import { NavLink as RouterLink } from "react-router";
@@ -29,12 +31,14 @@ const groups = [
     links: [
       ["security", "/admin/security", ShieldCheck],
       ["users", "/admin/users", Users],
+      ["groups", "/admin/groups", UsersRound],
       ["robots", "/admin/robots", Bot],
       ["registries", "/admin/registries", Server],
       ["replication", "/admin/replication", ArrowLeftRight],
       ["quotas", "/admin/quotas", Gauge],
       ["labels", "/admin/labels", Tags],
       ["auditLog", "/admin/audit-log", ScrollText],
+      ["authentication", "/admin/authentication", KeyRound],
       ["settings", "/admin/settings", Settings],
     ],
   },

@@ -1,15 +1,16 @@
-// Finds a user and adds them to the project with a role.
+// Finds a user or a group and adds it to the project with a role.
 
-import { Autocomplete } from "@mantine/core";
+import { Autocomplete, SegmentedControl } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import { useDebouncedValue } from "@mantine/hooks";
-import type { ApiFoundUser, ApiMember } from "@sampan/registry/schema";
-import type { ReactNode } from "react";
+import type { ApiFoundGroup, ApiFoundUser, ApiMember } from "@sampan/registry/schema";
+import { type ReactNode, useState } from "react";
 import { path, request } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
-import { useProject } from "../../api/session.ts";
+import { useProject, useSession } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { groupTypes } from "../groups/group-dialog.tsx";
 import { useText } from "./messages.ts";
 import { type Role, RoleInput, roleIds } from "./roles.tsx";
 
@@ -22,13 +23,16 @@ export function AddMemberDialog({ members, onClose }: AddMemberDialogProps): Rea
   const t = useText();
   const common = useCommonText();
   const { project } = useProject();
-  const taken = new Set(members.map((member) => member.entity_name));
+  const { auth_mode: mode } = useSession().info;
+  const [kind, setKind] = useState("u");
+  const isGroup = kind === "g";
+  const taken = new Set(members.filter((member) => member.entity_type === kind).map((member) => member.entity_name));
   const form = useForm<{ username: string; role: Role }>({
     initialValues: { username: "", role: "developer" },
     validate: {
       username: (name) => {
         if (name.trim() === "") return common("required");
-        return taken.has(name.trim()) ? t("alreadyMember") : null;
+        return !isGroup && taken.has(name.trim()) ? t("alreadyMember") : null;
       },
     },
   });
@@ -36,12 +40,19 @@ export function AddMemberDialog({ members, onClose }: AddMemberDialogProps): Rea
   const [search] = useDebouncedValue(username, 200);
   const found = usePage<ApiFoundUser>("/users/search", {
     query: { username: search, page_size: 50 },
-    enabled: search !== "",
+    enabled: !isGroup && search !== "",
   });
-  const names = found.data?.rows.map((user) => user.username) ?? [];
+  const groups = usePage<ApiFoundGroup>("/usergroups/search", {
+    query: { groupname: search.slice(0, 255), page_size: 50 },
+    enabled: isGroup && search !== "",
+  });
+  const groupType = mode === "ldap_auth" ? groupTypes.LDAP : groupTypes.OIDC;
+  const groupNames = groups.data?.rows.filter((group) => group.group_type === groupType).map((group) => group.group_name);
+  const names = [...new Set(isGroup ? groupNames : found.data?.rows.map((user) => user.username))];
   // Once the name is complete, the suggestions would only cover the roles.
   const isComplete = names.length === 1 && names[0] === username;
-  const body = { role_id: roleIds[form.values.role], member_user: { username } };
+  const member = isGroup ? { member_group: { group_name: username } } : { member_user: { username } };
+  const body = { role_id: roleIds[form.values.role], ...member };
   return (
     <FormDialog
       title={t("addMember")}
@@ -51,12 +62,13 @@ export function AddMemberDialog({ members, onClose }: AddMemberDialogProps): Rea
       submit={() => request("POST", path`/projects/${project.name}/members`, { body })}
       onClose={onClose}
     >
+{mode !== "db_auth" && <SegmentedControl aria-label={t("memberKind")} data={[{ value: "u", label: t("user") }, { value: "g", label: t("group") }]} value={kind} onChange={setKind} />}
       <Autocomplete
-        label={t("username")}
-        placeholder={t("searchUsers")}
+        label={t(isGroup ? (mode === "ldap_auth" ? "groupNameOrDn" : "groupName") : "username")}
+        placeholder={t(isGroup ? "searchGroups" : "searchUsers")}
         data-autofocus
         autoCapitalize="none"
-        maxLength={255}
+        maxLength={isGroup ? 1024 : 255}
         limit={6}
         data={isComplete ? [] : names.filter((name) => !taken.has(name))}
         {...form.getInputProps("username")}

@@ -20,7 +20,7 @@ export interface MemberDialogProps {
 /** Returns true if the signed-in user's access to the project depends on this membership. */
 function useIsOwnAccess(member: ApiMember): boolean {
   const { user, isAdmin } = useSession();
-  return !isAdmin && member.entity_id === user?.user_id;
+  return !isAdmin && member.entity_type === "u" && member.entity_id === user?.user_id;
 }
 
 export function ChangeRoleDialog(props: MemberDialogProps): ReactNode {
@@ -69,7 +69,7 @@ export function RemoveMemberDialog(props: MemberDialogProps): ReactNode {
       submit={submit}
       onClose={onClose}
     >
-      {t("removeMemberWarning", { name: member.entity_name, project: project.name })}
+      {t(member.entity_type === "g" ? "removeGroupWarning" : "removeMemberWarning", { name: member.entity_name, project: project.name })}
       <ControlWarning {...props} />
     </ConfirmDialog>
   );
@@ -80,10 +80,12 @@ function ControlWarning({ member, members }: MemberDialogProps): ReactNode {
   const isOwnAccess = useIsOwnAccess(member);
   const admins = members.filter(({ role_id: id }) => id === roleIds.projectAdmin);
   const isLast = admins.length === 1 && admins[0]?.id === member.id;
-  if (!isLast && !isOwnAccess) return null;
+  const { isAdmin } = useSession();
+  const mayBeOwnGroup = !isAdmin && member.entity_type === "g" && member.role_id === roleIds.projectAdmin;
+  if (!isLast && !isOwnAccess && !mayBeOwnGroup) return null;
   return (
     <Alert color="yellow" mt="xs">
-      {t(isLast ? "lastAdminWarning" : "ownRoleWarning")}
+      {t(isLast ? "lastAdminWarning" : isOwnAccess ? "ownRoleWarning" : "ownGroupWarning")}
     </Alert>
   );
 }

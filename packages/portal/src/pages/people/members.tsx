@@ -49,13 +49,15 @@ export function MembersPage(): ReactNode {
 
   const columns: (Column<ApiMember> | false)[] = [
     {
-      title: t("username"),
+      title: common("name"),
       cell: (member) => (
         <Group gap={6}>
           <Text inherit fw={600} className="wrap-anywhere">
             {member.entity_name}
           </Text>
-          {member.entity_id === user?.user_id && <Badge color="gray">{t("you")}</Badge>}
+          {member.entity_type === "g" && <Badge color="blue">{t("group")}</Badge>}
+{member.entity_type === "u" && member.entity_id === user?.user_id && <Badge color="gray">{t("you")}</Badge>}
+{member.sampan_ldap_group_dn && <Text size="xs" c="dimmed" w="100%" className="wrap-anywhere">{member.sampan_ldap_group_dn}</Text>}
         </Group>
       ),
     },

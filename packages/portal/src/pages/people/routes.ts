@@ -1,9 +1,10 @@
-// Users, project members and robots.
+// Users, groups, project members and robots.
 
 import type { RouteObject } from "react-router";
 
 export const peopleRoutes: RouteObject[] = [
   { path: "users", lazy: async () => ({ Component: (await import("./users.tsx")).UsersPage }) },
+  { path: "groups", lazy: async () => ({ Component: (await import("../groups/groups.tsx")).GroupsPage }) },
   {
     path: "robots",
     lazy: async () => ({ Component: (await import("./robots.tsx")).SystemRobotsPage }),

@@ -13,6 +13,7 @@ import { EmptyState } from "../../components/states.tsx";
 import { RowMenu, Toolbar } from "../../components/toolbar.tsx";
 import { Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { LdapImportButton } from "../groups/ldap-import.tsx";
 import { useText } from "./messages.ts";
 import { ResetPasswordDialog } from "./reset-password-dialog.tsx";
 import { type UserChange, UserChangeDialog } from "./user-change-dialog.tsx";
@@ -45,7 +46,7 @@ export function UsersPage(): ReactNode {
             <Text inherit fw={600}>
               {user.username}
             </Text>
-            {user.sysadmin_flag && <Badge color="blue">{t("administrator")}</Badge>}
+            {(user.sysadmin_flag || user.admin_role_in_auth) && <Badge color="blue">{t("administrator")}</Badge>}
             {user.user_id === ownId && <Badge color="gray">{t("you")}</Badge>}
           </Group>
           <Text size="xs" c="dimmed">
@@ -93,9 +94,9 @@ export function UsersPage(): ReactNode {
         title={t("users")}
         description={t("usersHint")}
         actions={
-          <Button leftSection={<Plus size={16} />} onClick={() => setCreating(true)}>
+<><LdapImportButton /><Button leftSection={<Plus size={16} />} onClick={() => setCreating(true)}>
             {t("newUser")}
-          </Button>
+          </Button></>
         }
       />
       <Toolbar list={list} placeholder={t("filterUsers")} />

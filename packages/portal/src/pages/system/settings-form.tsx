@@ -1,12 +1,9 @@
 // The form of the system settings, in groups, with one button that saves all changes.
 
 import {
-  Button,
   Checkbox,
-  Group,
   NativeSelect,
   NumberInput,
-  Paper,
   SimpleGrid,
   Stack,
   Switch,
@@ -16,13 +13,10 @@ import {
 } from "@mantine/core";
 import type { ApiConfiguration } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
-import { queryClient, useAction } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
 import { Section } from "../../components/page.tsx";
 import { isStorageLimit, SizeInput } from "../../components/size-input.tsx";
-import { ErrorAlert } from "../../components/states.tsx";
-import { useCommonText } from "../../i18n/shared-messages.ts";
+import { SaveSettingsForm } from "./save-settings-form.tsx";
 import { type BannerMessage, bannerColors } from "./banner-message.ts";
 import { useText } from "./settings-messages.ts";
 import {
@@ -36,25 +30,14 @@ import { TimeInput } from "./time-input.tsx";
 
 export function SettingsForm({ items }: { items: ApiConfiguration }): ReactNode {
   const t = useText();
-  const common = useCommonText();
   const hasNoAuth = useSession().info.sampan_auth === "none";
   const [edits, setEdits] = useState<Partial<Settings>>({});
   const saved = settingsOf(items);
   const values = { ...saved, ...edits };
   const edit = (more: Partial<Settings>): void => setEdits({ ...edits, ...more });
   const change = changeOf(saved, edits);
-  const changeCount = Object.keys(change).length;
   const invalid = invalidSettings(values);
   const isValid = invalid.length === 0 && isStorageLimit(values.storage_per_project);
-  const save = useAction(
-    async () => {
-      await request("PUT", "/configurations", { body: change });
-      // The edits stay until the saved values have been read back.
-      await queryClient.invalidateQueries({ queryKey: ["/configurations"] });
-      setEdits({});
-    },
-    { success: common("saved"), showsError: true },
-  );
 
   const described = (name: Exclude<keyof Settings, "banner_message">) => ({
     label: t(name),
@@ -87,20 +70,13 @@ export function SettingsForm({ items }: { items: ApiConfiguration }): ReactNode 
     />
   );
   return (
-    <form
-      noValidate
-      onSubmit={(event) => {
-        event.preventDefault();
-        if (isValid && changeCount > 0) save.mutate();
-      }}
-    >
-      <Stack>
+<SaveSettingsForm change={change} isValid={isValid} onReset={() => setEdits({})}>
         <SimpleGrid cols={{ base: 1, md: 2 }}>
           <Section title={t("authentication")}>
             <Stack>
               {duration("session_timeout", "minutes")}
               {duration("token_expiration", "minutes")}
-              {toggle("self_registration")}
+              {toggle("self_registration", (items.auth_mode?.value ?? "db_auth") !== "db_auth")}
             </Stack>
           </Section>
           <Section title={t("projects")}>
@@ -146,39 +122,7 @@ export function SettingsForm({ items }: { items: ApiConfiguration }): ReactNode 
           endsTooEarly={invalid.includes("banner_message")}
           onChange={(banner) => edit({ banner_message: banner })}
         />
-        <Paper
-          withBorder
-          p="sm"
-          pos={changeCount > 0 ? "sticky" : undefined}
-          bottom={12}
-          shadow={changeCount > 0 ? "md" : undefined}
-          style={{ zIndex: 10 }}
-        >
-          <Stack gap="xs">
-            <ErrorAlert error={changeCount > 0 ? save.error : null} />
-            <Group gap="xs">
-              <Button
-                type="submit"
-                disabled={changeCount === 0 || !isValid}
-                loading={save.isPending}
-              >
-                {common("save")}
-              </Button>
-              <Button variant="default" disabled={changeCount === 0} onClick={() => setEdits({})}>
-                {t("discard")}
-              </Button>
-              <Text size="sm" c="dimmed" role="status" pl={4}>
-                {changeCount === 0
-                  ? t("noChanges")
-                  : isValid
-                    ? t("changes", { count: changeCount })
-                    : t("fixErrors")}
-              </Text>
-            </Group>
-          </Stack>
-        </Paper>
-      </Stack>
-    </form>
+</SaveSettingsForm>
   );
 }
 

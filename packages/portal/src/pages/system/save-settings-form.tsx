@@ -1,0 +1,76 @@
+// A form of system settings, with one button that saves all changes.
+
+import { Button, Group, Paper, Stack, Text } from "@mantine/core";
+import type { ApiConfigurationChange } from "@sampan/registry/schema";
+import type { ReactNode } from "react";
+import { request } from "../../api/client.ts";
+import { queryClient, useAction } from "../../api/queries.ts";
+import { ErrorAlert } from "../../components/states.tsx";
+import { useCommonText } from "../../i18n/shared-messages.ts";
+import { useText } from "./settings-messages.ts";
+
+export interface SaveSettingsFormProps {
+  readonly change: ApiConfigurationChange;
+  readonly isValid: boolean;
+  /** Called when the edits have been saved or discarded. */
+  readonly onReset: () => void;
+  readonly children: ReactNode;
+}
+
+export function SaveSettingsForm({ change, isValid, onReset, children }: SaveSettingsFormProps): ReactNode {
+  const t = useText();
+  const common = useCommonText();
+  const changeCount = Object.keys(change).length;
+  const save = useAction(
+    async () => {
+      await request("PUT", "/configurations", { body: change });
+      // The edits stay until the saved values have been read back.
+      await queryClient.invalidateQueries({ queryKey: ["/configurations"] });
+      onReset();
+    },
+    { success: common("saved"), showsError: true },
+  );
+
+  return (
+    <form
+      noValidate
+      onSubmit={(event) => {
+        event.preventDefault();
+        if (isValid && changeCount > 0) save.mutate();
+      }}
+    >
+      <Stack>
+{children}
+        <Paper
+          withBorder
+          p="sm"
+          pos={changeCount > 0 ? "sticky" : undefined}
+          bottom={12}
+          shadow={changeCount > 0 ? "md" : undefined}
+          style={{ zIndex: 10 }}
+        >
+          <Stack gap="xs">
+            <ErrorAlert error={changeCount > 0 ? save.error : null} />
+            <Group gap="xs">
+              <Button
+                type="submit"
+                disabled={changeCount === 0 || !isValid}
+                loading={save.isPending}
+              >
+                {common("save")}
+              </Button>
+              <Button variant="default" disabled={changeCount === 0} onClick={onReset}>
+                {t("discard")}
+              </Button>
+              <Text size="sm" c="dimmed" role="status" pl={4}>
+                {changeCount === 0
+                  ? t("noChanges")
+                  : isValid
+                    ? t("changes", { count: changeCount })
+                    : t("fixErrors")}
+              </Text>
+            </Group>
+          </Stack>
+        </Paper>
+</Stack></form>);
+}
