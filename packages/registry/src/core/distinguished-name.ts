@@ -62,7 +62,7 @@ function parseDn(dn: string): Attribute[][] | null {
     const match = pattern.exec(dn);
     if (match === null) return null;
     const [, name = "", quoted, plain = "", next = ""] = match;
-    const value = unescapeValue(quoted ?? plain)?.trim();
+    const value = unescapeValue(quoted ?? plain)?.replace(/^ +| +$/g, "");
     if (value === undefined) return null;
     const type = shortTypes.get(name.toLowerCase()) ?? name.toLowerCase();
     if (separator !== "+") rdns.push([]);
