@@ -10,6 +10,7 @@ import { auditNoun } from "./admin/audit.ts";
 import { addNoun, addVerb } from "./admin/client/verb.ts";
 import { configNoun } from "./admin/config.ts";
 import { gcNoun } from "./admin/gc.ts";
+import { groupNoun } from "./admin/group.ts";
 import { jobNoun } from "./admin/job.ts";
 import { labelNoun } from "./admin/label.ts";
 import { ldapNoun } from "./admin/ldap.ts";
@@ -147,6 +148,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   addGet(program, terminal);
   program.commandsGroup("Access control:");
   addResetPassword(addNoun(program, terminal, userNoun), terminal);
+  addNoun(program, terminal, groupNoun);
   for (const noun of [memberNoun, robotNoun, tokenNoun]) addNoun(program, terminal, noun);
   addNoun(program, terminal, ldapNoun);
   addNoun(program, terminal, oidcNoun);

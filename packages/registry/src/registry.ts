@@ -32,6 +32,7 @@ import { createAuditFeature } from "./features/audit/index.ts";
 import { type BackupHost, createBackupFeature } from "./features/backup/index.ts";
 import { createConfigurationFeature } from "./features/configuration/index.ts";
 import { createGcFeature } from "./features/gc/index.ts";
+import { createGroupsFeature } from "./features/groups/index.ts";
 import { createImmutabilityFeature } from "./features/immutability/index.ts";
 import {
   createInfrastructureFeature,
@@ -184,6 +185,7 @@ export function createApiFeatures(
     createOidcFeature(env, deps),
     createProjectsFeature(),
     createMembersFeature(),
+    createGroupsFeature(),
     createRobotsFeature(),
     createArtifactsFeature(env, signingDeps),
     scanning.createFeature(createSbomScans(env, sbomDeps)),

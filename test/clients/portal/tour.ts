@@ -90,6 +90,8 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
     ["/admin/security/allowlist", "The allowlist is empty"],
     ["/admin/security/signers", "platform-key"],
     ["/admin/users", "developer@example.com"],
+    ["/admin/groups", "No groups"],
+    ["/admin/authentication", "Login provider"],
     ["/admin/robots", "deployer"],
     ["/admin/registries", "Healthy"],
     ["/admin/replication", "shop-to-second-site"],

@@ -2,7 +2,7 @@
 
 import type { ApiGroup } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
-import { pagesOf, printList } from "./client/lists.ts";
+import { printList, readAll } from "./client/lists.ts";
 import { api, withQuery } from "./client/paths.ts";
 import { confirm, printDone, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
@@ -84,8 +84,8 @@ export const groupNoun: Noun = {
 const nameCharsMax = 255;
 
 async function groupId(server: ServerClient, text: string): Promise<number> {
-  const search = async (query: Record<string, string>) =>
-    (await Array.fromAsync(pagesOf<ApiGroup>(server, withQuery(api`/usergroups`, query)))).flat();
+  const search = (query: Record<string, string>) =>
+    readAll<ApiGroup>(server, withQuery(api`/usergroups`, query));
   const byDn = text.includes("=") ? await search({ ldap_group_dn: text }) : [];
   // Harbor ignores this filter unless it uses LDAP, and then returns groups without a DN.
   let found = byDn.filter(({ ldap_group_dn: dn = "" }) => dn !== "");
@@ -93,7 +93,9 @@ async function groupId(server: ServerClient, text: string): Promise<number> {
     found = (await search({ group_name: text })).filter(({ group_name }) => group_name === text);
   }
   if (found.length > 1) {
-    throw new CommandFailure(`several groups are named ${text}; give the DN from sampan group list`);
+    throw new CommandFailure(
+      `several groups are named ${text}; give the DN from sampan group list`,
+    );
   }
   if (found[0]?.id !== undefined) return found[0].id;
   throw new CommandFailure(`group ${text} not found; see sampan group list`);

@@ -3,7 +3,7 @@
 import type { ApiMember } from "@sampan/registry/schema";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
-import { pagesOf, printList } from "./client/lists.ts";
+import { printList, readAll } from "./client/lists.ts";
 import { api, withQuery } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
@@ -39,10 +39,16 @@ const add = verb<MemberOptions & { role: Role }>({
   description: "Add a user or a group to a project.",
   options: [roleOption, groupOption],
   notes: roleNotes,
-  examples: ["sampan member add team-a alice --role developer", "sampan member add team-a --group platform --role maintainer", "sampan member add team-a --group cn=qa,dc=example,dc=com --role guest"],
+  examples: [
+    "sampan member add team-a alice --role developer",
+    "sampan member add team-a --group platform --role maintainer",
+    "sampan member add team-a --group cn=qa,dc=example,dc=com --role guest",
+  ],
   async run(call, project, user) {
     const { role, group } = call.options;
-    const who = group ? { member_group: { group_name: user } } : { member_user: { username: user } };
+    const who = group
+      ? { member_group: { group_name: user } }
+      : { member_user: { username: user } };
     const member = { role_id: roles[role], ...who };
     await call.server.demand("POST", api`/projects/${project}/members`, member);
     const text = `added ${user} to ${project} as ${role}`;
@@ -95,7 +101,10 @@ const remove = verb<MemberOptions>({
   async run(call, project, user) {
     const id = await memberId(call, project, user);
     await call.server.demand("DELETE", api`/projects/${project}/members/${id}`);
-    printDone(call, { text: `removed ${user} from ${project}`, json: { project, ...named(call.options, user) } });
+    printDone(call, {
+      text: `removed ${user} from ${project}`,
+      json: { project, ...named(call.options, user) },
+    });
   },
 });
 
@@ -113,7 +122,7 @@ async function memberId(call: Call<MemberOptions>, project: string, name: string
   const isGroup = call.options.group === true;
   const path = withQuery(api`/projects/${project}/members`, { entityname: name });
   // The server compares DNs. Harbor's filter also matches other names that contain this one.
-  const found = (await Array.fromAsync(pagesOf<ApiMember>(call.server, path))).flat().filter(
+  const found = (await readAll<ApiMember>(call.server, path)).filter(
     (member) =>
       (member.entity_type === "g") === isGroup &&
       (member.entity_name === name || member.sampan_ldap_group_dn !== undefined),

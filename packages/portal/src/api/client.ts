@@ -83,7 +83,11 @@ export async function request(
   csrfToken = response.headers.get(csrfHeader) ?? csrfToken;
   if (response.ok) return response;
   const failure = (await response.json().catch(() => null)) as Partial<ApiErrors> | null;
-  throw new ApiError(response.status, failure?.errors?.[0]?.message ?? `HTTP ${response.status}`, failure);
+  throw new ApiError(
+    response.status,
+    failure?.errors?.[0]?.message ?? `HTTP ${response.status}`,
+    failure,
+  );
 }
 
 export async function getJson<Body>(target: string, options?: RequestOptions): Promise<Body> {

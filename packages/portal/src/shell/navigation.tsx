@@ -8,6 +8,7 @@ import {
   Flame,
   FolderOpen,
   Gauge,
+  KeyRound,
   ListChecks,
   Network,
   ScrollText,
@@ -18,7 +19,6 @@ import {
   Trash2,
   Users,
   UsersRound,
-  KeyRound,
 } from "lucide-react";
 import { Fragment, type ReactNode } from "react";
 import { NavLink as RouterLink } from "react-router";

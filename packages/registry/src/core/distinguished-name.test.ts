@@ -41,7 +41,21 @@ test("DNs of different entries differ", () => {
 
 test("a malformed DN equals nothing", () => {
   const long = `cn=${"a".repeat(dnCharsMax)}`;
-  for (const dn of ["", "admins", "cn=", "cn= ,dc=x", "=a", "cn=a,", "cn=a,,dc=x", "cn=a\\", "cn=\\q", "cn=\\ff", 'cn="a', "cn=a\0", long]) {
+  for (const dn of [
+    "",
+    "admins",
+    "cn=",
+    "cn= ,dc=x",
+    "=a",
+    "cn=a,",
+    "cn=a,,dc=x",
+    "cn=a\\",
+    "cn=\\q",
+    "cn=\\ff",
+    'cn="a',
+    "cn=a\0",
+    long,
+  ]) {
     equal(normalizeDn(dn), null, dn);
     equal(isSameDn(dn, dn), false, dn);
   }

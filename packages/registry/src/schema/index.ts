@@ -11,6 +11,7 @@ export * from "./artifact-extras.ts";
 export * from "./backup.ts";
 export * from "./configuration.ts";
 export * from "./event.ts";
+export * from "./group.ts";
 export * from "./immutable.ts";
 export * from "./infrastructure.ts";
 export * from "./job.ts";

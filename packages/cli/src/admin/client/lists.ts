@@ -111,6 +111,13 @@ export async function findIn<Item>(
   return null;
 }
 
+/** Returns every element of a list that is known to be short. */
+export async function readAll<Item>(server: ServerClient, path: string): Promise<Partial<Item>[]> {
+  const items: Partial<Item>[] = [];
+  for await (const page of pagesOf<Item>(server, path)) items.push(...page);
+  return items;
+}
+
 /** Yields the pages of a list, following the `Link` header. */
 export async function* pagesOf<Item>(
   server: ServerClient,

@@ -1,6 +1,17 @@
 // Selects and configures the login provider: LDAP or OIDC.
 
-import { Alert, Button, Code, NativeSelect, NumberInput, PasswordInput, SimpleGrid, Stack, Switch, TextInput } from "@mantine/core";
+import {
+  Alert,
+  Button,
+  Code,
+  NativeSelect,
+  NumberInput,
+  PasswordInput,
+  SimpleGrid,
+  Stack,
+  Switch,
+  TextInput,
+} from "@mantine/core";
 import type { ApiConfiguration, ApiLdapPingResult } from "@sampan/registry/schema";
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
@@ -10,7 +21,17 @@ import { useSession } from "../../api/session.ts";
 import { PageHeader, Section } from "../../components/page.tsx";
 import { ErrorAlert, Loaded } from "../../components/states.tsx";
 import { SaveSettingsForm } from "../system/save-settings-form.tsx";
-import { changeOf, type FieldName, isProviderMode, isSecret, ldapPingOf, sectionsOf, type Value, type Values, valuesOf } from "./fields.ts";
+import {
+  changeOf,
+  type FieldName,
+  isProviderMode,
+  isSecret,
+  ldapPingOf,
+  sectionsOf,
+  type Value,
+  type Values,
+  valuesOf,
+} from "./fields.ts";
 import { useText } from "./messages.ts";
 
 export function AuthenticationPage(): ReactNode {
@@ -44,16 +65,24 @@ function ProviderForm({ items }: { items: ApiConfiguration }): ReactNode {
           <NativeSelect
             label={t("auth_mode")}
             description={t("auth_mode-hint")}
-            data={(["db_auth", "ldap_auth", "oidc_auth"] as const).map((value) => ({ value, label: t(value) }))}
+            data={(["db_auth", "ldap_auth", "oidc_auth"] as const).map((value) => ({
+              value,
+              label: t(value),
+            }))}
             styles={{ wrapper: { maxWidth: 320 } }}
             value={String(mode)}
             onChange={(event) => edit({ auth_mode: event.currentTarget.value })}
           />
-          {"auth_mode" in change && isProviderMode(saved.auth_mode) && <Alert color="yellow">{t("switchWarning")}</Alert>}
-          {"self_registration" in change && <Alert color="yellow">{t("registrationWarning")}</Alert>}
+          {"auth_mode" in change && isProviderMode(saved.auth_mode) && (
+            <Alert color="yellow">{t("switchWarning")}</Alert>
+          )}
+          {"self_registration" in change && (
+            <Alert color="yellow">{t("registrationWarning")}</Alert>
+          )}
           {mode === "oidc_auth" && (
             <Alert color="blue" className="wrap-anywhere">
-              {t("redirectUri")} <Code>{`${info.external_url || location.origin}/c/oidc/callback`}</Code>
+              {t("redirectUri")}{" "}
+              <Code>{`${info.external_url || location.origin}/c/oidc/callback`}</Code>
             </Alert>
           )}
         </Stack>
@@ -73,11 +102,20 @@ function ProviderForm({ items }: { items: ApiConfiguration }): ReactNode {
             </SimpleGrid>
             {index === 0 && (
               <>
-                <Button variant="default" style={{ alignSelf: "start" }} loading={test.isPending} onClick={() => test.mutate()}>
+                <Button
+                  variant="default"
+                  style={{ alignSelf: "start" }}
+                  loading={test.isPending}
+                  onClick={() => test.mutate()}
+                >
                   {t("testConnection")}
                 </Button>
                 <ErrorAlert error={test.error} />
-                {test.isSuccess && <Alert color="green" className="wrap-anywhere">{test.data}</Alert>}
+                {test.isSuccess && (
+                  <Alert color="green" className="wrap-anywhere">
+                    {test.data}
+                  </Alert>
+                )}
               </>
             )}
           </Stack>
@@ -122,10 +160,26 @@ function Field({ name, value, onChange }: FieldProps): ReactNode {
   const t = useText();
   const described = { label: t(name), description: t(`${name}-hint`) };
   if (typeof value === "boolean") {
-    return <Switch {...described} checked={value} onChange={(event) => onChange(event.currentTarget.checked)} />;
+    return (
+      <Switch
+        {...described}
+        checked={value}
+        onChange={(event) => onChange(event.currentTarget.checked)}
+      />
+    );
   }
   if (name === "ldap_timeout") {
-    return <NumberInput {...described} allowDecimal={false} min={1} max={60} hideControls value={value} onChange={onChange} />;
+    return (
+      <NumberInput
+        {...described}
+        allowDecimal={false}
+        min={1}
+        max={60}
+        hideControls
+        value={value}
+        onChange={onChange}
+      />
+    );
   }
   const input = {
     ...described,
@@ -133,9 +187,22 @@ function Field({ name, value, onChange }: FieldProps): ReactNode {
     onChange: (event: { currentTarget: { value: string } }) => onChange(event.currentTarget.value),
   };
   if (name === "ldap_scope" || name === "ldap_group_search_scope") {
-    const scopes = (["base", "oneLevel", "subtree"] as const).map((scope, index) => ({ value: String(index), label: t(scope) }));
+    const scopes = (["base", "oneLevel", "subtree"] as const).map((scope, index) => ({
+      value: String(index),
+      label: t(scope),
+    }));
     return <NativeSelect {...input} data={scopes} />;
   }
-  if (isSecret(name)) return <PasswordInput {...input} autoComplete="new-password" maxLength={1024} />;
-  return <TextInput {...input} placeholder={examples[name]} autoComplete="off" autoCapitalize="none" spellCheck={false} maxLength={2048} />;
+  if (isSecret(name))
+    return <PasswordInput {...input} autoComplete="new-password" maxLength={1024} />;
+  return (
+    <TextInput
+      {...input}
+      placeholder={examples[name]}
+      autoComplete="off"
+      autoCapitalize="none"
+      spellCheck={false}
+      maxLength={2048}
+    />
+  );
 }

@@ -2,11 +2,24 @@ import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { changeOf } from "./fields.ts";
 
-const stored = { auth_mode: "db_auth", self_registration: true, ldap_url: "", ldap_scope: 2, oidc_name: "" };
-const items = Object.fromEntries(Object.entries(stored).map(([name, value]) => [name, { value, editable: true }]));
+const stored = {
+  auth_mode: "db_auth",
+  self_registration: true,
+  ldap_url: "",
+  ldap_scope: 2,
+  oidc_name: "",
+};
+const items = Object.fromEntries(
+  Object.entries(stored).map(([name, value]) => [name, { value, editable: true }]),
+);
 
 test("only the changed settings of the selected provider are saved", () => {
-  const edits = { ldap_url: " ldaps://ldap.example.com ", ldap_scope: "1", ldap_search_password: " secret ", oidc_name: "Staff" };
+  const edits = {
+    ldap_url: " ldaps://ldap.example.com ",
+    ldap_scope: "1",
+    ldap_search_password: " secret ",
+    oidc_name: "Staff",
+  };
   deepEqual(changeOf(items, edits), {});
   deepEqual(changeOf(items, { ...edits, auth_mode: "ldap_auth" }), {
     auth_mode: "ldap_auth",
@@ -19,5 +32,8 @@ test("only the changed settings of the selected provider are saved", () => {
 
 test("an empty secret and a value that was changed back are not saved", () => {
   const ldap = { ...items, auth_mode: { value: "ldap_auth", editable: true } };
-  deepEqual(changeOf(ldap, { auth_mode: "ldap_auth", ldap_scope: "2", ldap_search_password: "" }), {});
+  deepEqual(
+    changeOf(ldap, { auth_mode: "ldap_auth", ldap_scope: "2", ldap_search_password: "" }),
+    {},
+  );
 });

@@ -4,7 +4,13 @@ import type { ApiConfiguration, ApiLdapPingRequest } from "@sampan/registry/sche
 
 export const providerSections = {
   ldap_auth: {
-    ldapServer: ["ldap_url", "ldap_search_dn", "ldap_search_password", "ldap_timeout", "ldap_verify_cert"],
+    ldapServer: [
+      "ldap_url",
+      "ldap_search_dn",
+      "ldap_search_password",
+      "ldap_timeout",
+      "ldap_verify_cert",
+    ],
     ldapUsers: ["ldap_base_dn", "ldap_uid", "ldap_filter", "ldap_scope"],
     groups: [
       "ldap_group_base_dn",
@@ -17,8 +23,21 @@ export const providerSections = {
     ],
   },
   oidc_auth: {
-    oidcProvider: ["oidc_name", "oidc_endpoint", "oidc_client_id", "oidc_client_secret", "oidc_verify_cert"],
-    oidcSignIn: ["oidc_scope", "oidc_user_claim", "oidc_extra_redirect_parms", "oidc_auto_onboard", "oidc_logout", "primary_auth_mode"],
+    oidcProvider: [
+      "oidc_name",
+      "oidc_endpoint",
+      "oidc_client_id",
+      "oidc_client_secret",
+      "oidc_verify_cert",
+    ],
+    oidcSignIn: [
+      "oidc_scope",
+      "oidc_user_claim",
+      "oidc_extra_redirect_parms",
+      "oidc_auto_onboard",
+      "oidc_logout",
+      "primary_auth_mode",
+    ],
     groups: ["oidc_groups_claim", "oidc_admin_group", "oidc_group_filter"],
   },
 } as const;
@@ -38,7 +57,9 @@ export function isProviderMode(mode: unknown): mode is ProviderMode {
 }
 
 export function sectionsOf(mode: unknown): [SectionName, readonly FieldName[]][] {
-  return isProviderMode(mode) ? (Object.entries(providerSections[mode]) as [SectionName, readonly FieldName[]][]) : [];
+  return isProviderMode(mode)
+    ? (Object.entries(providerSections[mode]) as [SectionName, readonly FieldName[]][])
+    : [];
 }
 
 /** The API never returns these, and an empty value leaves the stored one unchanged. */
@@ -63,8 +84,8 @@ export function changeOf(items: ApiConfiguration, edits: Values): Record<string,
     if (value !== (saved[name] ?? "")) change[name] = value;
   }
   // The registry does not allow self-registration beside a provider.
-  if (isProviderMode(change.auth_mode) && items.self_registration?.value === true) {
-    change.self_registration = false;
+  if (isProviderMode(change["auth_mode"]) && items["self_registration"]?.value === true) {
+    change["self_registration"] = false;
   }
   return change;
 }

@@ -25,7 +25,8 @@ export function GroupDialog({ group, onClose }: GroupDialogProps): ReactNode {
   const { auth_mode: mode } = useSession().info;
   const startsAsLdap = group === null ? mode === "ldap_auth" : group.group_type === groupTypes.LDAP;
   const needsDn = (type: string): boolean => group === null && type === "LDAP";
-  const required = (text: string): string | null => (text.trim() === "" ? common("required") : null);
+  const required = (text: string): string | null =>
+    text.trim() === "" ? common("required") : null;
   const form = useForm<{ type: keyof typeof groupTypes; name: string; dn: string }>({
     initialValues: { type: startsAsLdap ? "LDAP" : "OIDC", name: group?.group_name ?? "", dn: "" },
     validate: {
@@ -34,18 +35,30 @@ export function GroupDialog({ group, onClose }: GroupDialogProps): ReactNode {
     },
   });
   const { type, name, dn } = form.values;
-  const body = { group_name: name, group_type: groupTypes[type], ldap_group_dn: needsDn(type) ? dn.trim() : "" };
+  const body = {
+    group_name: name,
+    group_type: groupTypes[type],
+    ldap_group_dn: needsDn(type) ? dn.trim() : "",
+  };
   return (
     <FormDialog
       title={group ? t("renameGroup", { name: group.group_name }) : t("newGroup")}
       submitLabel={common(group ? "save" : "create")}
       success={group ? common("saved") : t("groupCreated")}
       validate={() => !form.validate().hasErrors}
-      submit={() => request(group ? "PUT" : "POST", group ? path`/usergroups/${group.id}` : "/usergroups", { body })}
+      submit={() =>
+        request(group ? "PUT" : "POST", group ? path`/usergroups/${group.id}` : "/usergroups", {
+          body,
+        })
+      }
       onClose={onClose}
     >
       {group === null && (
-        <NativeSelect label={t("provider")} data={Object.keys(groupTypes)} {...form.getInputProps("type")} />
+        <NativeSelect
+          label={t("provider")}
+          data={Object.keys(groupTypes)}
+          {...form.getInputProps("type")}
+        />
       )}
       {needsDn(type) && (
         <TextInput

@@ -16,7 +16,9 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { GroupDialog, groupNameCharsMax, groupTypes } from "./group-dialog.tsx";
 import { useText } from "./messages.ts";
 
-type Action = { readonly kind: "create" } | { readonly kind: "rename" | "delete"; readonly group: ApiGroup };
+type Action =
+  | { readonly kind: "create" }
+  | { readonly kind: "rename" | "delete"; readonly group: ApiGroup };
 
 export function GroupsPage(): ReactNode {
   const t = useText();
@@ -32,14 +34,20 @@ export function GroupsPage(): ReactNode {
       title: common("name"),
       cell: ({ group_name: name, ldap_group_dn: dn }) => (
         <div className="wrap-anywhere">
-          <Text inherit fw={600}>{name}</Text>
-          <Text size="xs" c="dimmed">{dn}</Text>
+          <Text inherit fw={600}>
+            {name}
+          </Text>
+          <Text size="xs" c="dimmed">
+            {dn}
+          </Text>
         </div>
       ),
     },
     {
       title: t("provider"),
-      cell: (group) => <Badge color="gray">{group.group_type === groupTypes.LDAP ? "LDAP" : "OIDC"}</Badge>,
+      cell: (group) => (
+        <Badge color="gray">{group.group_type === groupTypes.LDAP ? "LDAP" : "OIDC"}</Badge>
+      ),
     },
     {
       title: common("actions"),

@@ -20,7 +20,9 @@ export function LdapImportButton(): ReactNode {
   if (useSession().info.auth_mode !== "ldap_auth") return null;
   return (
     <>
-      <Button variant="default" onClick={() => setOpen(true)}>{t("importUsers")}</Button>
+      <Button variant="default" onClick={() => setOpen(true)}>
+        {t("importUsers")}
+      </Button>
       {isOpen && <LdapImportDialog onClose={() => setOpen(false)} />}
     </>
   );
@@ -42,8 +44,10 @@ function LdapImportDialog({ onClose }: { onClose: () => void }): ReactNode {
       if (!(error instanceof ApiError && Array.isArray(error.body))) throw error;
       const failures: ApiLdapImportFailure[] = error.body;
       setSelected(failures.map(({ uid }) => uid));
-      const causes = failures.map(({ uid, error: cause }) =>
-        `${uid}: ${cause === "unknown_user" || cause === "failed_search_user" ? t(cause) : cause}`);
+      const causes = failures.map(
+        ({ uid, error: cause }) =>
+          `${uid}: ${cause === "unknown_user" || cause === "failed_search_user" ? t(cause) : cause}`,
+      );
       throw new Error(t("notImported", { failures: causes.join("; ") }));
     }
   };
@@ -78,7 +82,8 @@ function LdapImportDialog({ onClose }: { onClose: () => void }): ReactNode {
               ))}
               <Text size="sm" c="dimmed" role="status">
                 {users.length === 0 && t("noneFound")}
-                {users.length > shownMax && t("moreFound", { shown: shownMax, total: users.length })}
+                {users.length > shownMax &&
+                  t("moreFound", { shown: shownMax, total: users.length })}
               </Text>
             </Stack>
           </Checkbox.Group>

@@ -26,7 +26,9 @@ export function AddMemberDialog({ members, onClose }: AddMemberDialogProps): Rea
   const { auth_mode: mode } = useSession().info;
   const [kind, setKind] = useState("u");
   const isGroup = kind === "g";
-  const taken = new Set(members.filter((member) => member.entity_type === kind).map((member) => member.entity_name));
+  const taken = new Set(
+    members.filter((member) => member.entity_type === kind).map((member) => member.entity_name),
+  );
   const form = useForm<{ username: string; role: Role }>({
     initialValues: { username: "", role: "developer" },
     validate: {
@@ -47,11 +49,15 @@ export function AddMemberDialog({ members, onClose }: AddMemberDialogProps): Rea
     enabled: isGroup && search !== "",
   });
   const groupType = mode === "ldap_auth" ? groupTypes.LDAP : groupTypes.OIDC;
-  const groupNames = groups.data?.rows.filter((group) => group.group_type === groupType).map((group) => group.group_name);
+  const groupNames = groups.data?.rows
+    .filter((group) => group.group_type === groupType)
+    .map((group) => group.group_name);
   const names = [...new Set(isGroup ? groupNames : found.data?.rows.map((user) => user.username))];
   // Once the name is complete, the suggestions would only cover the roles.
   const isComplete = names.length === 1 && names[0] === username;
-  const member = isGroup ? { member_group: { group_name: username } } : { member_user: { username } };
+  const member = isGroup
+    ? { member_group: { group_name: username } }
+    : { member_user: { username } };
   const body = { role_id: roleIds[form.values.role], ...member };
   return (
     <FormDialog
@@ -62,7 +68,17 @@ export function AddMemberDialog({ members, onClose }: AddMemberDialogProps): Rea
       submit={() => request("POST", path`/projects/${project.name}/members`, { body })}
       onClose={onClose}
     >
-{mode !== "db_auth" && <SegmentedControl aria-label={t("memberKind")} data={[{ value: "u", label: t("user") }, { value: "g", label: t("group") }]} value={kind} onChange={setKind} />}
+      {mode !== "db_auth" && (
+        <SegmentedControl
+          aria-label={t("memberKind")}
+          data={[
+            { value: "u", label: t("user") },
+            { value: "g", label: t("group") },
+          ]}
+          value={kind}
+          onChange={setKind}
+        />
+      )}
       <Autocomplete
         label={t(isGroup ? (mode === "ldap_auth" ? "groupNameOrDn" : "groupName") : "username")}
         placeholder={t(isGroup ? "searchGroups" : "searchUsers")}

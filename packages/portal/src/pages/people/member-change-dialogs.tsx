@@ -69,7 +69,10 @@ export function RemoveMemberDialog(props: MemberDialogProps): ReactNode {
       submit={submit}
       onClose={onClose}
     >
-      {t(member.entity_type === "g" ? "removeGroupWarning" : "removeMemberWarning", { name: member.entity_name, project: project.name })}
+      {t(member.entity_type === "g" ? "removeGroupWarning" : "removeMemberWarning", {
+        name: member.entity_name,
+        project: project.name,
+      })}
       <ControlWarning {...props} />
     </ConfirmDialog>
   );
@@ -81,7 +84,8 @@ function ControlWarning({ member, members }: MemberDialogProps): ReactNode {
   const admins = members.filter(({ role_id: id }) => id === roleIds.projectAdmin);
   const isLast = admins.length === 1 && admins[0]?.id === member.id;
   const { isAdmin } = useSession();
-  const mayBeOwnGroup = !isAdmin && member.entity_type === "g" && member.role_id === roleIds.projectAdmin;
+  const mayBeOwnGroup =
+    !isAdmin && member.entity_type === "g" && member.role_id === roleIds.projectAdmin;
   if (!isLast && !isOwnAccess && !mayBeOwnGroup) return null;
   return (
     <Alert color="yellow" mt="xs">

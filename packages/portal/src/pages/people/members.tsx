@@ -56,8 +56,14 @@ export function MembersPage(): ReactNode {
             {member.entity_name}
           </Text>
           {member.entity_type === "g" && <Badge color="blue">{t("group")}</Badge>}
-{member.entity_type === "u" && member.entity_id === user?.user_id && <Badge color="gray">{t("you")}</Badge>}
-{member.sampan_ldap_group_dn && <Text size="xs" c="dimmed" w="100%" className="wrap-anywhere">{member.sampan_ldap_group_dn}</Text>}
+          {member.entity_type === "u" && member.entity_id === user?.user_id && (
+            <Badge color="gray">{t("you")}</Badge>
+          )}
+          {member.sampan_ldap_group_dn && (
+            <Text size="xs" c="dimmed" w="100%" className="wrap-anywhere">
+              {member.sampan_ldap_group_dn}
+            </Text>
+          )}
         </Group>
       ),
     },

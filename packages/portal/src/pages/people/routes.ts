@@ -4,7 +4,10 @@ import type { RouteObject } from "react-router";
 
 export const peopleRoutes: RouteObject[] = [
   { path: "users", lazy: async () => ({ Component: (await import("./users.tsx")).UsersPage }) },
-  { path: "groups", lazy: async () => ({ Component: (await import("../groups/groups.tsx")).GroupsPage }) },
+  {
+    path: "groups",
+    lazy: async () => ({ Component: (await import("../groups/groups.tsx")).GroupsPage }),
+  },
   {
     path: "robots",
     lazy: async () => ({ Component: (await import("./robots.tsx")).SystemRobotsPage }),

@@ -46,7 +46,9 @@ export function UsersPage(): ReactNode {
             <Text inherit fw={600}>
               {user.username}
             </Text>
-            {(user.sysadmin_flag || user.admin_role_in_auth) && <Badge color="blue">{t("administrator")}</Badge>}
+            {(user.sysadmin_flag || user.admin_role_in_auth) && (
+              <Badge color="blue">{t("administrator")}</Badge>
+            )}
             {user.user_id === ownId && <Badge color="gray">{t("you")}</Badge>}
           </Group>
           <Text size="xs" c="dimmed">
@@ -94,9 +96,12 @@ export function UsersPage(): ReactNode {
         title={t("users")}
         description={t("usersHint")}
         actions={
-<><LdapImportButton /><Button leftSection={<Plus size={16} />} onClick={() => setCreating(true)}>
-            {t("newUser")}
-          </Button></>
+          <>
+            <LdapImportButton />
+            <Button leftSection={<Plus size={16} />} onClick={() => setCreating(true)}>
+              {t("newUser")}
+            </Button>
+          </>
         }
       />
       <Toolbar list={list} placeholder={t("filterUsers")} />

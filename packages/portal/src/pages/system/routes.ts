@@ -22,7 +22,12 @@ export const systemRoutes: RouteObject[] = [
     path: "audit-log/purge",
     lazy: async () => ({ Component: (await import("./purge.tsx")).PurgePage }),
   },
-  { path: "authentication", lazy: async () => ({ Component: (await import("../authentication/authentication.tsx")).AuthenticationPage }) },
+  {
+    path: "authentication",
+    lazy: async () => ({
+      Component: (await import("../authentication/authentication.tsx")).AuthenticationPage,
+    }),
+  },
   {
     path: "settings",
     lazy: async () => ({ Component: (await import("./settings.tsx")).SettingsPage }),

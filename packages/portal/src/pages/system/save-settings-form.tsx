@@ -17,7 +17,12 @@ export interface SaveSettingsFormProps {
   readonly children: ReactNode;
 }
 
-export function SaveSettingsForm({ change, isValid, onReset, children }: SaveSettingsFormProps): ReactNode {
+export function SaveSettingsForm({
+  change,
+  isValid,
+  onReset,
+  children,
+}: SaveSettingsFormProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   const changeCount = Object.keys(change).length;
@@ -40,7 +45,7 @@ export function SaveSettingsForm({ change, isValid, onReset, children }: SaveSet
       }}
     >
       <Stack>
-{children}
+        {children}
         <Paper
           withBorder
           p="sm"
@@ -72,5 +77,7 @@ export function SaveSettingsForm({ change, isValid, onReset, children }: SaveSet
             </Group>
           </Stack>
         </Paper>
-</Stack></form>);
+      </Stack>
+    </form>
+  );
 }

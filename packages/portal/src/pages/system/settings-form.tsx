@@ -16,8 +16,8 @@ import { type ReactNode, useState } from "react";
 import { useSession } from "../../api/session.ts";
 import { Section } from "../../components/page.tsx";
 import { isStorageLimit, SizeInput } from "../../components/size-input.tsx";
-import { SaveSettingsForm } from "./save-settings-form.tsx";
 import { type BannerMessage, bannerColors } from "./banner-message.ts";
+import { SaveSettingsForm } from "./save-settings-form.tsx";
 import { useText } from "./settings-messages.ts";
 import {
   changeOf,
@@ -70,59 +70,59 @@ export function SettingsForm({ items }: { items: ApiConfiguration }): ReactNode 
     />
   );
   return (
-<SaveSettingsForm change={change} isValid={isValid} onReset={() => setEdits({})}>
-        <SimpleGrid cols={{ base: 1, md: 2 }}>
-          <Section title={t("authentication")}>
-            <Stack>
-              {duration("session_timeout", "minutes")}
-              {duration("token_expiration", "minutes")}
-              {toggle("self_registration", (items.auth_mode?.value ?? "db_auth") !== "db_auth")}
-            </Stack>
-          </Section>
-          <Section title={t("projects")}>
-            <Stack>
-              <NativeSelect
-                {...described("project_creation_restriction")}
-                data={(["everyone", "adminonly"] as const).map((value) => ({
-                  value,
-                  label: t(value),
-                }))}
-                styles={narrow}
-                value={values.project_creation_restriction}
-                onChange={(event) =>
-                  edit({ project_creation_restriction: event.currentTarget.value })
-                }
-              />
-              <SizeInput
-                {...described("storage_per_project")}
-                value={values.storage_per_project}
-                onChange={(bytes) => edit({ storage_per_project: bytes })}
-              />
-            </Stack>
-          </Section>
-          <Section title={t("robots")}>
-            <Stack>
-              {duration("robot_token_duration", "days")}
-              <TextInput
-                {...described("robot_name_prefix")}
-                maxLength={32}
-                styles={narrow}
-                value={values.robot_name_prefix}
-                error={invalid.includes("robot_name_prefix") ? t("invalidPrefix") : null}
-                onChange={(event) => edit({ robot_name_prefix: event.currentTarget.value })}
-              />
-            </Stack>
-          </Section>
-          <Section title={t("maintenance")} description={hasNoAuth && t("needsAuthentication")}>
-            {toggle("read_only", hasNoAuth && !saved.read_only)}
-          </Section>
-        </SimpleGrid>
-        <BannerSection
-          value={values.banner_message}
-          endsTooEarly={invalid.includes("banner_message")}
-          onChange={(banner) => edit({ banner_message: banner })}
-        />
-</SaveSettingsForm>
+    <SaveSettingsForm change={change} isValid={isValid} onReset={() => setEdits({})}>
+      <SimpleGrid cols={{ base: 1, md: 2 }}>
+        <Section title={t("authentication")}>
+          <Stack>
+            {duration("session_timeout", "minutes")}
+            {duration("token_expiration", "minutes")}
+            {toggle("self_registration", (items["auth_mode"]?.value ?? "db_auth") !== "db_auth")}
+          </Stack>
+        </Section>
+        <Section title={t("projects")}>
+          <Stack>
+            <NativeSelect
+              {...described("project_creation_restriction")}
+              data={(["everyone", "adminonly"] as const).map((value) => ({
+                value,
+                label: t(value),
+              }))}
+              styles={narrow}
+              value={values.project_creation_restriction}
+              onChange={(event) =>
+                edit({ project_creation_restriction: event.currentTarget.value })
+              }
+            />
+            <SizeInput
+              {...described("storage_per_project")}
+              value={values.storage_per_project}
+              onChange={(bytes) => edit({ storage_per_project: bytes })}
+            />
+          </Stack>
+        </Section>
+        <Section title={t("robots")}>
+          <Stack>
+            {duration("robot_token_duration", "days")}
+            <TextInput
+              {...described("robot_name_prefix")}
+              maxLength={32}
+              styles={narrow}
+              value={values.robot_name_prefix}
+              error={invalid.includes("robot_name_prefix") ? t("invalidPrefix") : null}
+              onChange={(event) => edit({ robot_name_prefix: event.currentTarget.value })}
+            />
+          </Stack>
+        </Section>
+        <Section title={t("maintenance")} description={hasNoAuth && t("needsAuthentication")}>
+          {toggle("read_only", hasNoAuth && !saved.read_only)}
+        </Section>
+      </SimpleGrid>
+      <BannerSection
+        value={values.banner_message}
+        endsTooEarly={invalid.includes("banner_message")}
+        onChange={(banner) => edit({ banner_message: banner })}
+      />
+    </SaveSettingsForm>
   );
 }
 

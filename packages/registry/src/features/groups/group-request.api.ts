@@ -6,7 +6,13 @@ import { commitFailed, failed } from "../../management/failure.ts";
 import { type ApiReply, type Context, read } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ApiGroupRequest } from "../../schema/index.ts";
-import { type GroupFields, type GroupType, groupNameFault, groupTypeIds, parseGroup } from "./group.core.ts";
+import {
+  type GroupFields,
+  type GroupType,
+  groupNameFault,
+  groupTypeIds,
+  parseGroup,
+} from "./group.core.ts";
 import { findGroup, findGroupById, listGroups } from "./group-records.store.ts";
 import { createGroup, type GroupActor, type GroupFailure, groupsMax } from "./groups.store.ts";
 
@@ -22,10 +28,16 @@ async function typeOf(
     return dn === "" ? ok("oidc") : badRequest("an OIDC group has no ldap_group_dn; leave it out");
   }
   if (id !== 0) return badRequest("group_type must be 1 (LDAP) or 3 (OIDC)");
-  const active = await context.auth.external.active();
-  return active === null
+  const type = await typeInUse(context);
+  return type === null
     ? badRequest("groups need a login provider; set auth_mode to ldap_auth or oidc_auth")
-    : ok(active.provider.name);
+    : ok(type);
+}
+
+async function typeInUse(context: Context): Promise<GroupType | null> {
+  const { auth_mode: mode } = await context.auth.configuration();
+  if (mode === "ldap_auth") return "ldap";
+  return mode === "oidc_auth" ? "oidc" : null;
 }
 
 /** Validates the description of a group. It does not contact the provider. */
@@ -40,12 +52,17 @@ export async function readGroup(
   if (type.value === "ldap" && dn === "") return badRequest("an LDAP group needs ldap_group_dn");
   const fault = name === "" ? null : groupNameFault(name);
   if (fault !== null) return badRequest(fault);
-  const fields = parseGroup(type.value === "ldap" ? { type: "ldap", dn, name } : { type: "oidc", name });
+  const fields = parseGroup(
+    type.value === "ldap" ? { type: "ldap", dn, name } : { type: "oidc", name },
+  );
   return fields.ok ? fields : badRequest(fields.error);
 }
 
 /** While the directory is in use, it must have the group. A mistyped DN would silently match nobody. */
-export async function checkInDirectory(context: Context, group: GroupFields): Promise<ApiReply | null> {
+export async function checkInDirectory(
+  context: Context,
+  group: GroupFields,
+): Promise<ApiReply | null> {
   if (group.type !== "ldap") return null;
   const active = await context.auth.external.active();
   const found = await active?.provider.lookUpGroup?.(active.configuration, group.dn);
@@ -54,7 +71,10 @@ export async function checkInDirectory(context: Context, group: GroupFields): Pr
     return failed("bad-request", `group ${group.dn} not found in the LDAP directory; check the DN`);
   }
   context.env.log.warn("cannot look up a group in the directory", { reason: found.reason });
-  return failed("unavailable", `cannot check group ${group.dn}: the LDAP directory is unavailable; try again later`);
+  return failed(
+    "unavailable",
+    `cannot check group ${group.dn}: the LDAP directory is unavailable; try again later`,
+  );
 }
 
 /** Returns the id of the group. A group of the provider in use is created if it is new. */
@@ -79,14 +99,16 @@ export async function resolveGroup(
   if (!fields.ok) return fields;
   const known = await read(context, (reader) => findGroup(reader, fields.value));
   if (known !== null) return ok(known.id);
-  if ((await context.auth.external.active())?.provider.name !== type.value) {
+  if ((await typeInUse(context)) !== type.value) {
     return badRequest(`group ${dn || name} not found, and auth_mode is not ${type.value}_auth`);
   }
   const refused = await checkInDirectory(context, fields.value);
   if (refused !== null) return err(refused);
   const created = await createGroup(context.store, fields.value, by);
   if (created.ok) return created;
-  return created.error.code === "group-exists" ? ok(created.error.id) : err(groupFailed(created.error));
+  return created.error.code === "group-exists"
+    ? ok(created.error.id)
+    : err(groupFailed(created.error));
 }
 
 /** The names of LDAP groups are labels, which need not be unique. */
@@ -96,7 +118,9 @@ async function findByLdapName(context: Context, name: string): Promise<Result<nu
     listGroups(reader, (each) => each.type === "ldap" && each.name.toLowerCase() === wanted),
   );
   if (group === undefined) return badRequest(`no known LDAP group is named ${name}; give its DN`);
-  return other === undefined ? ok(group.id) : badRequest(`several LDAP groups are named ${name}; give the DN`);
+  return other === undefined
+    ? ok(group.id)
+    : badRequest(`several LDAP groups are named ${name}; give the DN`);
 }
 
 export function groupFailed(failure: GroupFailure | CommitFailure): ApiReply {

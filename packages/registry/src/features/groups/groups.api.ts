@@ -42,7 +42,10 @@ const listQuery = {
 const searchQuery = {
   type: "object",
   required: ["page", "page_size", "groupname"],
-  properties: { ...paging, groupname: { type: "string", minLength: 1, maxLength: groupNameCharsMax } },
+  properties: {
+    ...paging,
+    groupname: { type: "string", minLength: 1, maxLength: groupNameCharsMax },
+  },
 } as const;
 
 export const groupRoutes: readonly Route[] = [
@@ -103,7 +106,11 @@ async function list(
   const { group_name: part = "", ldap_group_dn: dn = "" } = request.query;
   const matches = nameContains(part);
   if (dn === "") {
-    return pageReply(request, await read(context, (reader) => listGroups(reader, matches)), apiGroup);
+    return pageReply(
+      request,
+      await read(context, (reader) => listGroups(reader, matches)),
+      apiGroup,
+    );
   }
   const fields = parseGroup({ type: "ldap", dn });
   const group = fields.ok ? await read(context, (reader) => findGroup(reader, fields.value)) : null;
@@ -115,7 +122,11 @@ async function search(
   request: ApiRequest<unknown, XStatic<typeof searchQuery>>,
 ): Promise<ApiReply> {
   const matches = nameContains(request.query.groupname);
-  return pageReply(request, await read(context, (reader) => listGroups(reader, matches)), foundGroup);
+  return pageReply(
+    request,
+    await read(context, (reader) => listGroups(reader, matches)),
+    foundGroup,
+  );
 }
 
 function nameContains(part: string): (group: Group) => boolean {
@@ -170,12 +181,26 @@ async function update(
   const group = await read(context, (reader) => findGroupById(reader, request.params.group));
   if (group === null) return groupFailed({ code: "group-unknown" });
   if ((type !== 0 && type !== groupTypeIds[group.type]) || (dn !== "" && !isSameDn(dn, group.dn))) {
-    return failed("bad-request", `cannot change the type or DN of group ${group.name}; create another group`);
+    return failed(
+      "bad-request",
+      `cannot change the type or DN of group ${group.name}; create another group`,
+    );
   }
-  const denied = group.type === "oidc" && name !== group.name ? await denyHandover(context, request, group) : null;
+  const denied =
+    group.type === "oidc" && name !== group.name
+      ? await denyHandover(context, request, group)
+      : null;
   if (denied !== null) return denied;
-  const renamed = await renameGroup(context.store, { id: group.id, name, ...changeBy(context, request) });
-  return renamed.ok ? reply(200, null) : groupFailed(renamed.error);
+  const renamed = await renameGroup(context.store, {
+    id: group.id,
+    name,
+    ...changeBy(context, request),
+  });
+  if (renamed.ok) return reply(200, null);
+  // Harbor's clients do not expect a 409 from this operation.
+  return renamed.error.code === "group-exists"
+    ? failed("bad-request", `cannot rename group ${group.name}: the group ${name} already exists`)
+    : groupFailed(renamed.error);
 }
 
 /** Renaming an OIDC group hands its roles to other people, so it is restricted like granting them. */

@@ -8,24 +8,47 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { encodeJson } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { value } from "../../meta/testing/meta-world.ts";
-import { addMember, listGroupMembers, listGroupMemberships, putMember } from "../members/members.store.ts";
+import {
+  addMember,
+  listGroupMembers,
+  listGroupMemberships,
+  putMember,
+} from "../members/members.store.ts";
 import { groupCountKey } from "./group-keys.store.ts";
 import { groupVersion, listGroups } from "./group-records.store.ts";
-import { createGroup, deleteGroup, ensureGroups, groupsMax, groupsPerUserMax } from "./groups.store.ts";
+import {
+  createGroup,
+  deleteGroup,
+  ensureGroups,
+  groupsMax,
+  groupsPerUserMax,
+} from "./groups.store.ts";
 
 const by = { actor: "admin", nowMs: 0 };
 const team = "team" as ProjectName;
 const oidc = (name: string) => ({ type: "oidc", name, dn: "" }) as const;
 const ldap = (dn: string) => ({ type: "ldap", dn }) as const;
 const namesIn = (store: Store) =>
-  withSnapshot(store, async (reader) => (await listGroups(reader, () => true)).map(({ name }) => name));
+  withSnapshot(store, async (reader) =>
+    (await listGroups(reader, () => true)).map(({ name }) => name),
+  );
 
 test("concurrent logins create each group once, and skip invalid ones", () =>
   withAuth(async ({ store }) => {
-    const reported = [ldap("cn=Dev,dc=x"), oidc("dev"), oidc("Dev"), oidc(""), oidc("a\0"), ldap("dev")];
+    const reported = [
+      ldap("cn=Dev,dc=x"),
+      oidc("dev"),
+      oidc("Dev"),
+      oidc(""),
+      oidc("a\0"),
+      ldap("dev"),
+    ];
     const logins = await Promise.all([1, 2, 3].map(() => ensureGroups(store, reported, by)));
     for (const ids of logins) deepEqual(value(ids), [1, 2, 3]);
-    deepEqual(value(await ensureGroups(store, [ldap("CN=dev, DC=X"), ldap("cn=DEV,dc=x")], by)), [1]);
+    deepEqual(
+      value(await ensureGroups(store, [ldap("CN=dev, DC=X"), ldap("cn=DEV,dc=x")], by)),
+      [1],
+    );
     deepEqual(await namesIn(store), ["Dev", "dev", "Dev"]);
   }));
 
@@ -42,9 +65,13 @@ test("a user with too many groups keeps those that have roles", () =>
 test("at the limit of groups, a login succeeds with the groups that exist", () =>
   withAuth(async ({ store }) => {
     await store.transact(async (transaction) =>
-      transaction.put(groupCountKey(), encodeJson(groupVersion, { count: groupsMax - 1 })));
+      transaction.put(groupCountKey(), encodeJson(groupVersion, { count: groupsMax - 1 })),
+    );
     deepEqual(value(await ensureGroups(store, [oidc("a"), oidc("b")], by)), [1]);
-    deepEqual(await createGroup(store, oidc("b"), by), { ok: false, error: { code: "groups-too-many" } });
+    deepEqual(await createGroup(store, oidc("b"), by), {
+      ok: false,
+      error: { code: "groups-too-many" },
+    });
     value(await deleteGroup(store, { id: 1, ...by }));
     equal(value(await createGroup(store, oidc("b"), by)), 2);
   }));
@@ -55,13 +82,20 @@ test("memberships are listed and deleted across pages", () =>
     await store.transact(async (transaction) => {
       for (const [index, count] of [1, 1_100, 2].entries()) {
         for (let n = 0; n < count; n += 1) {
-          putMember(transaction, { project: `p${n}` as ProjectName, groupId: index + 1, role: "guest", ...by }, 0);
+          putMember(
+            transaction,
+            { project: `p${n}` as ProjectName, groupId: index + 1, role: "guest", ...by },
+            0,
+          );
         }
       }
     });
     const count = async (...ids: number[]) =>
       (await withSnapshot(store, (reader) => listGroupMemberships(reader, ids))).length;
-    deepEqual([await count(3, 1), await count(2), await count(1, 2, 3), await count()], [3, 1_100, 1_103, 0]);
+    deepEqual(
+      [await count(3, 1), await count(2), await count(1, 2, 3), await count()],
+      [3, 1_100, 1_103, 0],
+    );
     value(await deleteGroup(store, { id: 2, ...by }));
     equal(await count(1, 2, 3), 3);
   }));

@@ -6,6 +6,7 @@ import type { Reader } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { subjectIn } from "../../auth/permissions.ts";
+import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
 import { type Role, roleIds, roleOfId } from "../../core/rbac.ts";
 import { missingForRole } from "../../core/robot-permissions.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";
@@ -21,7 +22,6 @@ import {
   memberSchema,
   roleRequestSchema,
 } from "../../schema/index.ts";
-import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
 import { findGroupsById } from "../groups/group-records.store.ts";
 import { resolveGroup } from "../groups/group-request.api.ts";
 import type { Project } from "../projects/projects.store.ts";
@@ -31,11 +31,11 @@ import {
   findNamedMember,
   idOf,
   listGroupMembers,
-  type MemberRef,
-  type NamedMember,
   listMembers,
   type MemberFailure,
+  type MemberRef,
   membersMax,
+  type NamedMember,
   removeMember,
   setMemberRole,
 } from "./members.store.ts";
@@ -144,7 +144,9 @@ async function namedMembers(reader: Reader, project: Project): Promise<ApiMember
     const name = names.get(userId);
     return name === undefined ? [] : apiMember(project, { userId }, { name, dn: "", role });
   });
-  const roles = new Map((await listGroupMembers(reader, project.name)).map(({ groupId, role }) => [groupId, role]));
+  const roles = new Map(
+    (await listGroupMembers(reader, project.name)).map(({ groupId, role }) => [groupId, role]),
+  );
   const groups = (await findGroupsById(reader, [...roles.keys()])).flatMap(({ id, name, dn }) => {
     const role = roles.get(id);
     return role === undefined ? [] : apiMember(project, { groupId: id }, { name, dn, role });
@@ -154,7 +156,11 @@ async function namedMembers(reader: Reader, project: Project): Promise<ApiMember
   );
 }
 
-function apiMember(project: Project, member: MemberRef, { name, dn, role }: NamedMember): ApiMember {
+function apiMember(
+  project: Project,
+  member: MemberRef,
+  { name, dn, role }: NamedMember,
+): ApiMember {
   return {
     id: memberIdOf(member),
     project_id: project.id,
@@ -198,7 +204,8 @@ async function resolveMember(
     const user = await read(context, (reader) => findUserById(reader, userId));
     return user === null ? err(failed("bad-request", `user ${userId} not found`)) : ok({ userId });
   }
-  if (username !== "" && groupId <= 0) return resolveUser(context, username, actorOf(request.identity));
+  if (username !== "" && groupId <= 0)
+    return resolveUser(context, username, actorOf(request.identity));
   if (groupId <= 0 && groupName === "" && dn === "") {
     const message = "member_group, member_user.user_id or member_user.username is required";
     return err(failed("bad-request", message));
@@ -223,7 +230,12 @@ async function resolveUser(
     case "account-refused":
       return err(failed("bad-request", found.error.message));
     case "provider-unavailable":
-      return err(failed("unavailable", `cannot look up user ${name}: the login provider is unavailable; try again later`));
+      return err(
+        failed(
+          "unavailable",
+          `cannot look up user ${name}: the login provider is unavailable; try again later`,
+        ),
+      );
     default:
       return err(commitFailed(found.error));
   }
@@ -262,8 +274,12 @@ async function missingRight(
 async function get(context: Context, request: ApiRequest<MemberParams>): Promise<ApiReply> {
   const project = projectIn(request);
   const ref = memberOfId(request.params.member);
-  const member = await read(context, (reader) => findNamedMember(reader, { project: project.name, ...ref }));
-  return member === null ? unknownMember(project.name) : reply(200, apiMember(project, ref, member));
+  const member = await read(context, (reader) =>
+    findNamedMember(reader, { project: project.name, ...ref }),
+  );
+  return member === null
+    ? unknownMember(project.name)
+    : reply(200, apiMember(project, ref, member));
 }
 
 async function update(
@@ -274,7 +290,9 @@ async function update(
   if (!role.ok) return role.error;
   const { name } = projectIn(request);
   const ref = memberOfId(request.params.member);
-  const member = await read(context, (reader) => findNamedMember(reader, { project: name, ...ref }));
+  const member = await read(context, (reader) =>
+    findNamedMember(reader, { project: name, ...ref }),
+  );
   if (member === null) return unknownMember(name);
   const missing = await missingRight(context, request, role.value);
   if (missing !== null) return missing;

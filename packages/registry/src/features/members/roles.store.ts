@@ -82,6 +82,6 @@ function highestRoles(memberships: readonly Membership[]): Map<ProjectName, Role
 
 /** The record under the user's name may belong to a new user with the same name. */
 function groupIdsIn(record: Uint8Array | null, { id }: UserRef): readonly number[] {
-  const user: (User & { groupIds?: readonly number[] }) | null = record && decodeUser(record);
+  const user = record && decodeUser(record);
   return user?.id === id ? (user.groupIds ?? []) : [];
 }

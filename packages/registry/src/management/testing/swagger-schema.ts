@@ -11,6 +11,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   RetentionPolicy: ["unit"],
   RetentionExecution: ["status_message", "total", "retained", ...retentionCounts],
   RetentionExecutionTask: retentionCounts,
+  ProjectMemberEntity: ["sampan_ldap_group_dn"],
   SBOMOverview: ["error", "cyclonedx_digest"],
   NativeReportSummary: ["coverage", "error"],
   SecuritySummary: ["not_covered_cnt"],
