@@ -1,8 +1,12 @@
 // Helpers for the tests of retention: rules as a client sends them, and pushes at a chosen time.
 
+import assert from "node:assert/strict";
+import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { putManifest } from "../../../content/manifest-push.ts";
+import type { ProjectName } from "../../../core/project-name.ts";
+import { JobLog } from "../../../jobs/job-log.ts";
 import { manifestKey } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import {
@@ -13,7 +17,13 @@ import {
   value,
 } from "../../../meta/testing/meta-world.ts";
 import type { ApiRetentionRule } from "../../../schema/index.ts";
+import { findProject } from "../../projects/projects.store.ts";
+import { runExecution } from "../execution.job.ts";
+import { savePolicy } from "../policies.job.ts";
+import { parseRules } from "../policy.core.ts";
+import type { Counts } from "../records.store.ts";
 
+export const library = "library" as ProjectName;
 export const dayMs = 24 * 60 * 60 * 1_000;
 
 export function ruleOf(
@@ -48,4 +58,36 @@ export function exists(store: Store, repository: RepositoryName, { digest }: Tes
     store,
     async (at) => (await at.get(manifestKey(repository, digest))) !== null,
   );
+}
+
+/** Creates or replaces the policy of the project `library`. Its id is 1. */
+export async function setPolicy(
+  { env, calm }: { readonly env: Env; readonly calm: Store },
+  given: readonly ApiRetentionRule[],
+  { unit = "artifact", cron = "" }: { unit?: "artifact" | "tag"; cron?: string } = {},
+): Promise<void> {
+  const project = await withSnapshot(calm, (reader) => findProject(reader, library));
+  assert.ok(project !== null);
+  const id = project.metadata["retention_id"] === undefined ? null : 1;
+  const change = { id, projectId: project.id, rules: value(parseRules(given)), unit, cron };
+  value(await savePolicy(calm, change, { actor: "ann", nowMs: env.clock.now() }));
+}
+
+let executions = 0;
+
+/** Runs the first revision of the policy without the job queue. */
+export async function runPolicy(
+  env: Env,
+  given: Partial<Parameters<typeof runExecution>[1]> & { readonly store: Store },
+): Promise<Counts | undefined> {
+  let counts: Counts | undefined;
+  executions += 1;
+  const report = (attributes: object) => {
+    ({ counts } = attributes as { counts: Counts });
+  };
+  const context = { env, execution: executions, log: new JobLog(env.clock, 0), report };
+  const run = { policy: 1, revision: 1, isDryRun: false, actor: "ann" };
+  const deps = { graceMs: 0, flushPulls: async () => {} };
+  await runExecution(context, { ...run, ...deps, ...given }, new AbortController().signal);
+  return counts;
 }
