@@ -33,6 +33,7 @@ import { benchPortal } from "./registry/portal.ts";
 import { benchProfile } from "./registry/profile.ts";
 import { benchRegistry } from "./registry/registry.ts";
 import { benchReplication } from "./registry/replication.ts";
+import { benchRetention } from "./registry/retention.ts";
 import { benchRegistrySize } from "./registry/size.ts";
 import { benchTrust } from "./registry/trust.ts";
 import { benchScan } from "./scan/scan.ts";
@@ -59,6 +60,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   registry: benchRegistry,
   "registry-size": benchRegistrySize,
   replication: benchReplication,
+  retention: benchRetention,
   rocksdb: benchRocksdb,
   scan: benchScan,
   trust: benchTrust,
@@ -88,6 +90,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   portal         time until the portal's lists show, on the data of management (needs chromium)
   profile        CPU profile of the registry (needs perf)
   replication    a first copy, a changed layer and the delay after a push, compared with skopeo sync
+  retention      a dry run and a real run during pulls (SAMPAN_BENCH_DATA=DIR reuses the data)
   rocksdb        the RocksDB addon alone
   scan           a first scan, a new advisory in 10,000 images, a large feed; peers: trivy
   trust          manifest GETs with the signature gate on and off
@@ -99,7 +102,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50)
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
-  --artifacts N  for backup: number of artifacts (100000)
+  --artifacts N  for backup and retention: number of artifacts (100000)
   --json FILE  write the results as JSON
   --plot FILE  plot the ratios as SVG`;
 

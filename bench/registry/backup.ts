@@ -3,14 +3,15 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { adminPassword, createSampan, sampanProgram } from "../contenders/sampan.ts";
+import { adminPassword, sampanProgram } from "../contenders/sampan.ts";
 import { type Running, readMemory, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, type Row, row } from "../harness/result.ts";
-import { type Shape, seedRegistry } from "./management-seed.ts";
-import { type Client, createClient, eachAtOnce } from "./requests.ts";
+import type { Shape } from "./management-seed.ts";
+import { eachAtOnce } from "./requests.ts";
+import { contender, dataIn, seedOnce, withClient } from "./seeded-registry.ts";
 import { pushSmallImage, smallImage } from "./small-images.ts";
 
 const megabytesTarget = 300;
@@ -21,7 +22,6 @@ const addedShare = 0.01;
 const addedRepository = "library/added";
 const atOnce = 16;
 const memoryPollMs = 10;
-const contender = createSampan("password");
 
 export async function benchBackup({ artifacts }: BenchOptions): Promise<Row[]> {
   const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
@@ -61,17 +61,8 @@ export async function benchBackup({ artifacts }: BenchOptions): Promise<Row[]> {
   }
 }
 
-const dataIn = (directory: string) => join(directory, contender.name, "data");
-
 async function startSeeded(directory: string, artifacts: number): Promise<Running> {
-  if (!existsSync(dataIn(directory))) {
-    // The first start creates the administrator.
-    await (await contender.start(directory)).stop();
-    await seedRegistry(dataIn(directory), shapeOf(artifacts));
-    // This process appends the seed's events to the log. Its memory must not count.
-    const first = await contender.start(directory);
-    await untilQuiet(first).finally(first.stop);
-  }
+  await seedOnce(directory, shapeOf(artifacts));
   const server = await contender.start(directory);
   await untilQuiet(server);
   return server;
@@ -89,17 +80,6 @@ function shapeOf(artifacts: number): Shape {
     artifactsOfLarge: artifacts - full * ofProject,
     hasOwnConfigs: true,
   };
-}
-
-async function withClient(server: Running, use: (client: Client) => Promise<unknown>) {
-  const { send, close } = createClient(server.url, atOnce);
-  const Authorization = `Basic ${Buffer.from(`admin:${adminPassword}`).toString("base64")}`;
-  const client: Client = {
-    send: (method, path, sent) =>
-      send(method, path, { ...sent, headers: { ...sent?.headers, Authorization } }),
-    close,
-  };
-  await use(client).finally(close);
 }
 
 /** Runs a `sampan` command. `server` is the registry that it reads from, if any. */
