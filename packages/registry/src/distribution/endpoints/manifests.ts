@@ -5,6 +5,7 @@
 import type { Result } from "@sampan/env";
 import { parseReference, type Reference, tagVersionHeader } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
+import { scannedRepositoryOf } from "../../auth/identity.ts";
 import { deleteTag, type TagDeletionFailure } from "../../content/manifest-removal.ts";
 import { type FoundManifest, findManifest, type ManifestStat } from "../../content/manifests.ts";
 import { findRepository } from "../../content/repositories.ts";
@@ -14,6 +15,7 @@ import {
   deleteArtifact,
   manifestInUseMessage,
 } from "../../features/artifacts/artifact-removal.store.ts";
+import { readConfiguration } from "../../features/configuration/configuration.store.ts";
 import { statUndamagedManifest } from "../../features/storage/damage.store.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -37,8 +39,12 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
   if (!reference.ok) return badReference(call, reference.error);
   const reader = await context.store.snapshot();
   let found: FoundManifest | null;
+  let isCounted = true;
   try {
     found = await findManifest(reader, call.repository, reference.value);
+    if (scannedRepositoryOf(call.identity) !== null) {
+      isCounted = !(await readConfiguration(reader)).scanner_skip_update_pulltime;
+    }
     const checking = found === null ? null : context.pullPolicy.check(reader, call, found);
     const denial = checking === null ? null : await checking;
     if (denial !== null) return pullDeniedReply(context, call, denial);
@@ -46,7 +52,10 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
     reader.release();
   }
   if (found === null) return await missing(context, call);
-  context.pulls.note(call.repository, found.digest, pullerOf(call, reference.value));
+  context.pulls.note(call.repository, found.digest, {
+    ...pullerOf(call, reference.value),
+    isCounted,
+  });
   const { content } = found;
   const body =
     content.type === "inline"

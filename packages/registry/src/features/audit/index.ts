@@ -1,11 +1,13 @@
-// The audit log: searching, following, verifying and purging it.
+// The audit log: searching, following, verifying, forwarding and purging it.
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { auditRoutes } from "./audit.api.ts";
+import { apiEvent } from "./event.api.ts";
 import { createEventStreams } from "./event-stream.api.ts";
+import { createAuditForwarder } from "./forwarding.job.ts";
 import { purgeAuditRoutes } from "./purge-audit.api.ts";
 import { createPurgeAuditLog } from "./purge-audit-log.job.ts";
 
@@ -14,6 +16,7 @@ export function createAuditFeature(env: Env, deps: { readonly store: Store }): F
   return {
     routes: [...withDeps({ streams }, auditRoutes), ...purgeAuditRoutes],
     jobKinds: [createPurgeAuditLog(deps)],
+    loops: [createAuditForwarder(env, { store: deps.store, entryOf: apiEvent })],
     endStreams: () => streams.end(),
   };
 }

@@ -60,6 +60,17 @@ check("what cannot be, or is not there, is refused with its name", async ({ call
   equal((await call(`GET ${path}`)).json.read_only.value, false);
 });
 
+check("the internal configuration has the settings, and no secret", async ({ call }) => {
+  const body = {
+    token_expiration: 7,
+    ldap_url: "ldap://127.0.0.1:1",
+    ldap_search_password: "s3cret",
+  };
+  equal((await call(`PUT ${path}`, { body })).status, 200);
+  const { json, text } = await call("GET /api/v2.0/internalconfig");
+  deepEqual([json.token_expiration.value, text.includes("s3cret")], [7, false]);
+});
+
 check("settings are for administrators", async ({ call, addUser }) => {
   const ann = await addUser("ann");
   equal(codeOf(await call(`GET ${path}`, ann)), "403 FORBIDDEN");

@@ -12,6 +12,7 @@ import {
   configurationChangeSchema,
   configurationSchema,
 } from "../../schema/index.ts";
+import { sendToSyslog } from "../audit/syslog-client.job.ts";
 import {
   absentItems,
   type Configuration,
@@ -38,6 +39,14 @@ export const configurationRoutes: readonly Route[] = [
     handle: get,
   },
   {
+    operation: "getInternalconfig",
+    method: "GET",
+    path: "/api/v2.0/internalconfig",
+    access: { system: "configuration:read" },
+    schema: { reply: configurationSchema },
+    handle: async (context) => reply(200, await readItems(context)),
+  },
+  {
     operation: "updateConfigurations",
     method: "PUT",
     path,
@@ -49,6 +58,11 @@ export const configurationRoutes: readonly Route[] = [
 ];
 
 async function get(context: Context): Promise<ApiReply> {
+  // harbor-cli fails if one of Harbor's items is missing. This is the only item without a `value`.
+  return reply(200, { ...(await readItems(context)), scan_all_policy: { type: "none" } });
+}
+
+async function readItems(context: Context): Promise<ApiConfiguration> {
   const configuration = await read(context, readConfiguration);
   const items = Object.entries(configuration).map(([name, value]) => {
     const isFixed = "fixed" in configurationItems[name as keyof typeof configuration];
@@ -58,10 +72,7 @@ async function get(context: Context): Promise<ApiReply> {
     name,
     { value, editable: false },
   ]);
-  // harbor-cli fails if one of Harbor's items is missing. This is the only item without a `value`.
-  const policy = { scan_all_policy: { type: "none" } };
-  const body: ApiConfiguration = { ...Object.fromEntries([...items, ...absent]), ...policy };
-  return reply(200, body);
+  return Object.fromEntries([...items, ...absent]);
 }
 
 async function update(
@@ -80,6 +91,12 @@ async function update(
   const denied = lasting === null ? null : denyIfExpiring(request.identity, lasting);
   if (denied !== null) return denied;
   const { env, store } = context;
+  const endpoint = after.audit_log_forward_endpoint;
+  if (endpoint !== "" && endpoint !== before.audit_log_forward_endpoint) {
+    const sent = await sendToSyslog(env, { endpoint, text: "" });
+    const problem = `audit_log_forward_endpoint: cannot connect to the syslog server ${endpoint}`;
+    if (!sent.ok) return failed("bad-request", `${problem}: ${sent.error}`);
+  }
   const secrets = await sealChangedSecrets(env, store, { configuration: after, secrets: given });
   if (!secrets.ok) return changeFailed(secrets.error);
   const changed = await changeConfiguration(store, {

@@ -2,6 +2,7 @@
 // Harbor's items for features that this registry lacks.
 
 import type { Result } from "@sampan/env";
+import { parseSyslogEndpoint } from "../audit/syslog.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
 import { loginItems, type SecretName, secretCharsMax, secretUrlItems } from "./login-items.core.ts";
 
@@ -54,6 +55,19 @@ export const configurationItems = {
     default: true,
     means: "Send project webhooks; if false, new events are dropped and waiting ones are held",
   },
+  audit_log_forward_endpoint: {
+    default: "",
+    means: "Syslog server that receives the audit log over TCP, as HOST:PORT",
+    refuse: (value) =>
+      value === "" || parseSyslogEndpoint(String(value)) !== null
+        ? null
+        : "must be HOST:PORT of a syslog server that accepts TCP, such as logs.example.com:514",
+    trimmed: true,
+  },
+  scanner_skip_update_pulltime: {
+    default: false,
+    means: "Do not count pulls by external scanners, or update pull times for them",
+  },
   banner_message: {
     default: "",
     means: "Banner message for the web portal, in Harbor's format",
@@ -87,10 +101,8 @@ export const absentItems: Readonly<Record<string, Value>> = {
   http_authproxy_verify_cert: true,
   http_authproxy_skip_search: false,
   http_authproxy_server_certificate: "",
-  audit_log_forward_endpoint: "",
   skip_audit_log_database: false,
   disabled_audit_log_event_types: "",
-  scanner_skip_update_pulltime: false,
 };
 
 export type Secrets = Partial<Record<SecretName, string>>;
@@ -162,5 +174,8 @@ function absentFault(name: string, value: unknown): string | null {
   if (!Object.hasOwn(absentItems, name)) return "is not a known setting";
   // Go clients send the zero value for a field that was not set.
   const isOff = value === absentItems[name] || [false, "", 0].some((zero) => value === zero);
-  return isOff ? null : "is not supported";
+  if (isOff) return null;
+  return name.includes("audit_log")
+    ? "is not supported: replication and webhooks need every event; purge old ones instead"
+    : "is not supported";
 }

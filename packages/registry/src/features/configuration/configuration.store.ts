@@ -8,6 +8,7 @@ import { createOutbox } from "../../events/outbox.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { findSetting, putSetting } from "../../meta/settings.ts";
+import { switchForwarding } from "../audit/forwarding.store.ts";
 import {
   type Configuration,
   combinationFault,
@@ -68,6 +69,9 @@ export function changeConfiguration(
     if (!isDeepStrictEqual(kept.value, stored)) putSetting(transaction, secretsSetting, kept.value);
     const saved = await findSetting<Partial<Configuration>>(transaction, configurationSetting);
     putSetting(transaction, configurationSetting, { ...saved, ...change });
+    if (names.includes("audit_log_forward_endpoint")) {
+      await switchForwarding(transaction, after.audit_log_forward_endpoint);
+    }
     const name = names.join(",");
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     const event = { resource: "configuration", operation: "update", project: null } as const;

@@ -15,6 +15,8 @@ export interface PulledBy {
   readonly actor: string | null;
   /** Null if the manifest was pulled by digest. */
   readonly tag: Tag | null;
+  /** False records the pull in the audit log only, and leaves counts and pull times unchanged. */
+  readonly isCounted?: boolean;
 }
 
 export interface PullCounter {
@@ -78,6 +80,7 @@ export function createPullCounter(env: Env, { store }: { readonly store: Store }
       const actor = by?.actor ?? null;
       const tag = by?.tag ?? null;
       if (actor !== null) log.note({ repository, digest, actor, tag });
+      if (by?.isCounted === false) return;
       let pulls = gathered.get(repository);
       if (pulls === undefined) {
         if (gathered.size >= repositoriesMax) return;

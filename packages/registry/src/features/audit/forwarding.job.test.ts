@@ -1,0 +1,91 @@
+import { deepEqual, equal, match } from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import test from "node:test";
+import { addEvents } from "../../events/outbox.ts";
+import { createSequencer } from "../../events/sequencer.ts";
+import { type Api, check } from "../../management/testing/api-world.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { apiEvent } from "./event.api.ts";
+import { createAuditForwarder, leaseMs } from "./forwarding.job.ts";
+import { findForwarded, takeLease } from "./forwarding.store.ts";
+import { parseSyslogEndpoint, syslogLine } from "./syslog.core.ts";
+
+/** A syslog server that resets its connections while it is down. */
+async function startSyslog() {
+  const state = { text: "", isDown: false };
+  const server = createServer((socket) =>
+    socket.on("data", (data) => {
+      if (state.isDown) socket.resetAndDestroy();
+      else state.text += data;
+    }),
+  );
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return {
+    state,
+    endpoint: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    resources: () => [...state.text.matchAll(/ resource:([^,]+),/g)].map(([, name]) => name),
+    [Symbol.asyncDispose]: () => new Promise<void>((resolve) => server.close(() => resolve())),
+  };
+}
+
+/** Logs a login of the user, and waits until it and all earlier events are in the log. */
+async function logLogin({ env, store }: Api, user: string): Promise<void> {
+  const event = { type: "user.logged-in", user, actor: user, occurredMs: env.clock.now() } as const;
+  await store.transact(async (transaction) => addEvents(transaction, [event]));
+  const stop = new AbortController();
+  await createSequencer(env, { store, onLogged: () => stop.abort() }, { owner: "t" }).run(
+    stop.signal,
+  );
+}
+
+check("entries reach the server in order, after an outage and from any process", async (api) => {
+  const { env, store } = api;
+  await using syslog = await startSyslog();
+  const configure = (endpoint: string) =>
+    api.call("PUT /api/v2.0/configurations", { body: { audit_log_forward_endpoint: endpoint } });
+  const step = () =>
+    createAuditForwarder(env, { store, entryOf: apiEvent }).step(new AbortController().signal);
+  await logLogin(api, "before");
+  equal(await step(), "idle");
+  equal((await configure(syslog.endpoint)).status, 200);
+  await logLogin(api, "ann");
+  deepEqual([await step(), await step()], ["sent", "idle"]);
+
+  syslog.state.isDown = true;
+  await logLogin(api, "bob");
+  equal(await step(), "failed");
+  syslog.state.isDown = false;
+  await logLogin(api, "cid");
+  // A process takes the lease and dies.
+  const nowMs = env.clock.now();
+  const after = (await withSnapshot(store, findForwarded)) ?? 0;
+  await takeLease(store, { owner: "dead", after, nowMs, untilMs: nowMs + leaseMs });
+  equal(await step(), "idle");
+  api.pass(leaseMs);
+  deepEqual((await Promise.all([step(), step()])).sort(), ["idle", "sent"]);
+  deepEqual(syslog.resources(), ["audit_log_forward_endpoint", "ann", "bob", "cid"]);
+
+  equal((await configure("")).status, 200);
+  await logLogin(api, "after");
+  equal(await step(), "idle");
+  await syslog[Symbol.asyncDispose]();
+  match((await configure(syslog.endpoint)).text, /cannot connect to the syslog server/);
+  match((await configure("udp://logs:514")).text, /must be HOST:PORT/);
+});
+
+test("a line has Harbor's fields, and a user name cannot break it", () => {
+  const event = { type: "user.logged-in", user: "a\nb", actor: 'a"\n', seq: 7 } as const;
+  equal(
+    syslogLine(apiEvent({ ...event, occurredMs: 1_500 }), { hostname: "host", pid: 9 }),
+    "<6>1970-01-01T00:00:01Z host audit[9]: 1970-01-01T00:00:01Z [INFO] [event:7]" +
+      '[operator="a\\" " resourceType="user" time="1970-01-01 00:00:01.500 +0000 UTC"]: ' +
+      "action:login, resource:a b, operation_description:login user: a b\n",
+  );
+});
+
+test("an endpoint is a host and a port", () => {
+  deepEqual(parseSyslogEndpoint("tcp://[::1]:514"), { host: "::1", port: 514 });
+  for (const text of ["logs", "logs:0", "logs:65536", ":514"])
+    equal(parseSyslogEndpoint(text), null);
+});

@@ -1,0 +1,38 @@
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { createScannerCredentials } from "../../auth/scanner-credential.ts";
+import { createDistributionServices } from "../../distribution/create.ts";
+import { admin, check } from "../../management/testing/api-world.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
+import { createPullCounter } from "./pulls.job.ts";
+import { readPullCounts } from "./pulls.store.ts";
+
+check("scanner_skip_update_pulltime leaves out the pulls of scanners only", async (api) => {
+  const { env, store, blobs, auth } = api;
+  const app = repository("team/app");
+  await pushImage(store, app, testImage("one"), ["v1"]);
+  const scanner = await createScannerCredentials(env, { store }).issue(app, 600);
+  ok(scanner.ok);
+  const pulls = createPullCounter(env, { store });
+  const { edge } = createDistributionServices(
+    env,
+    { store, blobs, auth, originOf: () => "", pulls },
+    { uploadExpiryMs: 0, hashWorkers: 0, sparseIndexes: false },
+  );
+  await using server = createServer((request, response) => edge.handle(request, response, false));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v2/${app}/manifests/v1`;
+  const countAfterPull = async (authorization: string) => {
+    const response = await fetch(url, { headers: { authorization, connection: "close" } });
+    equal(response.status, 200, await response.text());
+    await pulls.flush();
+    return withSnapshot(store, (reader) => readPullCounts(reader, [app]));
+  };
+  deepEqual(await countAfterPull(scanner.value.bearer), [1]);
+  await api.call("PUT /api/v2.0/configurations", { body: { scanner_skip_update_pulltime: true } });
+  deepEqual(await countAfterPull(scanner.value.bearer), [1]);
+  deepEqual(await countAfterPull(admin), [2]);
+});
