@@ -19,6 +19,7 @@ import { normalizePaging } from "./management/paging.ts";
 import { normalizeQuery, parseBoolean } from "./management/query.ts";
 import { ResponseLimitError, ResponseLimits } from "./management/response-limits.ts";
 import type { Access, Admitted, ApiReply, ApiRequest, Context, Route } from "./management/route.ts";
+import { warnOfUnapplied } from "./management/unapplied.ts";
 import { validationText } from "./management/validation.ts";
 import { apiBase } from "./schema/index.ts";
 
@@ -203,13 +204,15 @@ async function serve(
     },
     reserve: (bytes) => limits.reserve(response, bytes),
   };
+  const run = async () =>
+    warnOfUnapplied(route.operation, apiRequest, await route.handle(context, apiRequest));
   if (route.method === "GET") {
-    const handle = async () => reserved(await route.handle(context, apiRequest), apiRequest);
+    const handle = async () => reserved(await run(), apiRequest);
     // Health checks and logins must not queue behind lists.
     if (route.access === "open" || !route.path.startsWith(apiBase)) return handle();
     return limits.run(isSearch(request.query) ? "search" : "read", response, handle);
   }
-  const answer = await route.handle(context, apiRequest);
+  const answer = await run();
   // Skipped after a 4xx, or any client could force a revalidation of all credentials with denied
   // requests.
   const isRefused = answer.status >= 400 && answer.status < 500;

@@ -61,7 +61,11 @@ export type ApiRobot = XStatic<typeof robotSchema>;
 export const robotRequestSchema = {
   type: "object",
   required: ["name", "level", "permissions"],
-  properties: common,
+  properties: {
+    ...common,
+    /** The secret of a new robot. Without it, or if it is weak, one is generated. */
+    secret: { type: ["string", "null"] },
+  },
 } as const;
 export type ApiRobotRequest = XStatic<typeof robotRequestSchema>;
 

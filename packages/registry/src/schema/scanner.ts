@@ -22,7 +22,7 @@ export const scannerSchema = {
     disabled: flag,
     is_default: flag,
     skip_certVerify: flag,
-    /** Stored for Harbor's clients. It has no effect. */
+    /** Always false: the registry has no separate internal address. */
     use_internal_addr: flag,
     create_time: time,
     update_time: time,

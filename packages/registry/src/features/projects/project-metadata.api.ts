@@ -53,13 +53,17 @@ export function isMetadataKey(key: string): boolean {
   return Object.hasOwn(rules, key) || Object.hasOwn(proxyRules, key);
 }
 
+export function isProxyKey(key: string): boolean {
+  return Object.hasOwn(proxyRules, key);
+}
+
 /** Returns the value to store, null if the key is to be omitted, or an error message. */
 export function readMetadata(
   key: string,
   value: string,
   isProxy: boolean,
 ): Result<string | null, string> {
-  if (!isProxy && Object.hasOwn(proxyRules, key)) return ok(null);
+  if (!isProxy && isProxyKey(key)) return ok(null);
   const rule = isMetadataKey(key) ? (rules[key] ?? proxyRules[key]) : undefined;
   switch (rule) {
     case "flag":

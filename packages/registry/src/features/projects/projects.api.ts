@@ -15,6 +15,7 @@ import { pagedReply, pageQuery } from "../../management/paging.ts";
 import { parseBoolean } from "../../management/query.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import { withWarnings } from "../../management/unapplied.ts";
 import type { ApiProjectRequest, ApiProjectUpdate } from "../../schema/index.ts";
 import {
   arrayOf,
@@ -24,6 +25,7 @@ import {
 } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { storageLimitProblem } from "../quotas/quota.core.ts";
+import { setStorageLimit } from "../quotas/quotas.api.ts";
 import { apiProjects, hasRepositories } from "./project.api.ts";
 import { deleteProject } from "./project-removal.store.ts";
 import { readSettings } from "./project-settings.api.ts";
@@ -223,13 +225,19 @@ async function create(
   if (created.ok) {
     const byName = parseBoolean(request.headers["x-resource-name-in-location"]);
     const location = `${base}/${byName ? name : created.value.id}`;
-    return { status: 201, headers: { Location: location }, body: null };
+    const answer = { status: 201, headers: { Location: location }, body: null };
+    return isAdministrator ? answer : withoutLimit(answer, body.storage_limit);
   }
   if (created.error.code === "registry-unknown") {
     return failed("bad-request", `invalid registry_id: registry ${registryId} not found`);
   }
   if (created.error.code !== "project-exists") return commitFailed(created.error);
   return failed("conflict", `The project named ${name} already exists`);
+}
+
+/** Terraform always sends a limit, -1 by default, so that of another caller cannot be refused. */
+function withoutLimit(answer: ApiReply, limit: number | null | undefined): ApiReply {
+  return withWarnings(answer, [(limit ?? 0) > 0 && "storage_limit: only administrators set it"]);
 }
 
 function administersProjects(identity: Identity): boolean {
@@ -251,20 +259,25 @@ async function update(
   context: Context,
   request: ApiRequest<Params, unknown, ApiProjectUpdate>,
 ): Promise<ApiReply> {
-  const { name, registryId, metadata } = projectIn(request);
+  const { id, name, registryId, metadata } = projectIn(request);
   if ((request.body.registry_id || registryId) !== registryId) {
     return failed("bad-request", "registry_id can be set only when a project is created");
   }
   const proxyMetadata = registryId === undefined ? null : metadata;
   const settings = readSettings(request.body, proxyMetadata, metadata["retention_id"]);
   if (!settings.ok) return failed("bad-request", settings.error);
+  // Go clients send 0 for a limit that is not set.
+  const storage = isAdmin(request.identity) ? request.body.storage_limit || null : null;
+  const problem = storage === null ? null : storageLimitProblem(storage);
+  if (problem !== null) return failed("bad-request", problem);
   const changed = await changeProject(context.store, {
     name,
     ...settings.value,
     actor: actorOf(request.identity),
     nowMs: context.env.clock.now(),
   });
-  if (changed.ok) return reply(200, null);
+  if (changed.ok && storage !== null) return setStorageLimit(context, request, { id, storage });
+  if (changed.ok) return withoutLimit(reply(200, null), request.body.storage_limit);
   if (changed.error.code === "project-unknown") return projectGone(name);
   return commitFailed(changed.error);
 }

@@ -164,6 +164,15 @@ async function update(
     return failed("bad-request", `unknown resource ${other} in hard; only storage can be limited`);
   if (storage === undefined)
     return failed("bad-request", "hard.storage is required: the limit in bytes");
+  return setStorageLimit(context, request, { id, storage });
+}
+
+/** `id` is the ID of the quota, which is also that of its project. */
+export async function setStorageLimit(
+  context: Context,
+  request: Pick<ApiRequest, "identity">,
+  { id, storage }: { readonly id: number; readonly storage: number },
+): Promise<ApiReply> {
   const problem = storageLimitProblem(storage);
   if (problem !== null) return failed("bad-request", problem);
   const row = await read(context, (reader) => findRow(reader, id));

@@ -5,7 +5,7 @@ import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { robotNameGrammar } from "../../auth/robot-login.ts";
-import { makeRobotSecret, robotSecretWeakness } from "../../auth/robot-secrets.ts";
+import { type MadeSecret, makeRobotSecret, robotSecretWeakness } from "../../auth/robot-secrets.ts";
 import type { Action } from "../../core/permission.ts";
 import { addsPermissions } from "../../core/robot-permissions.ts";
 import { authorize } from "../../management/authorization.ts";
@@ -22,6 +22,7 @@ import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { read, reply } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
+import { withWarnings } from "../../management/unapplied.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ApiRobotCreated, ApiRobotRequest, ApiRobotSecret } from "../../schema/index.ts";
 import {
@@ -50,7 +51,7 @@ import {
 const all = "/api/v2.0/robots";
 const one = `${all}/:robot`;
 
-const robotParams = {
+export const robotParams = {
   type: "object",
   required: ["robot"],
   properties: { robot: { type: "integer", minimum: 1 } },
@@ -201,7 +202,7 @@ async function authorizeIn(
 }
 
 /** Returns the robot in the path if the caller may perform the action on it. */
-async function findFor(
+export async function findFor(
   context: Context,
   request: ApiRequest<RobotParams>,
   action: Action,
@@ -253,7 +254,9 @@ async function create(
   if (problem !== null) return failed("bad-request", problem);
   const denied = denyIfOutlived(identity, { createdMs: by.nowMs, durationDays }, "create a robot");
   if (denied !== null) return denied;
-  const { secret, hash } = makeRobotSecret(context.env);
+  const made = await firstSecret(context, body.secret ?? "");
+  if (!made.ok) return made.error;
+  const { secret, hash, warnings } = made.value;
   const created = await createRobot(context.store, {
     name: body.name,
     project: owner.value,
@@ -266,7 +269,24 @@ async function create(
     ...by,
   });
   if (!created.ok) return robotFailed(created.error);
-  return createdReply(created.value, secret, configuration.robot_name_prefix);
+  return withWarnings(
+    createdReply(created.value, secret, configuration.robot_name_prefix),
+    warnings,
+  );
+}
+
+/** Uses the requested secret unless it is empty or weak. The reply has the secret in either case. */
+async function firstSecret(
+  context: Context,
+  requested: string,
+): Promise<Result<MadeSecret & { readonly warnings: readonly string[] }, ApiReply>> {
+  const weakness = robotSecretWeakness(requested);
+  if (weakness !== null) {
+    return ok({ ...makeRobotSecret(context.env), warnings: requested === "" ? [] : [weakness] });
+  }
+  const hash = await context.auth.hashPassword(requested);
+  if (!hash.ok) return err(authFailed(hash.error));
+  return ok({ secret: requested, hash: hash.value, warnings: [] });
 }
 
 function createdReply(robot: Robot, secret: string, prefix: string): ApiReply {

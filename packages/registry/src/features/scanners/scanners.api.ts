@@ -252,6 +252,10 @@ function targetOf(
   if (body.name.trim() === "" || /\p{Cc}/u.test(body.name)) {
     return err(failed("bad-request", "name must not be empty or contain control characters"));
   }
+  if (body.use_internal_addr === true) {
+    const cause = "the registry has no separate internal address";
+    return err(failed("bad-request", `use_internal_addr is not supported: ${cause}`));
+  }
   const given = {
     url: body.url,
     auth: body.auth ?? "",
