@@ -119,6 +119,8 @@ export const artifactSchema = {
   required: ["id", "type", "digest", "manifest_media_type", "size", "push_time"],
   properties: {
     id: { type: "integer" },
+    /** The digest of a picture for the type, at /icons/{digest}. */
+    icon: { type: "string" },
     type: { type: "string" },
     project_id: { type: "integer" },
     repository_id: { type: "integer" },

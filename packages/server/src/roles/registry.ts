@@ -40,6 +40,7 @@ import type { DataDirectoryOptions } from "../data-directory/data-directory.ts";
 import { type CertificateReload, createCertificateReload } from "../http/certificate-reload.ts";
 import { type KeyPairFiles, readKeyPair, warningOf } from "../http/key-pair.ts";
 import { listen } from "../http/listener.ts";
+import { readRootCertificate } from "../http/root-certificate.ts";
 import { openBlobStore } from "../storage/blob-store.ts";
 import { createKvSource } from "../storage/kv-source.ts";
 import { openRecords, type Records } from "../storage/records.ts";
@@ -114,7 +115,8 @@ export async function runRegistry(
       readFiles: () => readBackupFiles(directory),
       blobLocation: role.config.blobs && formatBucketLocation(role.config.blobs),
     };
-    const deps = { store, blobs, infrastructure, swarm, backupHost };
+    const rootCertificate = () => readRootCertificate(role.config.tlsCertificate);
+    const deps = { store, blobs, infrastructure, swarm, backupHost, rootCertificate };
     const registry = createRegistry(env, deps, registryOptions(role, local.value));
     closers.add("registry", () => registry.close());
     await registry.ready();

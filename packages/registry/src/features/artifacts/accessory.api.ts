@@ -5,6 +5,7 @@ import { numberOf } from "../../management/number.ts";
 import { isoTime } from "../../management/time.ts";
 import type { ApiAccessory } from "../../schema/index.ts";
 import type { Accessory } from "./accessories.store.ts";
+import { iconDigestOf } from "./icons.core.ts";
 
 export function apiAccessory(repository: RepositoryName, accessory: Accessory): ApiAccessory {
   const { digest, subject } = accessory;
@@ -17,7 +18,7 @@ export function apiAccessory(repository: RepositoryName, accessory: Accessory): 
     size: accessory.totalBytes,
     digest,
     type: accessoryType(accessory),
-    icon: "",
+    icon: iconDigestOf(accessoryType(accessory)),
     creation_time: isoTime(accessory.pushedMs),
   };
 }

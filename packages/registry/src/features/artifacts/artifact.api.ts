@@ -22,6 +22,7 @@ import type { Verdicts } from "../signing/verdicts.job.ts";
 import { accessoriesOf } from "./accessories.store.ts";
 import { apiAccessory } from "./accessory.api.ts";
 import type { ArtifactDetailsReader } from "./artifact-details.api.ts";
+import { iconDigestOf } from "./icons.core.ts";
 
 export interface ApiArtifactSource extends ListedManifest {
   readonly projectId: number;
@@ -123,6 +124,7 @@ function apiArtifact(source: ApiArtifactSource): ApiArtifact {
   return {
     id: numberOf(`${repository}@${digest}`),
     type: typeOf(artifactType),
+    icon: iconDigestOf(typeOf(artifactType)),
     project_id: source.projectId,
     repository_id: numberOf(repository),
     repository_name: repository,

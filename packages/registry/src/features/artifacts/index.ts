@@ -12,6 +12,7 @@ import { createArtifactDetails } from "./artifact-details.api.ts";
 import { artifactRoutes } from "./artifacts.api.ts";
 import { createChartReader } from "./chart.api.ts";
 import { copyRoutes } from "./copy.api.ts";
+import { iconRoutes } from "./icons.api.ts";
 import { repositoryRoutes } from "./repositories.api.ts";
 import { repositoryTagRoutes } from "./repository-tags.api.ts";
 import { tagRoutes } from "./tags.api.ts";
@@ -32,6 +33,7 @@ export function createArtifactsFeature(
       ]),
       ...withDeps({ store: deps.store, artifactContent }, copyRoutes),
       ...tagRoutes,
+      ...iconRoutes,
       ...withDeps({ artifactContent, charts: createChartReader() }, additionRoutes),
     ],
   };

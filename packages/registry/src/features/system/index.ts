@@ -2,21 +2,20 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { BlobStore } from "../../blobs/blobs.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { createStorageTotal } from "../storage/storage-total.api.ts";
 import { jobServiceRoutes } from "./job-service.api.ts";
 import { overviewRoutes } from "./overview.api.ts";
-import { systemRoutes } from "./system.api.ts";
+import { type SystemDeps, systemRoutes } from "./system.api.ts";
 
 export function createSystemFeature(
   env: Env,
-  { store, blobs }: { readonly store: Store; readonly blobs: BlobStore },
+  { store, blobs, rootCertificate }: SystemDeps & { readonly store: Store },
 ): Feature {
   return {
     routes: [
-      ...withDeps({ blobs }, systemRoutes),
+      ...withDeps({ blobs, rootCertificate }, systemRoutes),
       ...withDeps({ storageTotal: createStorageTotal(env, store) }, overviewRoutes),
       ...jobServiceRoutes,
     ],

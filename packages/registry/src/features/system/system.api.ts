@@ -3,6 +3,7 @@
 import { errorMessage } from "@sampan/env";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import type { ProjectName } from "../../core/project-name.ts";
+import { failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { read, reply } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
@@ -16,6 +17,8 @@ const harborVersion = "v2.15.0";
 
 export interface SystemDeps {
   readonly blobs: BlobStore;
+  /** Returns the root CA of the server's certificate as PEM, or null if the server lacks it. */
+  readonly rootCertificate?: (() => Promise<string | null>) | undefined;
 }
 
 export const systemRoutes: readonly Route<SystemDeps>[] = [
@@ -59,6 +62,14 @@ export const systemRoutes: readonly Route<SystemDeps>[] = [
     schema: { reply: volumesSchema },
     handle: volumes,
   },
+  {
+    operation: "getCert",
+    method: "GET",
+    path: "/api/v2.0/systeminfo/getcert",
+    access: "open",
+    schema: {},
+    handle: getCertificate,
+  },
 ];
 
 async function version(): Promise<ApiReply> {
@@ -96,10 +107,26 @@ async function volumes(
   return reply(200, body);
 }
 
+async function getCertificate(
+  _context: Context,
+  _request: ApiRequest,
+  { rootCertificate }: SystemDeps,
+): Promise<ApiReply> {
+  const pem = (await rootCertificate?.()) ?? null;
+  if (pem === null) {
+    return failed("not-found", "the registry's TLS certificate file contains no root certificate");
+  }
+  const headers = {
+    "Content-Type": "application/octet-stream",
+    "Content-Disposition": "attachment; filename=ca.crt",
+  };
+  return { status: 200, headers, body: pem };
+}
+
 async function systemInfo(
   context: Context,
   request: ApiRequest,
-  { blobs }: SystemDeps,
+  { blobs, rootCertificate }: SystemDeps,
 ): Promise<ApiReply> {
   const configuration = await read(context, readConfiguration);
   const open: ApiSystemInfo = {
@@ -122,7 +149,7 @@ async function systemInfo(
     external_url: origin,
     project_creation_restriction: configuration.project_creation_restriction,
     read_only: configuration.read_only,
-    has_ca_root: false,
+    has_ca_root: Boolean(await rootCertificate?.()),
     registry_storage_provider_name: blobs.provider ?? "filesystem",
     current_time: isoTime(context.env.clock.now()),
   };
