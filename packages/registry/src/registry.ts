@@ -66,9 +66,11 @@ import { createSigningFeature, createVerdicts } from "./features/signing/index.t
 import type { StoreCheckDeps } from "./features/storage/check.job.ts";
 import { createStorageFeature } from "./features/storage/index.ts";
 import { createSystemFeature } from "./features/system/index.ts";
+import type { SystemDeps } from "./features/system/system.api.ts";
 import { createUsersFeature } from "./features/users/index.ts";
 import { createVulnerabilityPolicyFeature } from "./features/vulnerability-policy/index.ts";
 import { createWebhooksFeature, type WebhookOptions } from "./features/webhooks/index.ts";
+import { createWorkloadIdentityFeature } from "./features/workload-identity/index.ts";
 import { createOriginOf } from "./http/origin.ts";
 import type { HttpHandler } from "./http/server.ts";
 import { pathOf } from "./http/target.ts";
@@ -92,7 +94,7 @@ export {
 } from "./http/server.ts";
 export { pathOf, takeOriginForm } from "./http/target.ts";
 
-export interface RegistryDeps {
+export interface RegistryDeps extends Pick<SystemDeps, "rootCertificate"> {
   readonly store: Store & Partial<LongSnapshots>;
   readonly blobs: BlobStore;
   /** Opens the connections of replication. By default they use the network. */
@@ -158,6 +160,7 @@ function standaloneRepositories(env: Env, { store, blobs }: RegistryDeps): OpenL
 export function createApiFeatures(
   env: Env,
   given: StoreCheckDeps & {
+    readonly rootCertificate?: SystemDeps["rootCertificate"];
     readonly localRepository?: OpenLocalRepository;
     readonly replication?: Feature;
     readonly backup?: Feature;
@@ -187,6 +190,7 @@ export function createApiFeatures(
     createMembersFeature(),
     createGroupsFeature(),
     createRobotsFeature(),
+    createWorkloadIdentityFeature(),
     createArtifactsFeature(env, signingDeps),
     scanning.createFeature(createSbomScans(env, sbomDeps)),
     createSbomFeature(env, sbomDeps, options),
@@ -248,11 +252,11 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     { store, localRepository, connect: deps.connect ?? pool },
     options,
   );
-  const { infrastructure, swarm } = deps;
+  const { infrastructure, swarm, rootCertificate } = deps;
   const featureDeps = { store, blobs, hash, localRepository, replication, infrastructure, swarm };
   const features = [
     pulls,
-    ...createApiFeatures(env, { ...featureDeps, backup, flushPulls }, options),
+    ...createApiFeatures(env, { ...featureDeps, rootCertificate, backup, flushPulls }, options),
   ];
   auth.external.register(features.flatMap((feature) => feature.loginProvider ?? []));
   const checks = features.flatMap((feature) => feature.pullChecks ?? []);

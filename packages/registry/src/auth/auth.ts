@@ -29,6 +29,7 @@ import {
   unavailable,
   userDisabled,
   verifyFailure,
+  workloadFailed,
   wrongPassword,
 } from "./failure.ts";
 import { createIdTokenLogin } from "./id-token-login.ts";
@@ -50,6 +51,7 @@ import type { IssuedToken, TokenAccess, Tokens } from "./tokens.ts";
 import { createTokens } from "./tokens.ts";
 import type { Verification, Verified } from "./verification.ts";
 import { createVerification } from "./verification.ts";
+import { createWorkloadLogin } from "./workload-login.ts";
 
 export type { RepositoryAction } from "../core/rbac.ts";
 export type { AuthFailure } from "./failure.ts";
@@ -189,6 +191,7 @@ export function createAuth(env: Env, deps: { readonly store: Store }, options: A
     secrets: [
       createScannerLogin(env, { store, tokens }),
       createAccessTokenLogin(env, deps),
+      createWorkloadLogin(env, { store, configuration }),
       createRobotLogin(env, { store, configuration }),
     ],
     passwords: login,
@@ -215,7 +218,7 @@ export function createAuth(env: Env, deps: { readonly store: Store }, options: A
       return changed;
     },
     issueToken: (identity: Identity, scopes: readonly Scope[]) =>
-      issueToken(state, identity, scopes),
+      issueToken(env, state, identity, scopes),
     hashPassword: async (password: string, client?: UnauthenticatedClient) => {
       const hash = await passwords.hash(password, laneOf(client));
       return hash.ok ? hash : err(tooMany(busyRetryAfterS));
@@ -341,11 +344,15 @@ async function identify(
   if (verified.error.code === "user-disabled") return err(userDisabled(verified.error));
   if (verified.error.code === "account-refused") return err(accountRefused(verified.error));
   if (verified.error.code === "provider-unavailable") return err(providerUnavailable);
+  if (verified.error.code === "workload-refused" || verified.error.code === "issuer-unavailable") {
+    return err(workloadFailed(verified.error));
+  }
   if (verified.error.code === "too-many") return err(tooMany(verified.error.retryAfterS));
   return err(unavailable);
 }
 
 async function issueToken(
+  env: Env,
   { store, tokens, configuration }: AuthState,
   identity: Identity,
   scopes: readonly Scope[],
@@ -355,6 +362,13 @@ async function issueToken(
   const { token_expiration: lifeMinutes } = await configuration.get();
   const { name: user, credentialRef = null } =
     identity.type === "anonymous" ? { name: null } : identity;
-  const issued = await tokens.issue({ user, credentialRef, access }, lifeMinutes * 60);
+  // The token stops working with its credential, and the client should know when.
+  const endMs =
+    credentialRef !== null && "expiresMs" in credentialRef ? credentialRef.expiresMs : Infinity;
+  const lifeS = Math.min(
+    lifeMinutes * 60,
+    Math.max(1, Math.ceil((endMs - env.clock.now()) / 1000)),
+  );
+  const issued = await tokens.issue({ user, credentialRef, access }, lifeS);
   return issued.ok ? issued : err(unavailable);
 }

@@ -9,6 +9,7 @@ import type { Identity, UserDisabled } from "./identity.ts";
 import type { Need } from "./need.ts";
 import type { RobotEnded } from "./robot-login.ts";
 import type { VerifyFailure } from "./verification.ts";
+import type { WorkloadFailure } from "./workload-login.ts";
 
 export type AuthFailure =
   /** 401, with the header `WWW-Authenticate: <challenge>`. */
@@ -56,6 +57,11 @@ export const providerUnavailable: AuthFailure = {
   message:
     "cannot reach the login provider; try again, or ask an administrator to read the server's log",
 };
+
+export function workloadFailed({ code, message }: WorkloadFailure): AuthFailure {
+  if (code === "issuer-unavailable") return { code: "unavailable", message };
+  return { code: "unauthorized", message, challenge: basicChallenge };
+}
 
 export const unavailable: AuthFailure = {
   code: "unavailable",
@@ -163,6 +169,9 @@ export function verifyFailure(origin: string, need: Need, failure: VerifyFailure
       return rejected(need, accountRefused(failure));
     case "provider-unavailable":
       return providerUnavailable;
+    case "workload-refused":
+    case "issuer-unavailable":
+      return workloadFailed(failure);
     case "too-many":
       return tooMany(failure.retryAfterS);
     case "contended":

@@ -60,10 +60,19 @@ export type CredentialRef =
   | { readonly type: "access-token"; readonly userId: number; readonly tokenId: number }
   /** `stamp` is the fingerprint of the secret's hash. */
   | { readonly type: "robot"; readonly robotId: number; readonly stamp: string }
+  | WorkloadRef
   /** An external scanner (scanner-credential.ts). It has no record and is valid until it expires. */
   | { readonly type: "scanner"; readonly repository: RepositoryName; readonly expiresMs: number }
   /** The same for a preheat provider (preheat-credential.ts). */
   | { readonly type: "preheat"; readonly repository: RepositoryName; readonly expiresMs: number };
+
+/** A login with a workload's token (workload-login.ts). `stamp` is the revision of the rule. */
+export interface WorkloadRef {
+  readonly type: "robot";
+  readonly robotId: number;
+  readonly stamp: string;
+  readonly expiresMs: number;
+}
 
 /** The credential is correct, but its user is disabled. A wrong credential never reveals this. */
 export interface UserDisabled {

@@ -20,6 +20,7 @@ import { withinPermissions } from "./permissions.ts";
 import { endedOf, robotIdentity } from "./robot-login.ts";
 import { scannerIdentity } from "./scanner-credential.ts";
 import { secretFingerprint } from "./secret-fingerprint.ts";
+import { workloadIdentity } from "./workload-login.ts";
 
 /** A change made by another process takes effect here within this time. */
 export const revalidateMs = 2_000;
@@ -88,6 +89,7 @@ async function identityOn(
     case "scanner":
       return scannerIdentity(reader, credentialRef, nowMs);
     case "robot": {
+      if ("expiresMs" in credentialRef) return workloadIdentity(reader, credentialRef, nowMs);
       const robot = await findRobot(reader, credentialRef.robotId);
       const holds = robot !== null && secretFingerprint(robot.secretHash) === credentialRef.stamp;
       if (!holds || endedOf(robot, nowMs) !== null) return null;

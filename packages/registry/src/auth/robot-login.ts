@@ -75,7 +75,7 @@ export function endedOf(robot: Robot, nowMs: number): RobotEnded | null {
   return { code: "robot-ended", robot: nameInSystem(robot), how };
 }
 
-export function robotIdentity(robot: Robot, prefix: string): Identity {
+export function robotIdentity(robot: Robot, prefix: string): Identity & { readonly type: "robot" } {
   const { id, grants, secretHash } = robot;
   const credentialRef = {
     type: "robot",

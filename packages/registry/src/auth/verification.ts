@@ -20,6 +20,7 @@ import type { PasswordLogin } from "./password-login.ts";
 import { identityNow, revalidateMs } from "./revalidation.ts";
 import type { RobotEnded } from "./robot-login.ts";
 import type { Tokens } from "./tokens.ts";
+import type { WorkloadFailure } from "./workload-login.ts";
 
 export type VerifyFailure =
   /**
@@ -30,6 +31,7 @@ export type VerifyFailure =
   | UserDisabled
   | AccountRefused
   | ProviderUnavailable
+  | WorkloadFailure
   | { readonly code: "too-many"; readonly retryAfterS: number }
   | CommitFailure;
 
@@ -59,7 +61,7 @@ export type BasicCredentials = Credentials & { readonly type: "basic" };
  */
 export type SecretLogin = (
   credentials: BasicCredentials,
-) => Promise<Identity | RobotEnded | UserDisabled | "wrong" | null>;
+) => Promise<Identity | RobotEnded | UserDisabled | WorkloadFailure | "wrong" | null>;
 
 export interface VerificationDeps {
   readonly store: Store;
@@ -194,6 +196,7 @@ function isRefusal(failure: VerifyFailure): boolean {
 function auditedReason(failure: VerifyFailure): LoginFailureReason | null {
   switch (failure.code) {
     case "wrong":
+    case "workload-refused":
       return "wrong";
     case "robot-ended":
       return failure.how;
@@ -203,6 +206,7 @@ function auditedReason(failure: VerifyFailure): LoginFailureReason | null {
     case "too-many":
       return "throttled";
     case "provider-unavailable":
+    case "issuer-unavailable":
     case "contended":
     case "undetermined":
       return null;

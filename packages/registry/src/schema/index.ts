@@ -39,3 +39,4 @@ export * from "./token.ts";
 export * from "./trust.ts";
 export * from "./user.ts";
 export * from "./webhook.ts";
+export * from "./workload-identity.ts";

@@ -14,7 +14,7 @@ import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { findProject } from "../projects/projects.store.ts";
-import { robotKey, robotNameKey, robotNamesRange } from "./robot-keys.store.ts";
+import { robotKey, robotNameKey, robotNamesRange, workloadRulesKey } from "./robot-keys.store.ts";
 
 const robotVersion = 1;
 
@@ -186,13 +186,14 @@ export function deleteRobot(
       return attempt.mayBeDone ? ok(null) : err({ code: "robot-unknown" as const });
     }
     transaction.delete(robotKey(id));
+    transaction.delete(workloadRulesKey(id));
     transaction.delete(robotNameKey(projectIdOf(record.project), record.name));
     addEvent(transaction, record, { operation: "delete", actor, nowMs });
     return ok(null);
   });
 }
 
-/** Robots removed per transaction when a project is deleted. Each costs two keys. */
+/** Robots removed per transaction when a project is deleted. Each costs three keys. */
 const removedTogetherMax = 200;
 
 /**
@@ -208,6 +209,7 @@ export async function removeProjectRobots(
   for (const { key, value } of entries) {
     transaction.delete(key);
     transaction.delete(robotKey(decodeNumber(value)));
+    transaction.delete(workloadRulesKey(decodeNumber(value)));
   }
   return entries.length === removedTogetherMax;
 }

@@ -1,0 +1,81 @@
+// Robot login with the OIDC token of a CI job or a pod in place of the robot's secret. The token
+// must match one of the robot's workload identity rules, and the login ends when the token expires
+// or the rule changes.
+
+import type { Env } from "@sampan/env";
+import type { Reader, Store } from "@sampan/kv/txn";
+import { readConfiguration } from "../features/configuration/configuration.store.ts";
+import { findRobot, type Robot } from "../features/robots/robots.store.ts";
+import { findLogin } from "../features/users/users.store.ts";
+import type { RuleMatcher } from "../features/workload-identity/rule-matcher.job.ts";
+import { listRules } from "../features/workload-identity/rules.store.ts";
+import { withSnapshot } from "../meta/snapshot.ts";
+import type { CurrentConfiguration } from "./current-configuration.ts";
+import type { Identity, WorkloadRef } from "./identity.ts";
+import { endedOf, findRobotAs, robotIdentity } from "./robot-login.ts";
+import type { SecretLogin } from "./verification.ts";
+
+/** The message says why, as far as the client may know. */
+export interface WorkloadFailure {
+  readonly code: "workload-refused" | "issuer-unavailable";
+  readonly message: string;
+}
+
+/** A robot's secret has at most 128 characters, and a signed token always has more. */
+const tokenGrammar = /^(?=.{129})eyJ[\w-]+\.[\w-]+\.[\w-]*$/;
+
+export function createWorkloadLogin(
+  env: Env,
+  { store, configuration }: { readonly store: Store; readonly configuration: CurrentConfiguration },
+): SecretLogin {
+  let matcher: Promise<RuleMatcher> | undefined;
+  return async ({ user: name, password }) => {
+    const token = password.trim();
+    if (!tokenGrammar.test(token)) return null;
+    const { robot_name_prefix: prefix } = await configuration.get();
+    if (!name.startsWith(prefix)) return null;
+    const { robot, rules, isUser } = await withSnapshot(store, async (reader) => {
+      const robot = await findRobotAs(reader, name.slice(prefix.length));
+      const rules = robot === null ? [] : await listRules(reader, robot.id);
+      return { robot, rules, isUser: robot === null && (await findLogin(reader, name)) !== null };
+    });
+    if (isUser) return null;
+    matcher ??= import("../features/workload-identity/rule-matcher.job.ts").then((module) =>
+      module.createRuleMatcher(env),
+    );
+    const match = await (await matcher)(token, rules);
+    if (!match.ok) {
+      const { code, message, detail } = match.error;
+      if (robot !== null) env.log.info("login refused", { user: name, reason: detail ?? message });
+      return { code, message };
+    }
+    if (robot === null) return "wrong";
+    const { rule, subject, expiresMs } = match.value;
+    const ended = endedOf(robot, env.clock.now());
+    if (ended !== null) return ended;
+    env.log.info("workload logged in", { user: name, rule: rule.name, subject });
+    const ref = { type: "robot", robotId: robot.id, stamp: rule.revision, expiresMs } as const;
+    return identityOf(robot, prefix, ref);
+  };
+}
+
+/** Returns the robot's current identity, or null if the login has ended. */
+export async function workloadIdentity(
+  reader: Reader,
+  ref: WorkloadRef,
+  nowMs: number,
+): Promise<Identity | null> {
+  if (ref.expiresMs <= nowMs) return null;
+  const robot = await findRobot(reader, ref.robotId);
+  if (robot === null || endedOf(robot, nowMs) !== null) return null;
+  const rules = await listRules(reader, robot.id);
+  if (!rules.some(({ revision }) => revision === ref.stamp)) return null;
+  return identityOf(robot, (await readConfiguration(reader)).robot_name_prefix, ref);
+}
+
+/** The identity expires with the token, so it cannot create a robot that lasts longer. */
+function identityOf(robot: Robot, prefix: string, credentialRef: WorkloadRef): Identity {
+  const identity = robotIdentity(robot, prefix);
+  const expiresMs = Math.min(credentialRef.expiresMs, identity.expiresMs ?? Infinity);
+  return { ...identity, credentialRef, expiresMs };
+}
