@@ -4,5 +4,6 @@
 import type { Client } from "../client.ts";
 import { ldap } from "./ldap.ts";
 import { oidc } from "./oidc.ts";
+import { workload } from "./workload.ts";
 
-export const logins: readonly Client[] = [ldap, oidc];
+export const logins: readonly Client[] = [ldap, oidc, workload];

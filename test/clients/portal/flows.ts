@@ -131,6 +131,16 @@ export const flows: readonly TabCheck[] = [
       const robot = createRegistryClient(site.url, { username, password: secret });
       equal((await robot.request("GET", `/v2/${repository}/tags/list`)).status, 200);
       ok(!(await robot.request("GET", "/v2/shop/catalog/tags/list")).ok);
+
+      await button(tableRow(page, "builder"), `Actions for ${username}`).click();
+      await page.getByRole("menuitem", { name: "Workload identity" }).click();
+      await button(page, "New rule").click();
+      const ruleDialog = page.getByRole("dialog", { name: "New rule" });
+      await textbox(ruleDialog, "Name").fill("releases");
+      await textbox(ruleDialog, "Issuer").fill("https://ci.example.com");
+      await textbox(ruleDialog, "Required claims").fill("sub=billing/*\nref=main");
+      await button(ruleDialog, "Save").click();
+      await tableRow(page, "releases").getByText("sub=billing/*").waitFor();
     },
   },
   {

@@ -5,13 +5,13 @@ import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { rejectUnused } from "../input.ts";
 import { printable, printJson } from "../output.ts";
-import { findIn, printList } from "./client/lists.ts";
-import { api, conditions, withQuery } from "./client/paths.ts";
-import { projectId } from "./client/project-id.ts";
+import { printList } from "./client/lists.ts";
+import { api } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
-import type { ServerClient } from "./client/server-client.ts";
+import { findRobot, listPath, robotWord } from "./client/robots.ts";
 import { parseLifetime, wholeSeconds } from "./client/times.ts";
 import { append, type Noun, type VerbOption, verb } from "./client/verb.ts";
+import { robotIdentityNoun } from "./robot-identity.ts";
 
 interface Permission {
   readonly resource: string;
@@ -55,9 +55,6 @@ const descriptionOption: VerbOption = {
 };
 
 const renewalDaysDefault = 30;
-const robotWord = {
-  "<ROBOT>": "the robot account's full name, PROJECT+NAME or NAME",
-} as const;
 
 const create = verb<CreateOptions>({
   name: "create",
@@ -257,6 +254,7 @@ export const robotNoun: Noun = {
     remove,
     permissions,
   ],
+  nouns: [robotIdentityNoun],
 };
 
 function switchVerb(name: string, disable: boolean) {
@@ -334,27 +332,6 @@ function appendPermissions(text: string, before: unknown): Permission[] {
   }
   const added = actions.split(/\s*,\s*/).map((action) => ({ resource, action }));
   return [...((before as Permission[] | undefined) ?? []), ...added];
-}
-
-async function listPath(server: ServerClient, project: string | undefined): Promise<string> {
-  const fields =
-    project === undefined
-      ? { Level: "system" }
-      : { Level: "project", ProjectID: await projectId(server, project) };
-  return withQuery(api`/robots`, { q: conditions(fields) });
-}
-
-/** Accepts the name with or without the `robot$` prefix, which needs quoting in a shell. */
-async function findRobot(server: ServerClient, given: string): Promise<Partial<ApiRobot>> {
-  const short = given.slice(given.indexOf("$") + 1);
-  const project = short.includes("+") ? short.slice(0, short.indexOf("+")) : undefined;
-  const path = await listPath(server, project);
-  const robot = await findIn<ApiRobot>(server, path, ({ name = "" }) => {
-    return name === given || name.endsWith(`$${short}`);
-  });
-  if (robot !== null) return robot;
-  const list = project === undefined ? "" : ` --project ${project}`;
-  throw new CommandFailure(`robot account ${given} not found; see sampan robot list${list}`);
 }
 
 function stateOf({ disable, expires_at: end = -1 }: Partial<ApiRobot>): string {

@@ -19,6 +19,8 @@ import { type RobotChange, RobotChangeDialog } from "./robot-change-dialog.tsx";
 import { RobotDialog } from "./robot-dialog.tsx";
 import { RobotPermissions } from "./robot-permissions.tsx";
 import { type RobotSecret, RobotSecretDialog } from "./robot-secret-dialog.tsx";
+import { useWorkloadText } from "./workload-messages.ts";
+import { WorkloadRulesDialog } from "./workload-rules-dialog.tsx";
 
 export function SystemRobotsPage(): ReactNode {
   return <Robots project={null} canManage />;
@@ -32,6 +34,7 @@ export function ProjectRobotsPage(): ReactNode {
 type OpenDialog =
   | { readonly type: "form"; readonly robot: ApiRobot | null }
   | { readonly type: "change"; readonly robot: ApiRobot; readonly change: RobotChange }
+  | { readonly type: "identities"; readonly robot: ApiRobot }
   | { readonly type: "secret"; readonly secret: RobotSecret };
 
 function Robots({
@@ -131,6 +134,7 @@ function Robots({
           onClose={close}
         />
       )}
+      {open?.type === "identities" && <WorkloadRulesDialog robot={open.robot} onClose={close} />}
       {open?.type === "secret" && <RobotSecretDialog robot={open.secret} onClose={close} />}
     </>
   );
@@ -153,11 +157,15 @@ function RobotMenu({
 }): ReactNode {
   const t = useText();
   const common = useCommonText();
+  const workload = useWorkloadText();
   const ask = (change: RobotChange): void => onOpen({ type: "change", robot, change });
   return (
     <RowMenu name={robot.name}>
       <Menu.Item onClick={() => onOpen({ type: "form", robot })}>{common("edit")}</Menu.Item>
       <Menu.Item onClick={() => ask("newSecret")}>{t("newSecret")}</Menu.Item>
+      <Menu.Item onClick={() => onOpen({ type: "identities", robot })}>
+        {workload("title")}
+      </Menu.Item>
       {/* The API cannot update a robot whose projects were all deleted, unless it gets new ones. */}
       {robot.permissions.length > 0 && (
         <Menu.Item onClick={() => ask(robot.disable ? "enableRobot" : "disableRobot")}>
