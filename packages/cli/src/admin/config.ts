@@ -3,6 +3,7 @@
 import { parseBoolean } from "@sampan/env/parse";
 import { CommandFailure } from "../failure.ts";
 import { expectParsed } from "../input.ts";
+import { readPassword } from "./client/credentials.ts";
 import { printRows } from "./client/lists.ts";
 import { api } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
@@ -18,6 +19,9 @@ interface Setting {
   readonly value: Value;
   readonly editable: boolean;
 }
+
+/** The server never returns these. */
+const secretNames = ["ldap_search_password", "oidc_client_secret"];
 
 const nameWord = { "<NAME>": "the setting, such as self_registration" } as const;
 
@@ -63,6 +67,10 @@ const set = verb({
     "sampan config set storage_per_project 10GiB",
   ],
   async run(call, name, text) {
+    if (secretNames.includes(name)) {
+      const message = `${name} is a secret, which must stay out of the shell's history; run: sampan config set-secret ${name}`;
+      throw new CommandFailure(message, 2);
+    }
     const value = valueLike(await readSetting(call.server, name), text);
     await call.server.demand("PUT", api`/configurations`, { [name]: value });
     const shown = name === "storage_per_project" ? limitSize(Number(value)) : value;
@@ -70,10 +78,39 @@ const set = verb({
   },
 });
 
+const setSecret = verb<{ secretStdin?: boolean }>({
+  name: "set-secret",
+  words: { "<NAME>": secretNames.join(" or ") },
+  description: "Change a secret setting. It asks for the value.",
+  options: [
+    {
+      flags: "--secret-stdin",
+      means: "read the secret from standard input (line 2 with --password-stdin)",
+    },
+  ],
+  notes: "Set ldap_url or oidc_endpoint first: a secret is sent only to that URL.",
+  examples: ["sampan config set-secret oidc_client_secret"],
+  async run(call, name) {
+    if (!secretNames.includes(name)) {
+      throw new CommandFailure(`${name} is not a secret; use ${secretNames.join(" or ")}`, 2);
+    }
+    const { terminal, options } = call;
+    const secret =
+      options.secretStdin === true
+        ? await readPassword(terminal, options.passwordStdin === true ? 1 : 0)
+        : await terminal.ask(`${name}: `, "secret");
+    if (secret === null || secret === "") {
+      throw new CommandFailure(`no value for ${name}; type it, or pass --secret-stdin`, 2);
+    }
+    await call.server.demand("PUT", api`/configurations`, { [name]: secret });
+    printDone(call, { text: `set ${name}`, json: { name } });
+  },
+});
+
 export const configNoun: Noun = {
   name: "config",
   description: "Show and change the settings of a running server.",
-  verbs: [list, get, set],
+  verbs: [list, get, set, setSecret],
 };
 
 async function readSettings(server: ServerClient): Promise<Setting[]> {
@@ -85,6 +122,8 @@ async function readSettings(server: ServerClient): Promise<Setting[]> {
 async function readSetting(server: ServerClient, name: string): Promise<Setting> {
   const setting = (await readSettings(server)).find((known) => known.name === name);
   if (setting !== undefined) return setting;
+  if (secretNames.includes(name))
+    throw new CommandFailure(`${name} is a secret and cannot be read`, 2);
   throw new CommandFailure(`unknown setting ${name}; see sampan config list`, 2);
 }
 

@@ -195,6 +195,10 @@ test("what goes on in the server", async (context) => {
   await sampan("config set self_registration true");
   await sampan("config get self_registration", /^true\n$/);
   await sampan("config set auth_mode ldap", /^sampan: /, { code: 1 });
+  await sampan("config set ldap_search_password x", /sampan config set-secret/, { code: 2 });
+  await sampan("config set ldap_url ldaps://one.test");
+  await sampan("config set-secret ldap_search_password --secret-stdin", /^set /, { input: "x\n" });
+  await sampan("config set ldap_url ldaps://two.test", /sent only to ldaps:..one/, { code: 1 });
 });
 
 test("a registry endpoint is saved only if it is reachable", async (context) => {

@@ -128,6 +128,7 @@ const whoami = verb({
     if (answer.status !== 200 && answer.status !== 412) throw server.refused(answer);
     const user: Partial<ApiUser> = answer.status === 200 ? (answer.body as ApiUser) : {};
     const name = user.username ?? server.user ?? "anonymous";
+    const admin = user.sysadmin_flag === true || user.admin_role_in_auth === true;
     if (options.quiet === true) terminal.out(`${name}\n`);
     else {
       printObject(call, {
@@ -135,9 +136,9 @@ const whoami = verb({
         facts: {
           server: server.url,
           email: user.email,
-          admin: user.sysadmin_flag === true ? "yes" : "no",
+          admin: admin ? "yes" : "no",
         },
-        json: { url: server.url, username: name, admin: user.sysadmin_flag === true },
+        json: { url: server.url, username: name, admin },
       });
     }
   },

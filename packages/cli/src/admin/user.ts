@@ -57,9 +57,10 @@ const list = verb<{ match?: string }>({
         NAME: ({ username }) => username,
         "FULL NAME": ({ realname }) => realname,
         EMAIL: ({ email }) => email,
-        ADMIN: ({ sysadmin_flag }) => (sysadmin_flag ? "yes" : "no"),
+        ADMIN: adminOf,
         CREATED: ({ creation_time }) => wholeSeconds(creation_time),
         STATE: stateOf,
+        LOGIN: ({ auth_source }) => auth_source,
       },
     }),
 });
@@ -76,8 +77,9 @@ const show = verb({
       facts: {
         "full name": user.realname,
         email: user.email,
-        admin: user.sysadmin_flag ? "yes" : "no",
+        admin: adminOf(user),
         state: stateOf(user),
+        login: user.auth_source,
         created: wholeSeconds(user.creation_time),
         comment: user.comment,
       },
@@ -145,6 +147,11 @@ async function setDisabled(call: Call, username: string, disabled: boolean): Pro
   await call.server.demand("PUT", api`/users/${id}/disabled`, { disabled });
   const text = `${stateOf({ disabled })} user ${username}`;
   printDone(call, { text, json: { username, disabled } });
+}
+
+function adminOf(user: Partial<ApiUser>): string {
+  if (user.sysadmin_flag === true) return "yes";
+  return user.admin_role_in_auth === true ? "by group" : "no";
 }
 
 function stateOf({ disabled }: Partial<ApiUser>): string {

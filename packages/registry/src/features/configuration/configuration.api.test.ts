@@ -1,10 +1,12 @@
 // The configuration that administrators change at run time, over HTTP.
 
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import type { Need } from "../../auth/auth.ts";
+import { basic } from "../../auth/testing/auth-world.ts";
 import { admin, check, codeOf } from "../../management/testing/api-world.ts";
 import { readHarborFile } from "../../management/testing/harbor-file.ts";
 import { repository } from "../../meta/testing/meta-world.ts";
+import { readConfigurationSecret } from "./configuration-secrets.job.ts";
 
 const path = "/api/v2.0/configurations";
 
@@ -108,4 +110,45 @@ check("registry tokens last as long as the configuration says", async ({ call })
   equal(await lifeS(), 1_800);
   equal((await call(`PUT ${path}`, { body: { token_expiration: 5 } })).status, 200);
   equal(await lifeS(), 300);
+});
+
+check("a secret is never returned, and stays with the URL that it was set for", async (api) => {
+  const { call, auth, store } = api;
+  const put = (body: unknown) => call(`PUT ${path}`, { body });
+  const secret = async () =>
+    readConfigurationSecret(store, await auth.configuration(), "ldap_search_password");
+  await put({ ldap_url: " ldaps://one.test\n", ldap_search_password: "s3cret", ldap_timeout: 0 });
+  const { json, text } = await call(`GET ${path}`);
+  deepEqual([json.ldap_url.value, json.ldap_timeout.value], ["ldaps://one.test", 5]);
+  doesNotMatch(text, /s3cret|ldap_search_password/);
+  equal((await put({ ldap_url: "ldaps://one.test", ldap_search_password: "" })).status, 200);
+  match((await put({ ldap_url: "ldaps://two.test" })).text, /set ldap_search_password in the same/);
+  equal(await secret(), "s3cret");
+  equal((await put({ ldap_url: "ldaps://two.test", ldap_search_password: "s3cret" })).status, 200);
+  equal(await secret(), "s3cret");
+  await put({ ldap_url: "" });
+  await put({ ldap_url: "ldaps://two.test" });
+  equal(await secret(), "");
+});
+
+check("login settings are checked, and an expiring token cannot change them", async ({ call }) => {
+  for (const body of [
+    { ldap_url: "ldap://user:secret@one.test" },
+    { ldap_uid: "uid)(cn" },
+    { ldap_scope: 3 },
+    { oidc_endpoint: "http://login.test" },
+    { oidc_group_filter: "(" },
+    { oidc_extra_redirect_parms: '{"a":1}' },
+    { self_registration: true, auth_mode: "ldap_auth" },
+  ]) {
+    match(
+      (await call(`PUT ${path}`, { body })).text,
+      new RegExp(`BAD_REQUEST.*${Object.keys(body)[0]}`),
+    );
+  }
+  const token = await call("POST /api/v2.0/users/current/tokens", { body: { name: "short" } });
+  const authorization = basic("admin", token.json.secret);
+  const put = async (body: unknown) => (await call(`PUT ${path}`, { authorization, body })).status;
+  equal(await put({ oidc_admin_group: "mine" }), 403);
+  equal(await put({ oidc_admin_group: "", token_expiration: 5 }), 200);
 });

@@ -41,6 +41,7 @@ const inSystem = [{ kind: "system", namespace: "/", access: createRobots }];
 /** Overrides for operations whose smallest request would not reach the authorization check. */
 const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanPostToken: () => ({ body: { grant_type: "other" } }),
+  setCliSecret: () => ({ body: { secret: "Chosen-123" } }),
   sampanLogin: () => ({ body: { principal: "admin", password: adminPassword } }),
   sampanOidcOnboard: () => ({ body: { username: "ann" } }),
   pingOIDC: () => ({ body: {} }),
