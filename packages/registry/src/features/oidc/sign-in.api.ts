@@ -9,6 +9,7 @@ import { commitFailed, csrfHeader, failed } from "../../management/failure.ts";
 import { type ApiReply, type ApiRequest, type Context, read } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ApiOidcError, ApiOidcOnboard } from "../../schema/index.ts";
+import { userNameProblem } from "../users/user-profile.core.ts";
 import { findUserById } from "../users/users.store.ts";
 import type { Challenge } from "./client.job.ts";
 import { signInMs } from "./keep-alive.job.ts";
@@ -125,10 +126,8 @@ export async function onboard(
     const { error } = signedIn;
     if (error.code === "user-disabled") return expired;
     if (error.code !== "account-refused") return commitFailed(error);
-    return failed(
-      error.message.includes("another account") ? "conflict" : "bad-request",
-      error.message,
-    );
+    const isValid = userNameProblem(profile.name) === null;
+    return failed(isValid ? "conflict" : "bad-request", error.message);
   }
   const headers = await beginSession(context, request, signedIn.value.identity);
   return headers === null ? expired : { status: 200, headers, body: null };
