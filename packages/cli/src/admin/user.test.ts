@@ -14,7 +14,7 @@ test("a disabled user is listed as such and cannot log in until enabled", async 
   const alice = { SAMPAN_USER: "alice", SAMPAN_PASSWORD: created.out.trim() };
 
   equal((await sampan("user disable alice")).out, "disabled user alice\n");
-  match((await sampan("user list")).out, /^admin .* enabled\nalice .* disabled$/m);
+  match((await sampan("user list")).out, /^admin .* enabled +local\nalice .* disabled +local$/m);
   match((await sampan("user show alice")).out, /state +disabled/);
   match((await sampan("whoami", alice)).err, /the user alice is disabled/);
   match((await sampan("user disable admin")).err, /cannot disable your own account/);
