@@ -1,57 +1,12 @@
 // The admin verbs against a real server. verbs.test.ts checks the exact requests.
 
 import { equal, match, ok } from "node:assert/strict";
-import { join } from "node:path";
-import { type TestContext, test } from "node:test";
-import { buildImage, buildLayer } from "@sampan/oci/testing";
-import { createDirectory, password, run, up } from "../testing/running-server.ts";
-import type { TestTerminalOptions } from "../testing/terminal.ts";
-
-/** `sampan WORDS`, run as the administrator by default. */
-type Sampan = (
-  line: string,
-  expected?: RegExp,
-  options?: TestTerminalOptions & { readonly code?: number },
-) => Promise<string>;
-
-async function world(context: TestContext): Promise<{ sampan: Sampan; url: string }> {
-  const data = join(await createDirectory(context), "data");
-  const { url } = await up(context, data, { SAMPAN_ADMIN_PASSWORD: password });
-  const sampan: Sampan = async (line, expected = /^/, { code = 0, ...options } = {}) => {
-    const environment = { SAMPAN_URL: url, SAMPAN_PASSWORD: password, ...options.environment };
-    const ran = await run(line.split(" "), { ...options, environment });
-    equal(ran.code, code, `${line}: ${ran.err}`);
-    match(code === 0 ? ran.out : ran.err, expected, line);
-    return ran.out;
-  };
-  return { sampan, url };
-}
-
-const authorization = `Basic ${Buffer.from(`admin:${password}`).toString("base64")}`;
-
-async function pushImage(url: string, repository: string, tag: string): Promise<void> {
-  const layer = buildLayer([{ type: "file", path: tag, bytes: Buffer.from(tag) }]);
-  const image = buildImage([layer]);
-  const put = async (path: string, type: string, body: Uint8Array) => {
-    const headers = { authorization, "content-type": type };
-    const { status } = await fetch(new URL(path, url), { method: "PUT", headers, body });
-    equal(status, 201, path);
-  };
-  for (const { digest, bytes } of [image.config, ...image.layers]) {
-    const opened = await fetch(`${url}/v2/${repository}/blobs/uploads/`, {
-      method: "POST",
-      headers: { authorization },
-    });
-    const place = new URL(opened.headers.get("location") ?? "", url);
-    place.searchParams.set("digest", digest);
-    await put(place.href, "application/octet-stream", bytes);
-  }
-  const { bytes, mediaType } = image.manifest;
-  await put(`/v2/${repository}/manifests/${tag}`, mediaType, bytes);
-}
+import { test } from "node:test";
+import { pushImage, startAdminSession } from "../testing/admin-session.ts";
+import { password } from "../testing/running-server.ts";
 
 test("projects and their contents", async (context) => {
-  const { sampan, url } = await world(context);
+  const { sampan, url } = await startAdminSession(context);
   await sampan("project create team-a --quota 1GiB", /^created private project team-a\n/);
   await pushImage(url, "team-a/app", "1.0");
   await pushImage(url, "team-a/web/app", "2.0");
@@ -101,7 +56,7 @@ test("projects and their contents", async (context) => {
 });
 
 test("users, what they may do, and their passwords", async (context) => {
-  const { sampan } = await world(context);
+  const { sampan } = await startAdminSession(context);
   await sampan("project create team-a");
   const create = "user create alice --email alice@example.com";
   const first = (await sampan(`${create} -q`, /^\S{8,}\n$/)).trim();
@@ -137,7 +92,7 @@ test("users, what they may do, and their passwords", async (context) => {
 });
 
 test("robots log in with the secret that was shown once, until it is renewed", async (context) => {
-  const { sampan } = await world(context);
+  const { sampan } = await startAdminSession(context);
   await sampan("project create team-a");
   const first = (await sampan("robot create ci --project team-a -q", /^\S{8,}\n$/)).trim();
   const as = (secret: string) => ({
@@ -164,7 +119,7 @@ test("robots log in with the secret that was shown once, until it is renewed", a
 });
 
 test("what goes on in the server", async (context) => {
-  const { sampan } = await world(context);
+  const { sampan } = await startAdminSession(context);
   await sampan("project create team-a");
   // A sequencer brings events into their order.
   const isListed = async () => (await sampan("audit list --project team-a -q")) !== "";
@@ -202,8 +157,8 @@ test("what goes on in the server", async (context) => {
 });
 
 test("a registry endpoint is saved only if it is reachable", async (context) => {
-  const { sampan, url } = await world(context);
-  const other = (await world(context)).url;
+  const { sampan, url } = await startAdminSession(context);
+  const other = (await startAdminSession(context)).url;
   const login = "--login admin --login-password-stdin";
   const create = `registry create east ${other} --type harbor`;
   await sampan(`${create} ${login}`, /rejected the credentials/, { input: "wrong-word", code: 1 });
@@ -220,7 +175,7 @@ test("a registry endpoint is saved only if it is reachable", async (context) => 
 });
 
 test("what happens is followed as it happens", async (context) => {
-  const { sampan, url } = await world(context);
+  const { sampan, url } = await startAdminSession(context);
   const { createTestTerminal } = await import("../testing/terminal.ts");
   const { main } = await import("../main.ts");
   const environment = { SAMPAN_URL: url, SAMPAN_PASSWORD: password };

@@ -4,6 +4,7 @@ import type { ApiPreheatExecution, ApiPreheatTask } from "@sampan/registry/schem
 import { CommandFailure } from "../failure.ts";
 import { rejectUnused } from "../input.ts";
 import { printable, printJson } from "../output.ts";
+import { stateOf } from "./client/executions.ts";
 import { findIn, pagesOf, printList } from "./client/lists.ts";
 import { api, withQuery } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
@@ -18,10 +19,6 @@ export const policyWords = { ...projectWord, "<POLICY>": "the name of the policy
 
 export const policyPath = (project: string, policy: string): string =>
   api`/projects/${project}/preheat/policies/${policy}`;
-
-function stateOf({ status = "" }: { readonly status?: string }): string {
-  return { Success: "succeeded", Error: "failed" }[status] ?? status.toLowerCase();
-}
 
 function progressOf({ metrics }: Execution): string {
   const failed = metrics?.error_task_count ? `, ${metrics.error_task_count} failed` : "";

@@ -27,6 +27,7 @@ export * from "./quota.ts";
 export * from "./registry.ts";
 export * from "./replication.ts";
 export * from "./retention.ts";
+export * from "./retention-rule.ts";
 export * from "./robot.ts";
 export * from "./sbom.ts";
 export * from "./scan.ts";

@@ -1,0 +1,55 @@
+// Starts a server, pushes images to it and checks the results of admin commands.
+
+import { equal, match } from "node:assert/strict";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { buildImage, buildLayer } from "@sampan/oci/testing";
+import { createDirectory, password, run, up } from "./running-server.ts";
+import type { TestTerminalOptions } from "./terminal.ts";
+
+/** `sampan WORDS`, run as the administrator by default. */
+export type Sampan = (
+  line: string,
+  expected?: RegExp,
+  options?: TestTerminalOptions & { readonly code?: number },
+) => Promise<string>;
+
+/** `settings` are more variables for the server. */
+export async function startAdminSession(
+  context: TestContext,
+  settings: Readonly<Record<string, string>> = {},
+): Promise<{ sampan: Sampan; url: string }> {
+  const data = join(await createDirectory(context), "data");
+  const { url } = await up(context, data, { SAMPAN_ADMIN_PASSWORD: password, ...settings });
+  const sampan: Sampan = async (line, expected = /^/, { code = 0, ...options } = {}) => {
+    const environment = { SAMPAN_URL: url, SAMPAN_PASSWORD: password, ...options.environment };
+    const ran = await run(line.split(" "), { ...options, environment });
+    equal(ran.code, code, `${line}: ${ran.err}`);
+    match(code === 0 ? ran.out : ran.err, expected, line);
+    return ran.out;
+  };
+  return { sampan, url };
+}
+
+const authorization = `Basic ${Buffer.from(`admin:${password}`).toString("base64")}`;
+
+export async function pushImage(url: string, repository: string, tag: string): Promise<void> {
+  const layer = buildLayer([{ type: "file", path: tag, bytes: Buffer.from(tag) }]);
+  const image = buildImage([layer]);
+  const put = async (path: string, type: string, body: Uint8Array) => {
+    const headers = { authorization, "content-type": type };
+    const { status } = await fetch(new URL(path, url), { method: "PUT", headers, body });
+    equal(status, 201, path);
+  };
+  for (const { digest, bytes } of [image.config, ...image.layers]) {
+    const opened = await fetch(`${url}/v2/${repository}/blobs/uploads/`, {
+      method: "POST",
+      headers: { authorization },
+    });
+    const place = new URL(opened.headers.get("location") ?? "", url);
+    place.searchParams.set("digest", digest);
+    await put(place.href, "application/octet-stream", bytes);
+  }
+  const { bytes, mediaType } = image.manifest;
+  await put(`/v2/${repository}/manifests/${tag}`, mediaType, bytes);
+}

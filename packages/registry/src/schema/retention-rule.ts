@@ -1,0 +1,89 @@
+// Converts between a retention rule in the API and the settings that people choose, for the
+// command line and the portal.
+
+import {
+  type ApiRetentionPolicy,
+  type ApiRetentionRule,
+  type RetentionTemplate,
+  retentionTemplates,
+} from "./retention.ts";
+
+export interface RetentionSelection {
+  readonly pattern: string;
+  readonly excludes: boolean;
+}
+
+export interface RetentionRuleSettings {
+  readonly template: RetentionTemplate;
+  /** A count or a number of days. The template `always` ignores it. */
+  readonly amount: number;
+  /** A name must pass every selection of its list. */
+  readonly repositories: readonly RetentionSelection[];
+  readonly tags: readonly RetentionSelection[];
+  /** Whether the rule counts and retains untagged artifacts too. */
+  readonly untagged: boolean;
+}
+
+type Selector = NonNullable<ApiRetentionRule["tag_selectors"]>[number];
+
+export function decodeRetentionRule(rule: ApiRetentionRule): RetentionRuleSettings {
+  const template = (rule.template ?? "always") as RetentionTemplate;
+  return {
+    template,
+    amount: Number(rule.params?.[template] ?? 0),
+    repositories: selectionsOf(rule.scope_selectors?.["repository"]),
+    tags: selectionsOf(rule.tag_selectors),
+    untagged: (rule.tag_selectors ?? []).every(selectsUntagged),
+  };
+}
+
+function selectionsOf(selectors: readonly Selector[] | null | undefined): RetentionSelection[] {
+  if (!selectors?.length) return [{ pattern: "**", excludes: false }];
+  return selectors.map((each) => ({ pattern: each.pattern || "**", excludes: isExclusion(each) }));
+}
+
+function isExclusion({ decoration }: Selector): boolean {
+  return decoration === "excludes" || decoration === "repoExcludes";
+}
+
+/** `untagged` says whether untagged artifacts match the pattern, so an exclusion inverts it. */
+function selectsUntagged(selector: Selector): boolean {
+  try {
+    return (JSON.parse(selector.extras ?? "")?.untagged === true) !== isExclusion(selector);
+  } catch {
+    // Without valid extras, Harbor selects them.
+    return true;
+  }
+}
+
+export function encodeRetentionRule(settings: RetentionRuleSettings): ApiRetentionRule {
+  const { template, amount, repositories, tags, untagged } = settings;
+  return {
+    action: "retain",
+    template,
+    params: retentionTemplates[template] === null ? {} : { [template]: amount },
+    tag_selectors: tags.map(({ pattern, excludes }) => ({
+      kind: "doublestar",
+      decoration: excludes ? "excludes" : "matches",
+      pattern,
+      extras: JSON.stringify({ untagged: untagged !== excludes }),
+    })),
+    scope_selectors: {
+      repository: repositories.map(({ pattern, excludes }) => ({
+        kind: "doublestar",
+        decoration: excludes ? "repoExcludes" : "repoMatches",
+        pattern,
+      })),
+    },
+  };
+}
+
+export function retentionTrigger(cron: string): NonNullable<ApiRetentionPolicy["trigger"]> {
+  return { kind: "Schedule", settings: { cron } };
+}
+
+/** A policy that has no id, rules or schedule. */
+export function emptyRetentionPolicy(projectId: number): ApiRetentionPolicy {
+  const scope = { level: "project", ref: projectId };
+  return { algorithm: "or", rules: [], trigger: retentionTrigger(""), scope };
+}
