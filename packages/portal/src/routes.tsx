@@ -9,8 +9,10 @@ import { peopleRoutes, peopleTabs } from "./pages/people/routes.ts";
 import { preheatRoutes, preheatTabs } from "./pages/preheat/routes.ts";
 import { projectTabs } from "./pages/project/routes.ts";
 import { replicationRoutes } from "./pages/replication/routes.ts";
+import { retentionTabs } from "./pages/retention/routes.ts";
 import { securityRoutes, securityTabs } from "./pages/security/routes.ts";
 import { systemRoutes, systemTabs } from "./pages/system/routes.ts";
+import { webhookTabs } from "./pages/webhooks/routes.ts";
 import { RequireAdmin, RequireUser, SessionRoot } from "./shell/guards.tsx";
 import { Layout } from "./shell/layout.tsx";
 import { ProjectRoot, ProjectTabs } from "./shell/project-layout.tsx";
@@ -29,6 +31,8 @@ const projectRoute: RouteObject = {
         ...systemTabs,
         ...projectTabs,
         ...preheatTabs,
+        ...retentionTabs,
+        ...webhookTabs,
       ],
     },
     ...artifactRoutes,

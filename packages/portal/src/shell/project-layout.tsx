@@ -24,6 +24,8 @@ const tabs = [
   { path: "signers", label: "signers", needs: "member:list" },
   { path: "labels", label: "labels", needs: "label:create" },
   { path: "immutable-tags", label: "immutableTags", needs: "immutable-tag:list" },
+  { path: "retention", label: "retention", needs: "tag-retention:read" },
+  { path: "webhooks", label: "webhooks", needs: "notification-policy:list" },
   { path: "preheat", label: "preheat", needs: "preheat-policy:list" },
   { path: "audit-log", label: "auditLog", needs: "log:list" },
   { path: "settings", label: "settings", needs: "project:update" },

@@ -1,0 +1,98 @@
+// Shows what one retention execution deleted or would delete, with the log of each repository.
+
+import { Alert, Button, Group, SimpleGrid, Stack, Text } from "@mantine/core";
+import type { ApiRetentionExecution, ApiRetentionTask } from "@sampan/registry/schema";
+import { History } from "lucide-react";
+import { type ReactNode, useState } from "react";
+import { usePage } from "../../api/queries.ts";
+import { LogView } from "../../components/code.tsx";
+import { type Column, DataTable } from "../../components/data-table.tsx";
+import { Dialog } from "../../components/dialogs.tsx";
+import { useListState } from "../../components/list-state.ts";
+import { Stat } from "../../components/page.tsx";
+import { EmptyState } from "../../components/states.tsx";
+import { isUnfinished, StatusBadge, useFormats } from "../../components/values.tsx";
+import { useCommonText } from "../../i18n/shared-messages.ts";
+import { useText } from "./messages.ts";
+
+export interface ExecutionDialogProps {
+  /** The API path of the execution's tasks. */
+  readonly target: string;
+  readonly execution: ApiRetentionExecution;
+  readonly onClose: () => void;
+}
+
+export function ExecutionDialog({ target, execution, onClose }: ExecutionDialogProps): ReactNode {
+  const t = useText();
+  const common = useCommonText();
+  const { number, bytes } = useFormats();
+  const isLive = isUnfinished(execution.status);
+  const list = useListState({ prefix: "tasks_" });
+  const tasks = usePage<ApiRetentionTask>(target, { query: list.query, isLive });
+  const [logId, setLogId] = useState<number | null>(null);
+  const logged = tasks.data?.rows.find(({ id }) => id === logId);
+  const columns: Column<ApiRetentionTask>[] = [
+    {
+      title: t("repository"),
+      cell: (task) => <span className="wrap-anywhere">{task.repository}</span>,
+    },
+    {
+      title: common("status"),
+      visibleFrom: "sm",
+      cell: (task) => <StatusBadge status={task.status} />,
+    },
+    {
+      title: t("retained"),
+      cell: (task) => t("part", { part: number(task.retained), total: number(task.total) }),
+    },
+    { title: t("freed"), align: "right", cell: (task) => bytes(task.freed_bytes ?? 0) },
+    {
+      title: common("actions"),
+      align: "right",
+      cell: ({ id }) => (
+        <Button variant="default" size="compact-xs" onClick={() => setLogId(id)}>
+          {common("log")}
+        </Button>
+      ),
+    },
+  ];
+  const kind = execution.dry_run ? "Dry" : "Real";
+  return (
+    <Dialog title={t(`title${kind}`, { id: execution.id })} size="xl" onClose={onClose}>
+      <Stack>
+        <Group gap="xs">
+          <StatusBadge status={execution.status} />
+          <Text size="sm" c="dimmed">
+            {t(`note${kind}`)}
+          </Text>
+        </Group>
+        {execution.status_message && (
+          <Alert color="red" className="wrap-anywhere">
+            {execution.status_message}
+          </Alert>
+        )}
+        <SimpleGrid cols={{ base: 1, xs: 3 }}>
+          <Stat label={t(`artifacts${kind}`)} value={number(execution.deleted_artifacts ?? 0)} />
+          <Stat label={t(`tags${kind}`)} value={number(execution.deleted_tags ?? 0)} />
+          <Stat label={t(`bytes${kind}`)} value={bytes(execution.freed_bytes ?? 0)} />
+        </SimpleGrid>
+        {logged && (
+          <div key={logged.id}>
+            <Text size="sm" fw={600} mb={4} className="wrap-anywhere">
+              {t("logOf", { name: logged.repository })}
+            </Text>
+            <LogView target={`${target}/${logged.id}`} isLive={isUnfinished(logged.status)} />
+          </div>
+        )}
+        <DataTable
+          label={t("repositories")}
+          query={tasks}
+          list={list}
+          columns={columns}
+          rowKey={({ id }) => id}
+          empty={<EmptyState icon={History} title={t(isLive ? "starting" : "noRepositories")} />}
+        />
+      </Stack>
+    </Dialog>
+  );
+}

@@ -1,0 +1,45 @@
+// Changes a retention policy. The API replaces a policy as a whole, so each change starts from a
+// fresh copy: a stale one would drop a rule that someone else added, and its artifacts with it.
+
+import {
+  type ApiProject,
+  type ApiRetentionPolicy,
+  type ApiRetentionRule,
+  emptyRetentionPolicy,
+} from "@sampan/registry/schema";
+import { getJson, path, request } from "../../api/client.ts";
+import { text } from "./messages.ts";
+
+/** Creates the policy if the project has none. */
+export async function changePolicy(
+  name: string,
+  change: (policy: ApiRetentionPolicy) => Partial<ApiRetentionPolicy>,
+): Promise<void> {
+  const project = await getJson<ApiProject>(path`/projects/${name}`);
+  const id = project.metadata["retention_id"];
+  const target = id ? path`/retentions/${id}` : "/retentions";
+  const policy = id
+    ? await getJson<ApiRetentionPolicy>(target)
+    : emptyRetentionPolicy(project.project_id);
+  await request(id ? "PUT" : "POST", target, { body: { ...policy, ...change(policy) } });
+}
+
+/** Adds a rule if `before` is null, and removes one if `after` is null. */
+export function replaceRule(
+  project: string,
+  before: ApiRetentionRule | null,
+  after: ApiRetentionRule | null,
+): Promise<void> {
+  return changePolicy(project, (policy) => {
+    const rules = [...(policy.rules ?? [])];
+    const index = before ? rules.map(ruleKey).indexOf(ruleKey(before)) : rules.length;
+    if (index < 0) throw new Error(text("ruleChanged"));
+    rules.splice(index, 1, ...(after ? [after] : []));
+    return { rules };
+  });
+}
+
+/** Identifies a rule by its content, because clients choose the ids and need not keep them unique. */
+export function ruleKey({ id: _id, priority: _priority, ...content }: ApiRetentionRule): string {
+  return JSON.stringify(content);
+}

@@ -1,0 +1,10 @@
+// A project's retention policy.
+
+import type { RouteObject } from "react-router";
+
+export const retentionTabs: RouteObject[] = [
+  {
+    path: "retention",
+    lazy: async () => ({ Component: (await import("./retention.tsx")).RetentionPage }),
+  },
+];

@@ -1,0 +1,136 @@
+// Adds or edits a retention rule.
+
+import { Checkbox, Group, NativeSelect, Paper, TextInput } from "@mantine/core";
+import { useForm } from "@mantine/form";
+import {
+  type ApiRetentionRule,
+  decodeRetentionRule,
+  encodeRetentionRule,
+  type RetentionSelection,
+  type RetentionTemplate,
+  retentionTemplates,
+} from "@sampan/registry/schema";
+import type { ReactNode } from "react";
+import { useProject } from "../../api/session.ts";
+import { FormDialog } from "../../components/dialogs.tsx";
+import { joinPatterns } from "../../components/patterns.ts";
+import { useCommonText } from "../../i18n/shared-messages.ts";
+import { useText } from "./messages.ts";
+import { replaceRule } from "./policy-changes.ts";
+import { RuleSummary } from "./rule-summary.tsx";
+
+export interface RuleDialogProps {
+  /** Null adds a rule. */
+  readonly rule: ApiRetentionRule | null;
+  readonly onClose: () => void;
+}
+
+const offeredTemplates: readonly RetentionTemplate[] = [
+  "latestPushedK",
+  "latestPulledN",
+  "latestActiveK",
+  "nDaysSinceLastPush",
+  "nDaysSinceLastPull",
+  "always",
+];
+
+export function RuleDialog({ rule, onClose }: RuleDialogProps): ReactNode {
+  const t = useText();
+  const common = useCommonText();
+  const project = useProject().project.name;
+  const stored = rule
+    ? decodeRetentionRule(rule)
+    : { ...decodeRetentionRule({ template: "latestPushedK" }), amount: 10, untagged: false };
+  const pattern = (text: string) => (joinPatterns(text) === "" ? common("required") : null);
+  const form = useForm({
+    initialValues: {
+      ...stored,
+      amount: stored.template === "always" ? "10" : String(stored.amount),
+      repositories: [...stored.repositories],
+      tags: [...stored.tags],
+    },
+    validate: {
+      amount: (text, { template }) =>
+        template === "always" || /^\s*\d{1,9}\s*$/.test(text) ? null : t("amountInvalid"),
+      repositories: { pattern },
+      tags: { pattern },
+    },
+  });
+  const { values } = form;
+  const joined = (each: RetentionSelection) => ({ ...each, pattern: joinPatterns(each.pattern) });
+  const edited = {
+    ...rule,
+    ...encodeRetentionRule({
+      ...values,
+      amount: Number(values.amount),
+      repositories: values.repositories.map(joined),
+      tags: values.tags.map(joined),
+    }),
+  };
+  const unit = retentionTemplates[values.template];
+  const templates = [...new Set([...offeredTemplates, stored.template])];
+  const selection = (field: "repositories" | "tags", index: number, excludes: boolean) => (
+    <Group key={`${field}${index}`} gap="xs" wrap="nowrap" align="flex-start">
+      <NativeSelect
+        label={t(field)}
+        flex="0 0 8.5rem"
+        data={(["matching", "excluding"] as const).map((value) => ({ value, label: t(value) }))}
+        value={excludes ? "excluding" : "matching"}
+        onChange={({ currentTarget }) =>
+          form.setFieldValue(`${field}.${index}.excludes`, currentTarget.value === "excluding")
+        }
+      />
+      <TextInput
+        label={t(`${field}Pattern`)}
+        description={t(`${field}Hint`)}
+        inputWrapperOrder={["label", "input", "description", "error"]}
+        flex={1}
+        autoCapitalize="none"
+        maxLength={255}
+        {...form.getInputProps(`${field}.${index}.pattern`)}
+      />
+    </Group>
+  );
+  return (
+    <FormDialog
+      title={t(rule ? "editRule" : "addRule")}
+      size="lg"
+      submitLabel={common(rule ? "save" : "add")}
+      success={common("saved")}
+      validate={() => !form.validate().hasErrors}
+      submit={() => replaceRule(project, rule, edited)}
+      onClose={onClose}
+    >
+      <Group gap="xs" wrap="nowrap" align="flex-start">
+        <NativeSelect
+          label={t("retain")}
+          flex={1}
+          data-autofocus
+          data={templates.map((value) => ({ value, label: t(value) }))}
+          {...form.getInputProps("template")}
+        />
+        {unit && (
+          <TextInput
+            label={t(unit)}
+            w={110}
+            inputMode="numeric"
+            {...form.getInputProps("amount")}
+          />
+        )}
+      </Group>
+      {(["repositories", "tags"] as const).flatMap((field) =>
+        values[field].map(({ excludes }, index) => selection(field, index, excludes)),
+      )}
+      <Checkbox
+        label={t("untagged")}
+        description={t("untaggedHint")}
+        {...form.getInputProps("untagged", { type: "checkbox" })}
+      />
+      {form.isValid() && (
+        <Paper withBorder p="sm">
+          <RuleSummary rule={edited} />
+        </Paper>
+      )}
+    </FormDialog>
+  );
+}

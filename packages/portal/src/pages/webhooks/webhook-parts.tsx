@@ -1,0 +1,49 @@
+// The values that the list of webhooks and the page of one webhook both show.
+
+import { Badge, Group } from "@mantine/core";
+import { type ApiWebhookTarget, webhookEventTypes } from "@sampan/registry/schema";
+import type { ReactNode } from "react";
+import { path } from "../../api/client.ts";
+import { useProject } from "../../api/session.ts";
+import { useText } from "./messages.ts";
+
+/** Returns the API path of the current project's webhooks. */
+export function useWebhooksPath(): string {
+  return path`/projects/${useProject().project.name}/webhook/policies`;
+}
+
+export function EventName({ type }: { readonly type: string }): ReactNode {
+  const t = useText();
+  const known = webhookEventTypes.find((each) => each === type);
+  return known === undefined ? type : t(known);
+}
+
+export function EventBadges({ types }: { readonly types: readonly string[] }): ReactNode {
+  const t = useText();
+  if (types.length === webhookEventTypes.length)
+    return <Badge color="gray">{t("allEvents")}</Badge>;
+  return (
+    <Group gap={4}>
+      {types.map((type) => (
+        <Badge key={type} color="gray">
+          <EventName type={type} />
+        </Badge>
+      ))}
+    </Group>
+  );
+}
+
+export function DeliveryState({ targets }: { targets: readonly ApiWebhookTarget[] }): ReactNode {
+  const t = useText();
+  const waiting = targets.reduce((sum, { backlog }) => sum + backlog, 0);
+  const dropped = targets.reduce((sum, target) => sum + (target.dropped ?? 0), 0);
+  const isFailing = targets.some((target) => target.last_error);
+  return (
+    <Group gap={4}>
+      {isFailing && <Badge color="red">{t("failing")}</Badge>}
+      {waiting > 0 && <Badge color="blue">{t("waitingCount", { number: waiting })}</Badge>}
+      {dropped > 0 && <Badge color="orange">{t("droppedCount", { number: dropped })}</Badge>}
+      {!isFailing && waiting === 0 && <Badge color="green">{t("idle")}</Badge>}
+    </Group>
+  );
+}

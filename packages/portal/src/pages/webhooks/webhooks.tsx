@@ -1,0 +1,116 @@
+// The webhooks of a project.
+
+import { Anchor, Button, Menu, Switch, Text } from "@mantine/core";
+import type { ApiWebhookPolicy } from "@sampan/registry/schema";
+import { Plus, Webhook } from "lucide-react";
+import { type ReactNode, useState } from "react";
+import { Link } from "react-router";
+import { request } from "../../api/client.ts";
+import { useAction, usePage } from "../../api/queries.ts";
+import { useProject } from "../../api/session.ts";
+import { type Column, DataTable } from "../../components/data-table.tsx";
+import { ConfirmDialog } from "../../components/dialogs.tsx";
+import { useListState } from "../../components/list-state.ts";
+import { Section } from "../../components/page.tsx";
+import { EmptyState } from "../../components/states.tsx";
+import { RowMenu } from "../../components/toolbar.tsx";
+import { useCommonText } from "../../i18n/shared-messages.ts";
+import { useText } from "./messages.ts";
+import { hostOf } from "./target-form.ts";
+import { WebhookDialog } from "./webhook-dialog.tsx";
+import { DeliveryState, EventBadges, useWebhooksPath } from "./webhook-parts.tsx";
+
+export function WebhooksPage(): ReactNode {
+  const t = useText();
+  const common = useCommonText();
+  const { can } = useProject();
+  const base = useWebhooksPath();
+  const list = useListState({ defaultSort: "name" });
+  const webhooks = usePage<ApiWebhookPolicy>(base, {
+    query: list.query,
+    pollWhile: ({ rows }) => rows.some(({ targets }) => targets.some(({ backlog }) => backlog > 0)),
+  });
+  const [editing, setEditing] = useState<Partial<ApiWebhookPolicy> | null>(null);
+  const [deleting, setDeleting] = useState<ApiWebhookPolicy | null>(null);
+  const toggle = useAction(
+    (row: ApiWebhookPolicy) =>
+      request("PUT", `${base}/${row.id}`, { body: { ...row, enabled: !row.enabled } }),
+    { success: common("saved") },
+  );
+  const canUpdate = can("notification-policy:update");
+  const columns: (Column<ApiWebhookPolicy> | false)[] = [
+    {
+      title: common("name"),
+      sort: "name",
+      cell: ({ id, name, targets }) => (
+        <div className="wrap-anywhere">
+          <Anchor component={Link} to={String(id)} fw={600}>
+            {name}
+          </Anchor>
+          <Text size="xs" c="dimmed">
+            {targets.map(({ address }) => hostOf(address)).join(", ")}
+          </Text>
+        </div>
+      ),
+    },
+    {
+      title: t("events"),
+      visibleFrom: "md",
+      cell: (row) => <EventBadges types={row.event_types} />,
+    },
+    { title: t("state"), cell: (row) => <DeliveryState targets={row.targets} /> },
+    {
+      title: common("enabled"),
+      width: 80,
+      cell: (row) => (
+        <Switch
+          aria-label={`${common("enabled")}: ${row.name}`}
+          checked={row.enabled}
+          disabled={!canUpdate}
+          onChange={() => toggle.mutate(row)}
+        />
+      ),
+    },
+    canUpdate && {
+      title: common("actions"),
+      align: "right",
+      width: 80,
+      cell: (row) => (
+        <RowMenu name={row.name}>
+          <Menu.Item onClick={() => setEditing(row)}>{common("edit")}</Menu.Item>
+          <Menu.Item color="red" onClick={() => setDeleting(row)}>
+            {common("delete")}
+          </Menu.Item>
+        </RowMenu>
+      ),
+    },
+  ];
+  const add = can("notification-policy:create") && (
+    <Button leftSection={<Plus size={16} />} onClick={() => setEditing({})}>
+      {t("addWebhook")}
+    </Button>
+  );
+  return (
+    <Section bare title={t("webhooks")} description={t("webhooksHint")} actions={add}>
+      <DataTable
+        label={t("webhooks")}
+        query={webhooks}
+        list={list}
+        columns={columns}
+        rowKey={({ id }) => id}
+        empty={<EmptyState icon={Webhook} title={t("noWebhooks")} hint={t("noWebhooksHint")} />}
+      />
+      {editing && <WebhookDialog base={base} webhook={editing} onClose={() => setEditing(null)} />}
+      {deleting && (
+        <ConfirmDialog
+          title={t("deleteWebhook")}
+          submitLabel={t("deleteWebhook")}
+          submit={() => request("DELETE", `${base}/${deleting.id}`)}
+          onClose={() => setDeleting(null)}
+        >
+          {t("deleteWarning", { name: deleting.name })}
+        </ConfirmDialog>
+      )}
+    </Section>
+  );
+}
