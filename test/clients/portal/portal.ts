@@ -6,9 +6,11 @@ import { browserNeeds, launchBrowser } from "./browser.ts";
 import { startDemo } from "./demo/demo.ts";
 import { inNewTab } from "./fixture.ts";
 import { flows } from "./flows.ts";
+import { retentionFlow } from "./retention-flow.ts";
 import { tours } from "./tour.ts";
 import { advisoryWithMarkup, untrustedText } from "./untrusted-text.ts";
 import { usability } from "./usability.ts";
+import { webhookFlow } from "./webhook-flow.ts";
 
 export const portal: Client = {
   name: "portal",
@@ -23,6 +25,6 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
   const browser = await launchBrowser();
   atEnd(() => browser.close());
   // The tours come first, while the data is unchanged.
-  const checks = [...tours, ...flows, untrustedText, ...usability];
+  const checks = [...tours, ...flows, retentionFlow, webhookFlow, untrustedText, ...usability];
   return checks.map((check) => inNewTab({ ...demo, browser }, check));
 }

@@ -50,6 +50,7 @@ async function projectStops(site: DemoSite): Promise<Stop[]> {
   const image = await artifactPage(site, "shop/storefront", "2.3.0");
   const index = await artifactPage(site, "shop/storefront", "2.4.1");
   const chart = await artifactPage(site, "shop/charts/storefront", "1.2.0");
+  const [webhook] = await site.api.read<{ id: number }[]>("/projects/shop/webhook/policies");
   return [
     ["/projects", "library", both],
     ["/search?q=store", "shop/storefront"],
@@ -60,6 +61,9 @@ async function projectStops(site: DemoSite): Promise<Stop[]> {
     ["/projects/shop/signers", "release-key"],
     ["/projects/shop/labels", "canary"],
     ["/projects/shop/immutable-tags", "2.4.*"],
+    ["/projects/shop/retention", "Would delete"],
+    ["/projects/shop/webhooks", "Artifact pushed"],
+    [`/projects/shop/webhooks/${webhook?.id}`, "Redeliver"],
     ["/projects/shop/preheat", "storefront:2.*"],
     ["/projects/shop/preheat/releases", "Executions of releases"],
     ["/projects/shop/audit-log", "shop/storefront"],

@@ -29,8 +29,10 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
     HARBOR_PASSWORD: password,
     HARBOR_IMAGE: (await bench.images.small(bench.folder)).path,
     HARBOR_OTHER_IMAGE: (await bench.images.multi(bench.folder)).path,
+    // An external registry cannot reach a webhook target on this machine's loopback address.
+    HARBOR_ALLOWS_LOOPBACK_WEBHOOKS: String("logTail" in bench.registry),
   };
-  const names = (await run(program, ["list"])).trim().split("\n");
+  const names = (await run(program, ["list"], { environment })).trim().split("\n");
   return names.map((name, index) => ({
     name,
     run: async () => void (await run(program, ["run", `${index}`], { environment })),

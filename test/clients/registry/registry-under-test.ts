@@ -38,6 +38,9 @@ const privateProject = "team-a";
 
 export const administrator = { username: "admin", password } as const;
 
+/** Lets webhooks reach a target that a check runs on this machine. */
+export const loopbackWebhooks = { SAMPAN_WEBHOOK_ALLOW: "127.0.0.1/32" } as const;
+
 /** The address and extra settings of a Sampan. */
 export interface Endpoint {
   readonly listen: string;

@@ -7,7 +7,14 @@ import type { Need } from "../client.ts";
 import { machineNeeds, registryAddress, registryName } from "../own-machine.ts";
 import { authorityNeeds, issueCertificate } from "./authority.ts";
 import { nginxNeeds, startNginx } from "./nginx.ts";
-import { makeRobots, type OwnRegistry, rootFolder, startSampan } from "./registry-under-test.ts";
+import {
+  freeEndpoint,
+  loopbackWebhooks,
+  makeRobots,
+  type OwnRegistry,
+  rootFolder,
+  startSampan,
+} from "./registry-under-test.ts";
 
 export interface Way {
   readonly name: string;
@@ -36,7 +43,8 @@ const http: Way = {
   onOwnMachine: false,
   largeMB: 300,
   clients: null,
-  start: (folder) => startSampan(folder),
+  start: async (folder) =>
+    startSampan(folder, { ...(await freeEndpoint()), environment: loopbackWebhooks }),
 };
 
 /** Logs in with a robot account. */

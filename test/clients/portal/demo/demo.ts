@@ -2,17 +2,24 @@
 // the target of its replication policy and the upstream of its proxy cache project.
 
 import { join } from "node:path";
-import type { ApiProject } from "@sampan/registry/schema";
+import {
+  type ApiProject,
+  type ApiRetentionExecution,
+  emptyRetentionPolicy,
+  encodeRetentionRule,
+} from "@sampan/registry/schema";
 import type { TestRecord } from "@sampan/scanner/testing";
-import { freeEndpoint } from "../../registry/registry-under-test.ts";
+import { freeEndpoint, loopbackWebhooks } from "../../registry/registry-under-test.ts";
 import { writeDemoFeed } from "./advisories.ts";
 import { buildDemoImage } from "./images.ts";
 import { addRepositories } from "./repositories.ts";
 import { administrator, type DemoSite, password, startDemoSite, waitUntil } from "./site.ts";
+import { startWebhookTarget, type WebhookTarget } from "./webhook-target.ts";
 
 export interface Demo {
   readonly site: DemoSite;
   readonly secondSite: DemoSite;
+  readonly webhookTarget: WebhookTarget;
 }
 
 export interface DemoOptions {
@@ -45,7 +52,7 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
   const site = await startDemoSite(join(folder, "first"), {
     ...free,
     ...(listen !== undefined && { listen, host: listen }),
-    environment: { SAMPAN_ADVISORY_FEED: feed },
+    environment: { SAMPAN_ADVISORY_FEED: feed, ...loopbackWebhooks },
   });
   options.atEnd(site.stop);
   const secondSite = await startDemoSite(join(folder, "second"), await freeEndpoint());
@@ -53,6 +60,9 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
 
   const shopId = await addProjects(site);
   await addAccounts(site);
+  const webhookTarget = await startWebhookTarget();
+  options.atEnd(webhookTarget.stop);
+  await addWebhook(site, webhookTarget);
   const addLabel = (name: string, color: string, description: string, scope: object) =>
     site.create("/labels", { name, color, description, ...scope });
   await addRepositories(site, {
@@ -65,8 +75,9 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
   });
   await addReplication(site, secondSite);
   await addPreheatPolicy(site);
+  await addRetentionPolicy(site, shopId);
   await collectGarbage(site);
-  return { site, secondSite };
+  return { site, secondSite, webhookTarget };
 }
 
 /** Returns the ID of the project `shop`. */
@@ -114,6 +125,33 @@ async function addPreheatPolicy({ api }: DemoSite): Promise<void> {
     filters: '[{"type":"repository","value":"storefront"},{"type":"tag","value":"2.*"}]',
     trigger: '{"type":"manual"}',
     enabled: true,
+  });
+}
+
+async function addWebhook({ api }: DemoSite, target: WebhookTarget): Promise<void> {
+  await api.send("POST", "/projects/shop/webhook/policies", {
+    name: "deploy",
+    description: "Starts a deployment to staging",
+    event_types: ["PUSH_ARTIFACT", "SCANNING_COMPLETED"],
+    targets: [{ type: "http", address: `${target.url}/deploy`, secret: "sample-secret" }],
+    enabled: true,
+  });
+}
+
+/** Only a dry run is made, so all images stay. */
+async function addRetentionPolicy({ api, create }: DemoSite, projectId: number): Promise<void> {
+  const all = [{ pattern: "**", excludes: false }];
+  const rule = { repositories: all, tags: all, untagged: false };
+  const rules = [
+    encodeRetentionRule({ ...rule, template: "latestPushedK", amount: 2 }),
+    encodeRetentionRule({ ...rule, template: "nDaysSinceLastPull", amount: 30 }),
+  ];
+  const id = await create("/retentions", { ...emptyRetentionPolicy(projectId), rules });
+  await create(`/retentions/${id}/executions`, { dry_run: true });
+  await waitUntil("the retention dry run", async () => {
+    const [execution] = await api.read<ApiRetentionExecution[]>(`/retentions/${id}/executions`);
+    if (execution?.status === "Error") throw new Error("the retention dry run failed");
+    return execution?.status === "Success";
   });
 }
 

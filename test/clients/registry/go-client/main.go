@@ -22,7 +22,13 @@ func main() {
 }
 
 func command(args []string) error {
-	checks := [][]check{systemChecks, projectChecks, peopleChecks, robotChecks, contentChecks, upkeepChecks, registryChecks}
+	checks := [][]check{
+		systemChecks, projectChecks, peopleChecks, groupChecks, robotChecks, contentChecks,
+		upkeepChecks, retentionChecks, registryChecks,
+	}
+	if os.Getenv("HARBOR_ALLOWS_LOOPBACK_WEBHOOKS") == "true" {
+		checks = append(checks, webhookChecks)
+	}
 	var all []check
 	for _, group := range checks {
 		all = append(all, group...)
