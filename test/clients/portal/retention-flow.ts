@@ -41,7 +41,7 @@ export const retentionFlow: TabCheck = {
     const preview = page.getByRole("dialog", { name: "Dry run #" });
     await preview.getByText("1 of 2").waitFor();
     await button(preview, "Log").click();
-    await preview.getByText(/old .* DEL/).waitFor();
+    await tableRow(page, "old").getByText("To delete").waitFor();
     await submit(preview, "Close");
     await tableRow(page, "Would delete 1 artifact and 1 tag, freeing").waitFor();
 

@@ -55,7 +55,7 @@ function retainedText({ template, amount }: RetentionRuleSettings): string {
     latestActiveK: `the ${amount} most recently pushed or pulled`,
     nDaysSinceLastPush: `those pushed ${days}`,
     nDaysSinceLastPull: `those pulled ${days}`,
-    lastXDays: `those created ${days}`,
+    lastXDays: `those pushed ${days}`,
     always: "all",
   }[template];
 }

@@ -9,7 +9,7 @@ import { findIn, printList } from "./client/lists.ts";
 import { conditions, withQuery } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import { wholeSeconds } from "./client/times.ts";
-import { type Verb, verb } from "./client/verb.ts";
+import { type Call, type Verb, verb } from "./client/verb.ts";
 import { findWebhook, webhookWords } from "./webhook-lookup.ts";
 import { eventName } from "./webhook-options.ts";
 
@@ -70,6 +70,19 @@ const deliveries = verb<{ state?: string; limit?: number }>({
   },
 });
 
+/** Returns the newest delivery if `id` is undefined. */
+async function findDelivery(
+  { server }: Call,
+  { path, name }: { readonly path: string; readonly name: string },
+  id: number | undefined,
+): Promise<Delivery> {
+  const list = withQuery(`${path}/executions`, { q: conditions({ id }) });
+  const found = await findIn<Delivery>(server, list, (each) => id === undefined || each.id === id);
+  if (found !== null) return found;
+  const missing = id === undefined ? "deliveries" : `delivery ${id}`;
+  throw new CommandFailure(`webhook ${name} has no ${missing}`);
+}
+
 const logs = verb({
   name: "logs",
   words: { ...webhookWords, "[DELIVERY]": "the ID of a delivery; default: the newest" },
@@ -78,13 +91,7 @@ const logs = verb({
   async run(call, project, name, text?: string) {
     const id = text === undefined ? undefined : parseId(text, "delivery ID");
     const { path } = await findWebhook(call, project, name);
-    const list = withQuery(`${path}/executions`, { q: conditions({ id }) });
-    const fits = (each: Delivery) => id === undefined || each.id === id;
-    const delivery = await findIn<Delivery>(call.server, list, fits);
-    if (delivery === null) {
-      const missing = id === undefined ? "deliveries" : `delivery ${id}`;
-      throw new CommandFailure(`webhook ${name} has no ${missing}`);
-    }
+    const delivery = await findDelivery(call, { path, name }, id);
     const logPath = `${path}/executions/${delivery.id}/tasks/${delivery.id}/log`;
     const log = (await call.server.demand("GET", logPath)).text;
     const { event_type: type = "", address, payload } = delivery.extra_attrs ?? {};
@@ -120,6 +127,9 @@ const skip = verb<{ yes?: boolean }>({
   async run(call, project, name, text) {
     const id = parseId(text, "delivery ID");
     const { path } = await findWebhook(call, project, name);
+    if ((await findDelivery(call, { path, name }, id)).status !== "Running") {
+      throw new CommandFailure(`cannot skip delivery ${id}: it has already finished`);
+    }
     await confirm(call, `The target will not receive delivery ${id} unless you redeliver it.`);
     await call.server.demand("POST", `${path}/executions/${id}/stop`);
     printDone(call, { text: `skipped delivery ${id}`, json: { id } });

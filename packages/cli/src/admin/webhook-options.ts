@@ -94,6 +94,10 @@ export async function targetOf(
   address: string,
   before: Partial<ApiWebhookTarget> = {},
 ): Promise<ApiWebhookTargetRequest> {
+  // The API would choose plain HTTP for an address without a scheme.
+  if (!/^\s*https?:\/\//i.test(address)) {
+    throw new CommandFailure("the address of a target must start with https:// or http://", 2);
+  }
   const hasMoved = address.trim() !== before.address;
   const secret = await credentialOf("secret", {
     path: options.secretFile,

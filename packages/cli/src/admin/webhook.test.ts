@@ -1,6 +1,6 @@
 // `sampan webhook` against a real server and a real target.
 
-import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, ok } from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -32,6 +32,7 @@ test("webhooks are edited, and their deliveries are listed, repeated and skipped
   await writeFile(secret, "\u{feff}open-sesame\r\n");
   await writeFile(header, "Authorization: Bearer sail\n");
 
+  await webhook("create library ci 127.0.0.1/up", /must start with https:/, usage);
   const create = `create library ci ${target.url}/up`;
   await webhook(`${create} --event pushed`, /"pushed" is not an event; expected push,/, usage);
   await webhook(`${create} --secret-file ${directory}/none`, /secret file/, usage);
@@ -44,6 +45,7 @@ test("webhooks are edited, and their deliveries are listed, repeated and skipped
   await webhook("show library other", /webhook other not found/, failure);
 
   await pushImage(url, "library/app", "1.0");
+  await until("deliveries library ci", /succeeded/);
   await until("list library", /^ci +failing +1 +push,delete /m);
   const shown = await webhook("show library ci", /cloudevents\n +signed +yes.*slack.*error .*503/s);
   doesNotMatch(shown + (await webhook("show library ci --json")), /open-sesame|Bearer/);
@@ -51,6 +53,7 @@ test("webhooks are edited, and their deliveries are listed, repeated and skipped
   const stuck = (await webhook("deliveries library ci --state waiting -q", /^\d+\n$/)).trim();
   await webhook(`logs library ci ${stuck}`, /state +waiting\n.*503/s);
   await webhook(`logs library ci #${sent}`, /payload .*harbor\.artifact\.pushed/);
+  await webhook(`skip library ci ${sent} --yes`, /has already finished/, failure);
   await webhook(`skip library ci ${stuck}`, /Pass --yes/, usage);
   await webhook(`skip library ci ${stuck} --yes`, /^skipped/);
   await until("deliveries library ci", /stopped/);
@@ -62,7 +65,7 @@ test("webhooks are edited, and their deliveries are listed, repeated and skipped
   equal(second.body, first.body);
   equal(first.headers.authorization, "Bearer sail");
   const signature = createHmac("sha256", "open-sesame").update(first.body).digest("hex");
-  match(JSON.stringify(first.headers), new RegExp(signature));
+  equal(first.headers["x-sampan-signature-256"], `sha256=${signature}`);
 
   await webhook("target remove library ci 2 --yes", /^removed target 2/);
   await webhook("target remove library ci 1 --yes", /cannot remove the only target/, failure);

@@ -4,16 +4,16 @@ import { Alert, Button, Group, SimpleGrid, Stack, Text } from "@mantine/core";
 import type { ApiRetentionExecution, ApiRetentionTask } from "@sampan/registry/schema";
 import { History } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { usePage } from "../../api/queries.ts";
-import { LogView } from "../../components/code.tsx";
+import { usePage, usePlainText } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { Dialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
 import { Stat } from "../../components/page.tsx";
-import { EmptyState } from "../../components/states.tsx";
+import { EmptyState, Loaded } from "../../components/states.tsx";
 import { isUnfinished, StatusBadge, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
+import { TaskLog } from "./task-log.tsx";
 
 export interface ExecutionDialogProps {
   /** The API path of the execution's tasks. */
@@ -31,6 +31,15 @@ export function ExecutionDialog({ target, execution, onClose }: ExecutionDialogP
   const tasks = usePage<ApiRetentionTask>(target, { query: list.query, isLive });
   const [logId, setLogId] = useState<number | null>(null);
   const logged = tasks.data?.rows.find(({ id }) => id === logId);
+  const log = usePlainText(`${target}/${logId}`, {
+    enabled: logged !== undefined,
+    isLive: isUnfinished(logged?.status),
+  });
+  const logList = useListState({ prefix: "log_" });
+  const closeLog = (): void => {
+    setLogId(null);
+    logList.set({});
+  };
   const columns: Column<ApiRetentionTask>[] = [
     {
       title: t("repository"),
@@ -76,22 +85,30 @@ export function ExecutionDialog({ target, execution, onClose }: ExecutionDialogP
           <Stat label={t(`tags${kind}`)} value={number(execution.deleted_tags ?? 0)} />
           <Stat label={t(`bytes${kind}`)} value={bytes(execution.freed_bytes ?? 0)} />
         </SimpleGrid>
-        {logged && (
-          <div key={logged.id}>
-            <Text size="sm" fw={600} mb={4} className="wrap-anywhere">
-              {t("logOf", { name: logged.repository })}
-            </Text>
-            <LogView target={`${target}/${logged.id}`} isLive={isUnfinished(logged.status)} />
-          </div>
+        {logged ? (
+          <>
+            <Group justify="space-between">
+              <Text fw={600} className="wrap-anywhere">
+                {t("logOf", { name: logged.repository })}
+              </Text>
+              <Button variant="default" size="compact-sm" autoFocus onClick={closeLog}>
+                {t("allRepositories")}
+              </Button>
+            </Group>
+            <Loaded query={log}>
+              {(text) => <TaskLog log={text} isDryRun={execution.dry_run} />}
+            </Loaded>
+          </>
+        ) : (
+          <DataTable
+            label={t("repositories")}
+            query={tasks}
+            list={list}
+            columns={columns}
+            rowKey={({ id }) => id}
+            empty={<EmptyState icon={History} title={t(isLive ? "starting" : "noRepositories")} />}
+          />
         )}
-        <DataTable
-          label={t("repositories")}
-          query={tasks}
-          list={list}
-          columns={columns}
-          rowKey={({ id }) => id}
-          empty={<EmptyState icon={History} title={t(isLive ? "starting" : "noRepositories")} />}
-        />
       </Stack>
     </Dialog>
   );

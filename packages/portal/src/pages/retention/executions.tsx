@@ -127,7 +127,7 @@ export function Executions({ policy }: { readonly policy: ApiRetentionPolicy }):
           execution={opened}
           onClose={() => {
             setOpenId(null);
-            list.set({ page: list.get("page"), tasks_page: null });
+            list.set({ page: list.get("page"), tasks_page: null, log_page: null });
           }}
         />
       )}

@@ -1,0 +1,23 @@
+// Splits the log of a retention task into the rows of its table and its other lines.
+
+export interface LogRow {
+  readonly digest: string;
+  /** Separated by commas; empty for an untagged artifact. */
+  readonly tags: string;
+  readonly pushed: string;
+  readonly pulled: string;
+  readonly verdict: string;
+}
+
+export function parseTaskLog(log: string): { rows: LogRow[]; messages: string } {
+  const rows: LogRow[] = [];
+  const messages: string[] = [];
+  for (const line of log.split("\n")) {
+    const cells = line.split("|").map((cell) => cell.trim());
+    const [start, digest = "", tags = "", pushed = "", pulled = "", , verdict] = cells;
+    if (start !== "" || verdict === undefined) messages.push(line);
+    // The table's heading and its rule have no digest.
+    else if (digest.includes(":")) rows.push({ digest, tags, pushed, pulled, verdict });
+  }
+  return { rows, messages: messages.filter((line) => line.trim() !== "").join("\n") };
+}
