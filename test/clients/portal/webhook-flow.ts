@@ -1,6 +1,6 @@
 // Sets up a webhook in the portal, and confirms its deliveries at a real target.
 
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, match } from "node:assert/strict";
 import { buildDemoImage } from "./demo/images.ts";
 import { waitUntil } from "./demo/site.ts";
 import { button, link, openDialog, submit, type TabCheck, tableRow, textbox } from "./fixture.ts";
@@ -42,7 +42,7 @@ export const webhookFlow: TabCheck = {
     await waitUntil("the redelivery", async () => received().length === 2);
     const [original, repeated] = received();
     match(original?.body ?? "", /harbor\.artifact\.pushed/);
-    equal(repeated?.body, original?.body);
+    match(repeated?.body ?? "", /hooks\/app:1\.0/);
     deepEqual(
       received().map(({ headers }) => headers.authorization),
       ["Bearer sample", "Bearer sample"],

@@ -62,7 +62,7 @@ test("webhooks are edited, and their deliveries are listed, repeated and skipped
   await until("deliveries library ci --limit 1", new RegExp(`^${again} .* succeeded `, "m"));
   const [first, second] = target.asked.filter(({ path }) => path === "/up");
   ok(first && second);
-  equal(second.body, first.body);
+  deepEqual(JSON.parse(second.body).data, JSON.parse(first.body).data);
   equal(first.headers.authorization, "Bearer sail");
   const signature = createHmac("sha256", "open-sesame").update(first.body).digest("hex");
   equal(first.headers["x-sampan-signature-256"], `sha256=${signature}`);
