@@ -27,7 +27,7 @@ test("retention rules are edited and previewed, and delete only after a confirma
   await retention("enable library 3", /has no retention rule 3/, failure);
   await retention("update library --schedule weekly", /schedule +0 0 0 \* \* 0\n/);
   await retention("show library", /rule 2 +retain all .*\{v\*,stable\}\).*next +\d{4}-/s);
-  await retention("update library --schedule often", /often/, failure);
+  await retention("update library --schedule often", /cron/, failure);
   await retention("update library --schedule never", /schedule +never/);
 
   await retention("run library --dry-run", /^app +succeeded +3 +2 .*would delete 1 artifact /ms);
