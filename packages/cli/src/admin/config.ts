@@ -68,7 +68,7 @@ const set = verb({
   ],
   async run(call, name, text) {
     if (secretNames.includes(name)) {
-      const message = `${name} is a secret, which must stay out of the shell's history; run: sampan config set-secret ${name}`;
+      const message = `${name} is a secret; to set it, run: sampan config set-secret ${name}`;
       throw new CommandFailure(message, 2);
     }
     const value = valueLike(await readSetting(call.server, name), text);

@@ -194,7 +194,8 @@ function creationFailure(
     case "name-too-similar":
       return refused(
         "name",
-        `${start} this name or one that looks like it; use another name, or ask an administrator to delete that account`,
+        `${start} this name or one that looks like it; ` +
+          "use another name, or ask an administrator to delete that account",
       );
     case "email-taken":
       return refused(
