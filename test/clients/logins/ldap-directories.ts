@@ -126,7 +126,7 @@ async function checkWindowsUser(site: Site, name: string): Promise<void> {
   await site.directory.change((client) =>
     client.modifyDN(`cn=Doe\\2C ${name},${windowsUsers}`, moved),
   );
-  await site.modify(moved, "replace", "memberOf", groupDn("admins"));
+  await site.modify(groupDn("admins"), "add", "member", moved);
   await awaitStatus(() => session("/configurations"), 200);
   await site.modify(moved, "replace", "userAccountControl", "514");
   await awaitStatus(() => session("/users/current"), 401);
