@@ -55,7 +55,7 @@ export const { useText } = defineMessages(
     "ldap_group_attribute_name-hint": "Usually cn.",
     ldap_group_membership_attribute: "Membership attribute",
     "ldap_group_membership_attribute-hint":
-      "The attribute that lists a user's groups. Enter none to search the groups instead.",
+      "Lists a user's groups. With none, the groups are searched.",
     ldap_group_admin_dn: "Administrator group DN",
     "ldap_group_admin_dn-hint": "Its members are system administrators.",
     ldap_group_search_scope: "Group search scope",

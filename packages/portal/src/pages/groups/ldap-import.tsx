@@ -32,7 +32,17 @@ function LdapImportDialog({ onClose }: { onClose: () => void }): ReactNode {
   const t = useText();
   const [text, setText] = useState("");
   const [username] = useDebouncedValue(text.trim(), 300);
-  const found = useJson<ApiLdapUser[]>("/ldap/users/search", { query: { username } });
+  // The API finds only an exact name, or else the first 1,000 users, which are filtered here.
+  const listed = useJson<ApiLdapUser[]>("/ldap/users/search");
+  const exact = useJson<ApiLdapUser[]>("/ldap/users/search", { query: { username } });
+  const matching = (users: readonly ApiLdapUser[]): ApiLdapUser[] => {
+    const part = username.toLowerCase();
+    const similar = users.filter((user) =>
+      `${user.username} ${user.realname} ${user.email}`.toLowerCase().includes(part),
+    );
+    const all = [...(exact.data ?? []), ...similar];
+    return [...new Map(all.map((user) => [user.username, user])).values()];
+  };
   const [selected, setSelected] = useState<string[]>([]);
 
   const submit = async (): Promise<void> => {
@@ -68,26 +78,35 @@ function LdapImportDialog({ onClose }: { onClose: () => void }): ReactNode {
         value={text}
         onChange={(event) => setText(event.currentTarget.value)}
       />
-      <Loaded query={found}>
-        {(users) => (
-          <Checkbox.Group value={selected} onChange={setSelected}>
-            <Stack gap="xs" mah={320} p={2} style={{ overflowY: "auto" }} className="wrap-anywhere">
-              {users.slice(0, shownMax).map((user) => (
-                <Checkbox
-                  key={user.username}
-                  value={user.username}
-                  label={user.username}
-                  description={[user.realname, user.email].filter(Boolean).join(" · ")}
-                />
-              ))}
-              <Text size="sm" c="dimmed" role="status">
-                {users.length === 0 && t("noneFound")}
-                {users.length > shownMax &&
-                  t("moreFound", { shown: shownMax, total: users.length })}
-              </Text>
-            </Stack>
-          </Checkbox.Group>
-        )}
+      <Loaded query={listed}>
+        {(all) => {
+          const users = matching(all);
+          return (
+            <Checkbox.Group value={selected} onChange={setSelected}>
+              <Stack
+                gap="xs"
+                mah={320}
+                p={2}
+                style={{ overflowY: "auto" }}
+                className="wrap-anywhere"
+              >
+                {users.slice(0, shownMax).map((user) => (
+                  <Checkbox
+                    key={user.username}
+                    value={user.username}
+                    label={user.username}
+                    description={[user.realname, user.email].filter(Boolean).join(" · ")}
+                  />
+                ))}
+                <Text size="sm" c="dimmed" role="status">
+                  {users.length === 0 && t("noneFound")}
+                  {users.length > shownMax &&
+                    t("moreFound", { shown: shownMax, total: users.length })}
+                </Text>
+              </Stack>
+            </Checkbox.Group>
+          );
+        }}
       </Loaded>
     </FormDialog>
   );

@@ -25,6 +25,11 @@ const initialAdminId = 1;
 
 type UserAction = "edit" | "password" | "tokens" | UserChange;
 
+/** The login provider owns such a user's profile and password. */
+function isExternal({ auth_source: source = "local" }: ApiUser): boolean {
+  return source !== "local";
+}
+
 export function UsersPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
@@ -49,6 +54,7 @@ export function UsersPage(): ReactNode {
             {(user.sysadmin_flag || user.admin_role_in_auth) && (
               <Badge color="blue">{t("administrator")}</Badge>
             )}
+            {isExternal(user) && <Badge color="gray">{user.auth_source?.toUpperCase()}</Badge>}
             {user.user_id === ownId && <Badge color="gray">{t("you")}</Badge>}
           </Group>
           <Text size="xs" c="dimmed">
@@ -132,8 +138,12 @@ function UserMenu({ user, isSelf, onChoose }: UserMenuProps): ReactNode {
   const adminChange = user.sysadmin_flag ? "revokeAdmin" : "grantAdmin";
   return (
     <RowMenu name={user.username}>
-      <Menu.Item onClick={() => onChoose("edit")}>{common("edit")}</Menu.Item>
-      {!isSelf && <Menu.Item onClick={() => onChoose("password")}>{t("resetPassword")}</Menu.Item>}
+      {!isExternal(user) && (
+        <Menu.Item onClick={() => onChoose("edit")}>{common("edit")}</Menu.Item>
+      )}
+      {!isSelf && !isExternal(user) && (
+        <Menu.Item onClick={() => onChoose("password")}>{t("resetPassword")}</Menu.Item>
+      )}
       <Menu.Item onClick={() => onChoose("tokens")}>{t("tokens")}</Menu.Item>
       {!isProtected && (
         <Menu.Item onClick={() => onChoose(adminChange)}>{t(adminChange)}</Menu.Item>
