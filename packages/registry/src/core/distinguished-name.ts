@@ -52,11 +52,17 @@ function normalizeAttribute({ type, value, isEncoded }: Attribute): string {
   return `${type}=${folded.replace(/[\\,+;"<>#\0]/g, hexEscape)}`;
 }
 
+const typePattern = /\s*(?:oid\.)?([a-z][a-z\d-]*|\d+(?:\.\d+)+)/.source;
+const quotedPattern = /"((?:\\.|[^\\"])*)"\s*/.source;
+const plainPattern = /(?! )((?:\\.|[^\\,+;"])+)/.source;
+
 /** Also accepts the quoted values and semicolons of RFC 2253, as directories do. */
 function parseDn(dn: string): Attribute[][] | null {
   if (dn.length > dnCharsMax || dn.includes("\0")) return null;
-  const pattern =
-    /\s*(?:oid\.)?([a-z][a-z\d-]*|\d+(?:\.\d+)+) *= *(?:"((?:\\.|[^\\"])*)"\s*|(?! )((?:\\.|[^\\,+;"])+))([,+;]|$)/isy;
+  const pattern = new RegExp(
+    `${typePattern} *= *(?:${quotedPattern}|${plainPattern})([,+;]|$)`,
+    "isy",
+  );
   const rdns: Attribute[][] = [];
   for (let separator = ","; separator !== ""; ) {
     const match = pattern.exec(dn);

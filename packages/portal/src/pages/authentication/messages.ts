@@ -16,7 +16,7 @@ export const { useText } = defineMessages(
     switchWarning:
       "Users of the current provider lose access when you save. Their accounts and roles are kept.",
     registrationWarning:
-      "Saving also turns off self-registration, so that visitors cannot take the names of the provider's users.",
+      "Saving turns off self-registration, so that nobody can take the names of the provider's users.",
     redirectUri: "Register this redirect URI at the provider:",
     testConnection: "Test connection",
     oidcReached: "Found the provider. The client ID and secret are checked at the first sign-in.",

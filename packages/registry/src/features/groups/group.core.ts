@@ -1,6 +1,6 @@
 // What identifies a group: an LDAP group's DN, or an OIDC group's exact name in the groups claim.
 
-import { err, ok, type Result } from "@sampan/env";
+import type { Result } from "@sampan/env";
 import { dnCharsMax, firstDnValue, normalizeDn } from "../../core/distinguished-name.ts";
 
 /** Harbor's numbers. Its type 2 belongs to the HTTP authentication proxy, which Sampan lacks. */
@@ -26,18 +26,19 @@ export interface GroupFields {
 export function parseGroup(group: ProviderGroup): Result<GroupFields, string> {
   if (group.type === "oidc") {
     const fault = groupNameFault(group.name);
-    return fault === null ? ok({ type: "oidc", name: group.name, dn: "" }) : err(fault);
+    if (fault !== null) return { ok: false, error: fault };
+    return { ok: true, value: { type: "oidc", name: group.name, dn: "" } };
   }
   const first = firstDnValue(group.dn);
   if (first === null) {
-    return err(
+    const error =
       `${JSON.stringify(group.dn.slice(0, 100))} is not a DN of at most ${dnCharsMax} characters; ` +
-        "write it like cn=developers,ou=groups,dc=example,dc=com",
-    );
+      "write it like cn=developers,ou=groups,dc=example,dc=com";
+    return { ok: false, error };
   }
   // The name is only a label, so an unusable one must not cost the group's users their roles.
   const name = [group.name ?? "", first].find((text) => groupNameFault(text) === null);
-  return ok({ type: "ldap", name: name ?? "unnamed", dn: group.dn });
+  return { ok: true, value: { type: "ldap", name: name ?? "unnamed", dn: group.dn } };
 }
 
 /** Returns why the name is invalid, or null. */
