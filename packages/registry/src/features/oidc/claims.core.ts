@@ -1,7 +1,5 @@
 // Reads a user's profile and groups from the claims of an ID token and of the UserInfo endpoint.
 
-import type { ExternalProfile } from "../../auth/login-provider.ts";
-
 export type Claims = Readonly<Record<string, unknown>>;
 
 export interface ClaimSettings {
@@ -9,6 +7,15 @@ export interface ClaimSettings {
   readonly oidc_groups_claim: string;
   readonly oidc_admin_group: string;
   readonly oidc_group_filter: string;
+}
+
+export interface Profile {
+  readonly subject: string;
+  readonly name: string;
+  readonly email: string;
+  readonly realName: string;
+  readonly groups: readonly { readonly type: "oidc"; readonly name: string }[];
+  readonly admin: boolean;
 }
 
 /** Longer names, addresses and group names are ignored. */
@@ -22,11 +29,7 @@ export function usedClaims(claims: Claims, settings: ClaimSettings): Claims {
 }
 
 /** The profile's name is empty if the claim is missing. */
-export function profileOf(
-  subject: string,
-  claims: Claims,
-  settings: ClaimSettings,
-): ExternalProfile {
+export function profileOf(subject: string, claims: Claims, settings: ClaimSettings): Profile {
   const text = (claim: string): string => textsOf(claims[claim])[0]?.trim() ?? "";
   const { oidc_user_claim: userClaim, oidc_admin_group: adminGroup } = settings;
   const name = userClaim === "" ? text("name") || text("preferred_username") : text(userClaim);
@@ -38,7 +41,9 @@ export function profileOf(
     // An unverified address could be another person's, and would block that person's sign-in.
     email: String(claims["email_verified"]) === "false" ? "" : text("email"),
     realName: text("name"),
-    groups: groups.filter((group) => filter.test(group)).map((group) => ({ type: "oidc", name: group })),
+    groups: groups
+      .filter((group) => filter.test(group))
+      .map((group) => ({ type: "oidc", name: group })),
     // As in Harbor, the filter does not apply to the administrators' group.
     admin: groups.includes(adminGroup),
   };

@@ -2,7 +2,7 @@
 // `openid-client`, so load it with `await import`.
 
 import { createHash } from "node:crypto";
-import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import * as openid from "openid-client";
 import type { Claims } from "./claims.core.ts";
 import { unsafeUrlReason } from "./issuer-url.core.ts";
@@ -169,12 +169,13 @@ function failureOf(error: unknown): ClientFailure {
   if (error instanceof openid.WWWAuthenticateChallengeError) {
     return { code: "invalid", message: `the provider returned status ${error.status}` };
   }
-  const cause = error instanceof Error ? error.cause : undefined;
+  const cause: unknown = Reflect.get(Object(error), "cause");
   if (cause instanceof IoError) return { code: "unavailable", message: cause.message };
   if (cause instanceof Response) {
     const isDown = cause.status >= 500 || cause.status === 429;
     const message = `${errorMessage(error)} (status ${cause.status})`;
     return { code: isDown ? "unavailable" : "invalid", message };
   }
-  return { code: "invalid", message: errorMessage(cause instanceof Error ? cause : error) };
+  // The cause of a validation error names the claim.
+  return { code: "invalid", message: errorMessage(errorCode(cause) ? cause : error) };
 }

@@ -57,6 +57,8 @@ test("a profile has the filtered groups, and no unverified email address", () =>
     groups: [{ type: "oidc", name: "team-a" }],
     admin: true,
   });
-  deepEqual(profileOf("1", { roles: "team-b" }, settings).groups, [{ type: "oidc", name: "team-b" }]);
+  deepEqual(profileOf("1", { roles: "team-b" }, settings).groups, [
+    { type: "oidc", name: "team-b" },
+  ]);
   equal(profileOf("1", { roles }, { ...settings, oidc_admin_group: "" }).admin, false);
 });

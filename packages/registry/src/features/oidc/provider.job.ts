@@ -95,7 +95,8 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
     const stored = await putGrant(store, { ...id, sealed: sealed.value, issuedMs });
     if (tokens.value.refreshToken === null) {
       env.log.warn(
-        "the OIDC provider issued no refresh token, so the user must sign in again when its access token expires; add offline_access to oidc_scope",
+        "the OIDC provider issued no refresh token, so the user must sign in again when its " +
+          "access token expires; add offline_access to oidc_scope",
         { user: profile.name },
       );
     }

@@ -1,10 +1,11 @@
 // A real OpenID Connect provider (`oidc-provider`) on a free loopback port, for tests. It rotates
 // refresh tokens, and revokes the whole grant if one is used twice.
 
-import { generateKeyPairSync, type KeyObject, randomUUID } from "node:crypto";
+import { generateKeyPairSync, type KeyObject } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { createNodeEnv } from "@sampan/env/node";
 import { SignJWT } from "jose";
 import Provider from "oidc-provider";
 
@@ -30,8 +31,10 @@ export interface TestProvider {
   close(): Promise<void>;
 }
 
+const env = createNodeEnv({ service: "provider", log: { level: "error", format: "json" } });
+
 const newKey = () => ({
-  kid: randomUUID(),
+  kid: env.random.uuid(),
   key: generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey,
 });
 
@@ -49,7 +52,7 @@ export async function startProvider(registry: string): Promise<TestProvider> {
   let signer = newKey();
 
   const signWith = (key: KeyObject, claims: Record<string, unknown>) => {
-    const iat = Math.floor(Date.now() / 1000);
+    const iat = Math.floor(env.clock.now() / 1000);
     return new SignJWT({ iss: issuer, aud: clientId, iat, exp: iat + 86_400, ...claims })
       .setProtectedHeader({ alg: "ES256", kid: signer.kid })
       .sign(key);
