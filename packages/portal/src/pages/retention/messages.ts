@@ -7,7 +7,8 @@ export const { useText, text } = defineMessages(
   {
     rules: "Retention rules",
     rulesHint:
-      "In each repository that a rule matches, everything that no rule retains is deleted. Immutable tags, the images of a retained index and the signatures of retained images stay.",
+      "In each repository that a rule matches, everything that no rule retains is deleted. " +
+      "Immutable tags, the images of a retained index and the signatures of retained images stay.",
     rulesFull: "A project can have at most {{max}} rules.",
     rule: "Rule",
     ruleNumber: "Rule {{number}}",
@@ -75,9 +76,11 @@ export const { useText, text } = defineMessages(
     run: "Run now",
     runAndDelete: "Run and delete",
     runWarningArtifacts:
-      "In the repositories that these rules match, every artifact that they do not retain will be deleted. This cannot be undone.",
+      "In the repositories that these rules match, every artifact that they do not retain will " +
+      "be deleted. This cannot be undone.",
     runWarningTags:
-      "In the repositories that these rules match, every tag and artifact that they do not retain will be deleted. This cannot be undone.",
+      "In the repositories that these rules match, every tag and artifact that they do not " +
+      "retain will be deleted. This cannot be undone.",
     stopping: "Stopping the execution",
     result: "Result",
     wouldDelete: "Would delete {{artifacts}} and {{tags}}, freeing {{size}}",
