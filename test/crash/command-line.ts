@@ -37,7 +37,7 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
        npm run crash -- kv-merge [--rounds N] [--seed N] [--regions N]
        npm run crash -- kv-growth|kv-partition|registry-cluster|registry-postgres
                         [--rounds N] [--seed N] [--json FILE]
-       npm run crash -- backup|jobs|kv-upgrade|quota [--rounds N] [--seed N]
+       npm run crash -- backup|jobs|kv-upgrade|quota|webhooks [--rounds N] [--seed N]
        npm run crash -- swarm [--rounds N] [--seed N] [--without-check X]
 
   registry           kill -9 a registry while clients push and delete
@@ -62,6 +62,8 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
   quota              race 50 pushes into a project whose quota cannot hold them all
   swarm              pull through P2P agents while injecting one or two faults: kills,
                      paused processes, malicious peers, faulty registries, full disks
+  webhooks           kill -9 a registry during 1,000 pushes while a webhook target is down; it
+                     must receive all of them in order; one round by default
 
   --rounds N         number of rounds, 1 to ${roundsMax} (${roundsDefault})
   --seed N           seed of the first round, 0 to ${seedMax}; later rounds count up (${seedDefault})
@@ -104,6 +106,7 @@ const plainNames = [
   "registry-cluster",
   "registry-postgres",
   "swarm",
+  "webhooks",
 ] as const;
 type PlainName = (typeof plainNames)[number];
 /** The plain suites that report measurements, and so accept --json. */
@@ -210,7 +213,7 @@ export function parseCommandLine(args: readonly string[]): Parsed {
 }
 
 function plainOf(name: PlainName, given: ReadonlyMap<Valued, string>): Parsed {
-  const numbers = numbersOf(given);
+  const numbers = numbersOf(given, name === "webhooks" ? 1 : roundsDefault);
   if ("type" in numbers) return numbers;
   const { seed, rounds } = numbers;
   const without = given.get("--without-check");
@@ -240,8 +243,9 @@ function plainOf(name: PlainName, given: ReadonlyMap<Valued, string>): Parsed {
 
 function numbersOf(
   given: ReadonlyMap<Valued, string>,
+  usualRounds = roundsDefault,
 ): Pick<PlainOptions, "seed" | "rounds"> | Parsed {
-  const rounds = readNumber(given.get("--rounds") ?? String(roundsDefault), 1, roundsMax);
+  const rounds = readNumber(given.get("--rounds") ?? String(usualRounds), 1, roundsMax);
   if (rounds === null) return outOfRange("--rounds", given, `1 to ${roundsMax}`);
   const seed = readNumber(given.get("--seed") ?? String(seedDefault), 0, seedMax);
   if (seed === null) return outOfRange("--seed", given, `0 to ${seedMax}`);

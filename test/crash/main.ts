@@ -1,6 +1,7 @@
 // `npm run crash`: runs kill -9 and power-loss rounds against real servers. On a failure it prints
 // the replay command and exits with 1.
 
+import { runWebhookSeries } from "./registry/webhooks.ts";
 import { spawnSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -92,6 +93,8 @@ function runPlain(command: PlainCommand): Promise<number> {
       return raceQuotas(series);
     case "swarm":
       return breakSwarms(series);
+    case "webhooks":
+      return crashNoted(command, runWebhookSeries);
     default:
       return unreachable(type);
   }

@@ -122,7 +122,7 @@ async function scanData(reader: Reader, event: EventOf<"scan.finished">, context
     scan_status: event.status,
     start_time: new Date(startMs).toISOString(),
     end_time: new Date(occurredMs).toISOString(),
-    duration: Math.max(0, seconds(occurredMs - startMs)),
+    duration: Math.max(0, Math.round((occurredMs - startMs) / 1_000)),
     ...report,
   };
   const overviews =

@@ -91,6 +91,8 @@ const alsoAnswered: Readonly<Record<string, readonly number[]>> = {
   getCurrentUserInfo: [412],
   CreateRobot: [409],
   CreateImmuRule: [409],
+  CreateWebhookPolicyOfProject: [409],
+  UpdateWebhookPolicyOfProject: [409],
   createRetention: [404, 409],
   updateRetention: [409],
   // Unlike Harbor, Sampan runs one execution of a policy at a time.

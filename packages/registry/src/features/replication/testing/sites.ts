@@ -44,6 +44,8 @@ interface Served extends HttpHandler {
 
 const limits = { uploadExpiryMs: 600_000, graceMs: 600_000, hashWorkers: 0, sparseIndexes: false };
 
+const webhookAllow = [{ address: "127.0.0.1", bits: 32, family: "ipv4" }] as const;
+
 async function openStorage() {
   const env = openEnv();
   const store = await openTestStore(env, { engine: createMemoryEngine(env, {}) });
@@ -74,7 +76,7 @@ export async function openSite(t: Pick<TestContext, "after">) {
   /** Starts a registry process on the site's storage. */
   function startProcess(instance: string) {
     const options = { ...limits, version: "1", externalUrl: null, auth: "none", instance } as const;
-    const registry = createRegistry(env, { store, blobs }, options);
+    const registry = createRegistry(env, { store, blobs }, { ...options, webhookAllow });
     const end = new AbortController();
     setMaxListeners(0, end.signal);
     const running = registry.run(end.signal);

@@ -1,0 +1,164 @@
+// `npm run crash -- webhooks`: one target is down during 1,000 pushes and a kill of the registry,
+// while another is live. The registry is killed again while it sends the backlog. Both targets must
+// receive every push in order, and the live one all of them before the other comes up.
+
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { errorMessage } from "@sampan/env";
+import { createSimulatedRandom } from "@sampan/env/simulated";
+import { freePort } from "@sampan/env/testing/ports";
+import type { BackupRoundReport } from "../backup/series.ts";
+import { digestOf, imageOf, manifestMediaType } from "../content.ts";
+import { type Call, type Client, createClient } from "./client.ts";
+import type { JobSeriesOptions, JobSeriesResult } from "./jobs.ts";
+import { type Server, startServer } from "./server.ts";
+
+const password = "crash-test-password";
+const pushesCount = 1_000;
+const waitMsMax = 300_000;
+
+/** Stops at the first round that fails. */
+export async function runWebhookSeries(
+  options: JobSeriesOptions,
+  report: (round: BackupRoundReport) => void,
+): Promise<JobSeriesResult> {
+  for (let round = 1; round <= options.rounds; round += 1) {
+    const seed = options.seed + round - 1;
+    const directory = mkdtempSync(join(tmpdir(), "sampan-webhooks-"));
+    const notes: string[] = [];
+    const failures = await runRound(directory, seed, notes).catch((error) => [errorMessage(error)]);
+    report({ round, seed, notes, failures });
+    if (failures.length > 0) return { passed: round - 1, left: directory };
+    rmSync(directory, { recursive: true });
+  }
+  return { passed: options.rounds, left: null };
+}
+
+async function runRound(directory: string, seed: number, notes: string[]): Promise<string[]> {
+  const random = createSimulatedRandom(seed, "webhooks");
+  const live = await createTarget();
+  const down = await createTarget();
+  await live.listen();
+  const registry = new Registry(directory);
+  try {
+    await registry.restart();
+    const policy = {
+      name: "ci",
+      enabled: true,
+      event_types: ["PUSH_ARTIFACT"],
+      targets: [down, live].map(({ address }) => ({ type: "http", address })),
+    };
+    const policies = "/api/v2.0/projects/library/webhook/policies";
+    const headers = { "content-type": "application/json" };
+    const saving = { headers, body: Buffer.from(JSON.stringify(policy)) };
+    await registry.send({ method: "POST", path: policies, ...saving });
+    const config = Buffer.from("{}");
+    const digest = digestOf(config);
+    const upload = `/v2/library/app/blobs/uploads/?digest=${digest}`;
+    await registry.send({ method: "POST", path: upload, body: config });
+    const { bytes: body } = imageOf({ digest, bytes: config.length }, []);
+
+    const killAt = 1 + random.int(pushesCount - 1);
+    for (let n = 0; n < pushesCount; n += 1) {
+      if (n === killAt) await registry.restart();
+      const path = `/v2/library/app/manifests/v${n}`;
+      const headers = { "content-type": manifestMediaType };
+      await registry.send({ method: "PUT", path, headers, body });
+    }
+    const lagMs = await live.until(pushesCount);
+    notes.push(`killed after ${killAt} of ${pushesCount} pushes`);
+    notes.push(`the live target had all of them ${lagMs} ms after the last push`);
+
+    await down.listen();
+    notes.push(`the other got its first one ${await down.until(1)} ms after it came up`);
+    await down.until(1 + random.int(pushesCount / 2));
+    await registry.restart();
+    const restMs = await down.until(pushesCount);
+    notes.push(`killed again in the backlog; the rest arrived in ${restMs} ms`);
+    notes.push(`repeated requests: ${live.repeats()} to the live target, ${down.repeats()} to the other`);
+    return [...live.findings("the live target"), ...down.findings("the target that was down")];
+  } finally {
+    await registry.kill();
+    live.close();
+    down.close();
+  }
+}
+
+class Registry {
+  readonly #data: string;
+  readonly #logFile: string;
+  #running: { readonly server: Server; readonly client: Client } | null = null;
+
+  constructor(directory: string) {
+    this.#data = join(directory, "data");
+    this.#logFile = join(directory, "server.log");
+    mkdirSync(this.#data, { mode: 0o700 });
+  }
+
+  async restart(): Promise<void> {
+    await this.kill();
+    const environment = { SAMPAN_WEBHOOK_ALLOW: "127.0.0.1" };
+    const files = { data: this.#data, logFile: this.#logFile };
+    const server = await startServer({ ...files, password, environment });
+    this.#running = { server, client: createClient(server.origin, password) };
+    await server.ready();
+  }
+
+  async kill(): Promise<void> {
+    await this.#running?.server.kill();
+    this.#running?.client.close();
+    this.#running = null;
+  }
+
+  async send(call: Call): Promise<void> {
+    const answer = await this.#running?.client.send(call);
+    if (answer?.status === 201) return;
+    throw new Error(`${call.method} ${call.path}: ${answer?.status} ${answer?.body}`);
+  }
+}
+
+async function createTarget() {
+  const port = await freePort();
+  /** The tags in their order of arrival, without immediate repeats of a delivery. */
+  const tags: string[] = [];
+  let lastId: unknown = null;
+  let repeats = 0;
+  const server = createServer(async (request, response) => {
+    const body = await text(request).catch(() => null);
+    if (body === null) return;
+    const id = request.headers["x-sampan-delivery"];
+    if (id === lastId) repeats += 1;
+    else tags.push(JSON.parse(body).event_data.resources[0].tag);
+    lastId = id;
+    response.end();
+  });
+  return {
+    address: `http://127.0.0.1:${port}/`,
+    listen: () => once(server.listen(port, "127.0.0.1"), "listening"),
+    close: () => void server.close(),
+    repeats: () => repeats,
+    /** Waits for this many pushes, and returns how long that took. */
+    async until(count: number): Promise<number> {
+      const startMs = performance.now();
+      while (tags.length < count) {
+        if (performance.now() - startMs > waitMsMax) {
+          throw new Error(`a target received only ${tags.length} of ${count} pushes`);
+        }
+        await sleep(10);
+      }
+      return Math.round(performance.now() - startMs);
+    },
+    findings(name: string): string[] {
+      const wrong = tags.findIndex((tag, n) => tag !== `v${n}`);
+      return [
+        ...(wrong === -1 ? [] : [`${name} received ${tags[wrong]} in place of v${wrong}`]),
+        ...(repeats <= 2 ? [] : [`${name} received ${repeats} repeats after two kills`]),
+      ];
+    },
+  };
+}
