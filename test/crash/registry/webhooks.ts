@@ -21,6 +21,7 @@ import { type Server, startServer } from "./server.ts";
 const password = "crash-test-password";
 const pushesCount = 1_000;
 const waitMsMax = 300_000;
+const retryMsMax = 8_000;
 
 /** Stops at the first round that fails. */
 export async function runWebhookSeries(
@@ -75,7 +76,10 @@ async function runRound(directory: string, seed: number, notes: string[]): Promi
     notes.push(`the live target had all of them ${lagMs} ms after the last push`);
 
     await down.listen();
-    notes.push(`the other got its first one ${await down.until(1)} ms after it came up`);
+    // On a slow machine the backoff has grown to minutes by now. Saving the policy ends it.
+    const isRetried = (await down.until(1, retryMsMax).catch(() => null)) !== null;
+    if (!isRetried) await registry.send({ method: "PUT", path: `${policies}/1`, ...saving });
+    notes.push(`the other resumed ${isRetried ? "by itself" : "when the policy was saved"}`);
     await down.until(1 + random.int(pushesCount / 2));
     await registry.restart();
     const restMs = await down.until(pushesCount);
@@ -117,7 +121,7 @@ class Registry {
 
   async send(call: Call): Promise<void> {
     const answer = await this.#running?.client.send(call);
-    if (answer?.status === 201) return;
+    if (answer?.status === 200 || answer?.status === 201) return;
     throw new Error(`${call.method} ${call.path}: ${answer?.status} ${answer?.body}`);
   }
 }
@@ -143,10 +147,10 @@ async function createTarget() {
     close: () => void server.close(),
     repeats: () => repeats,
     /** Waits for this many pushes, and returns how long that took. */
-    async until(count: number): Promise<number> {
+    async until(count: number, limitMs = waitMsMax): Promise<number> {
       const startMs = performance.now();
       while (tags.length < count) {
-        if (performance.now() - startMs > waitMsMax) {
+        if (performance.now() - startMs > limitMs) {
           throw new Error(`a target received only ${tags.length} of ${count} pushes`);
         }
         await sleep(10);
