@@ -12,7 +12,7 @@ import { findProject } from "../projects/projects.store.ts";
 import { artifacts, check, waitFor } from "../scanning/testing/scan-world.ts";
 import { payloadOf } from "./payloads.job.ts";
 import { savePolicy } from "./policies.store.ts";
-import { parsePolicy } from "./policy.core.ts";
+import { parsePolicy } from "./policy-request.api.ts";
 import { startReceiver } from "./testing/receiver.ts";
 
 const project = "library" as ProjectName;

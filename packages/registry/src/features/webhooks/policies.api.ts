@@ -28,13 +28,8 @@ import { listQuery, listReply, replyTo } from "../preheat/replies.api.ts";
 import { sealSecret } from "../registries/sealed-secrets.job.ts";
 import { allowHint, mayBeReachable } from "./address-guard.job.ts";
 import { deletePolicy, findPolicy, listPolicies, savePolicy } from "./policies.store.ts";
-import {
-  type Policy,
-  parsePolicy,
-  sealedFor,
-  type Target,
-  type TargetFields,
-} from "./policy.core.ts";
+import { type Policy, sealedFor, type Target, type TargetFields } from "./policy.core.ts";
+import { parsePolicy } from "./policy-request.api.ts";
 import { readQueue } from "./queues.store.ts";
 
 export interface WebhookDeps {

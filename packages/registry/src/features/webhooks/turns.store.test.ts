@@ -15,7 +15,7 @@ import { putRecord } from "../replication/records.store.ts";
 import { type Attempt, backlogMax, historyMax, noProgress, waitMsMax } from "./delivery.core.ts";
 import { progressKey, tailKey } from "./keys.store.ts";
 import { deletePolicy, findPolicy, savePolicy } from "./policies.store.ts";
-import { parsePolicy } from "./policy.core.ts";
+import { parsePolicy } from "./policy-request.api.ts";
 import { enqueue, findDelivery, readQueue } from "./queues.store.ts";
 import { type TurnRequest, takeTurn } from "./turns.store.ts";
 
