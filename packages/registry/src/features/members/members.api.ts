@@ -180,6 +180,10 @@ async function create(
   const project = projectIn(request);
   const role = readRole(request.body);
   if (!role.ok) return role.error;
+  if (!namesMember(request.body)) {
+    const message = "member_group, member_user.user_id or member_user.username is required";
+    return failed("bad-request", message);
+  }
   // This check comes first, because resolving the member may create a user or a group.
   const missing = await missingRight(context, request, role.value);
   if (missing !== null) return missing;
@@ -192,6 +196,11 @@ async function create(
   return { status: 201, headers: { Location: location }, body: null };
 }
 
+function namesMember({ member_user: user, member_group: group }: ApiMemberRequest): boolean {
+  const hasId = (user?.user_id ?? 0) > 0 || (group?.id ?? 0) > 0;
+  return hasId || [user?.username, group?.group_name, group?.ldap_group_dn].some(Boolean);
+}
+
 /** As in Harbor, an id wins over a name, and then a user over a group. */
 async function resolveMember(
   context: Context,
@@ -199,17 +208,13 @@ async function resolveMember(
 ): Promise<Result<MemberRef, ApiReply>> {
   const { user_id: userId = 0, username = "" } = request.body.member_user ?? {};
   const group = request.body.member_group ?? {};
-  const { id: groupId = 0, group_name: groupName = "", ldap_group_dn: dn = "" } = group;
+  const { id: groupId = 0 } = group;
   if (userId > 0) {
     const user = await read(context, (reader) => findUserById(reader, userId));
     return user === null ? err(failed("bad-request", `user ${userId} not found`)) : ok({ userId });
   }
   if (username !== "" && groupId <= 0)
     return resolveUser(context, username, actorOf(request.identity));
-  if (groupId <= 0 && groupName === "" && dn === "") {
-    const message = "member_group, member_user.user_id or member_user.username is required";
-    return err(failed("bad-request", message));
-  }
   const resolved = await resolveGroup(context, group, changeBy(context, request));
   return resolved.ok ? ok({ groupId: resolved.value }) : resolved;
 }
