@@ -7,7 +7,9 @@ export const { useText: useWorkloadText } = defineMessages(
   {
     title: "Workload identity",
     titleOf: "Workload identity of {{name}}",
-    hint: "A CI job or a pod whose OIDC token matches a rule can log in as this robot, with the token as its password.",
+    hint:
+      "A CI job or a pod whose OIDC token matches a rule can log in as this robot, " +
+      "with the token as its password.",
     noRules: "No rules",
     noRulesHint: "This robot can log in only with its secret.",
     newRule: "New rule",
@@ -22,7 +24,8 @@ export const { useText: useWorkloadText } = defineMessages(
     audienceHint: "The token's aud claim. Use a value that only this registry accepts.",
     claims: "Required claims",
     claimsHint:
-      "One NAME=PATTERN per line, where * matches any text. Repeat a claim to allow several values. One claim must name your account at the issuer.",
+      "One NAME=PATTERN per line, where * matches any text. Repeat a claim to allow several " +
+      "values. One claim must name your account at the issuer.",
     claimsInvalid: "Enter one NAME=PATTERN per line",
     keySet: "Key set (optional)",
     keySetHint:
