@@ -6,6 +6,7 @@ import { Readable } from "node:stream";
 import { type Env, errorCode, errorMessage, ok, type Result } from "@sampan/env";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { fastify } from "fastify";
+import { warnOfUnapplied } from "./features/system/unapplied.api.ts";
 import { noteUserOf } from "./http/access-log.ts";
 import { isCrossSite } from "./http/cross-site.ts";
 import { clientAddressOf } from "./http/forwarding.ts";
@@ -19,7 +20,6 @@ import { normalizePaging } from "./management/paging.ts";
 import { normalizeQuery, parseBoolean } from "./management/query.ts";
 import { ResponseLimitError, ResponseLimits } from "./management/response-limits.ts";
 import type { Access, Admitted, ApiReply, ApiRequest, Context, Route } from "./management/route.ts";
-import { warnOfUnapplied } from "./management/unapplied.ts";
 import { validationText } from "./management/validation.ts";
 import { apiBase } from "./schema/index.ts";
 

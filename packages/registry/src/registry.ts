@@ -70,7 +70,10 @@ import type { SystemDeps } from "./features/system/system.api.ts";
 import { createUsersFeature } from "./features/users/index.ts";
 import { createVulnerabilityPolicyFeature } from "./features/vulnerability-policy/index.ts";
 import { createWebhooksFeature, type WebhookOptions } from "./features/webhooks/index.ts";
-import { createWorkloadIdentityFeature } from "./features/workload-identity/index.ts";
+import {
+  createLazyRuleMatcher,
+  createWorkloadIdentityFeature,
+} from "./features/workload-identity/index.ts";
 import { createOriginOf } from "./http/origin.ts";
 import type { HttpHandler } from "./http/server.ts";
 import { pathOf } from "./http/target.ts";
@@ -227,7 +230,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   const { version, externalUrl, uploadExpiryMs } = options;
   const auth = createAuth(
     env,
-    { store },
+    { store, matchRule: createLazyRuleMatcher(env) },
     { mode: options.auth === "none" ? "none" : "token", recheckMs: options.loginRecheckMs },
   );
   const pulls = createPullsFeature(env, { store });

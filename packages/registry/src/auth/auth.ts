@@ -51,7 +51,7 @@ import type { IssuedToken, TokenAccess, Tokens } from "./tokens.ts";
 import { createTokens } from "./tokens.ts";
 import type { Verification, Verified } from "./verification.ts";
 import { createVerification } from "./verification.ts";
-import { createWorkloadLogin } from "./workload-login.ts";
+import { createWorkloadLogin, type WorkloadLoginDeps } from "./workload-login.ts";
 
 export type { RepositoryAction } from "../core/rbac.ts";
 export type { AuthFailure } from "./failure.ts";
@@ -172,7 +172,11 @@ export interface AuthOptions {
   readonly recheckMs?: number | undefined;
 }
 
-export function createAuth(env: Env, deps: { readonly store: Store }, options: AuthOptions): Auth {
+export function createAuth(
+  env: Env,
+  deps: Omit<WorkloadLoginDeps, "configuration">,
+  options: AuthOptions,
+): Auth {
   const { store } = deps;
   const tokens = createTokens(env, deps);
   const passwords = createPasswords(env, options.scrypt ?? scryptCosts);
@@ -191,7 +195,7 @@ export function createAuth(env: Env, deps: { readonly store: Store }, options: A
     secrets: [
       createScannerLogin(env, { store, tokens }),
       createAccessTokenLogin(env, deps),
-      createWorkloadLogin(env, { store, configuration }),
+      createWorkloadLogin(env, { ...deps, configuration }),
       createRobotLogin(env, { store, configuration }),
     ],
     passwords: login,

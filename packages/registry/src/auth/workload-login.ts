@@ -2,12 +2,12 @@
 // must match one of the robot's workload identity rules, and the login ends when the token expires
 // or the rule changes.
 
-import type { Env } from "@sampan/env";
+import type { Env, Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { readConfiguration } from "../features/configuration/configuration.store.ts";
 import { findRobot, type Robot } from "../features/robots/robots.store.ts";
 import { findLogin } from "../features/users/users.store.ts";
-import type { RuleMatcher } from "../features/workload-identity/rule-matcher.job.ts";
+import type { WorkloadRule } from "../features/workload-identity/rule.core.ts";
 import { listRules } from "../features/workload-identity/rules.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
@@ -21,17 +21,41 @@ export interface WorkloadFailure {
   readonly message: string;
 }
 
+export interface RuleMatch {
+  readonly rule: WorkloadRule;
+  readonly subject: string;
+  /** When the token expires, in milliseconds since the epoch. */
+  readonly expiresMs: number;
+}
+
+/** Its message reveals neither the robot's rules nor whether the robot exists. */
+export interface NoMatch extends WorkloadFailure {
+  /** For the server's log. */
+  readonly detail?: string;
+}
+
+export type RuleMatcher = (
+  token: string,
+  rules: readonly WorkloadRule[],
+) => Promise<Result<RuleMatch, NoMatch>>;
+
+export interface WorkloadLoginDeps {
+  readonly store: Store;
+  readonly configuration: CurrentConfiguration;
+  /** Without it, no workload can log in. */
+  readonly matchRule?: RuleMatcher;
+}
+
 /** A robot's secret has at most 128 characters, and a signed token always has more. */
 const tokenGrammar = /^(?=.{129})eyJ[\w-]+\.[\w-]+\.[\w-]*$/;
 
 export function createWorkloadLogin(
   env: Env,
-  { store, configuration }: { readonly store: Store; readonly configuration: CurrentConfiguration },
+  { store, configuration, matchRule }: WorkloadLoginDeps,
 ): SecretLogin {
-  let matcher: Promise<RuleMatcher> | undefined;
   return async ({ user: name, password }) => {
     const token = password.trim();
-    if (!tokenGrammar.test(token)) return null;
+    if (matchRule === undefined || !tokenGrammar.test(token)) return null;
     const { robot_name_prefix: prefix } = await configuration.get();
     if (!name.startsWith(prefix)) return null;
     const { robot, rules, isUser } = await withSnapshot(store, async (reader) => {
@@ -40,10 +64,7 @@ export function createWorkloadLogin(
       return { robot, rules, isUser: robot === null && (await findLogin(reader, name)) !== null };
     });
     if (isUser) return null;
-    matcher ??= import("../features/workload-identity/rule-matcher.job.ts").then((module) =>
-      module.createRuleMatcher(env),
-    );
-    const match = await (await matcher)(token, rules);
+    const match = await matchRule(token, rules);
     if (!match.ok) {
       const { code, message, detail } = match.error;
       if (robot !== null) env.log.info("login refused", { user: name, reason: detail ?? message });

@@ -1,82 +1,10 @@
-// Request fields that have no effect here but cannot be refused, because Harbor's clients always
-// send them or a released version accepted them. If such a field has a value that asks for
-// something, the reply names it in a `Warning` header, as the Kubernetes API does.
+// Names request fields that had no effect in a `Warning` header, as the Kubernetes API does.
 
-import { isMetadataKey, isProxyKey } from "../features/projects/project-metadata.api.ts";
-import type { ApiReply, ApiRequest } from "./route.ts";
-
-type Fields = Readonly<Record<string, unknown>>;
-/** Returns a sentence for each field without effect, and false for the others. */
-type Check = (body: Fields, request: ApiRequest) => readonly (string | false)[];
+import type { ApiReply } from "./route.ts";
 
 /** Further warnings are dropped, to keep the header short. */
 const warningsMax = 8;
 const warningCharsMax = 200;
-
-/** Clients send these values for a setting that is off. */
-const offValues: readonly unknown[] = [undefined, null, false, 0, -1, "", "false", "0", "-1"];
-const isOn = (value: unknown): boolean => !offValues.includes(value);
-const fieldsOf = (value: unknown): Fields => (typeof value === "object" ? { ...value } : {});
-
-function metadataWarnings(metadata: Fields, isProxy: boolean): (string | false)[] {
-  return Object.entries(metadata).map(([key, value]) => {
-    if (!isOn(value)) return false;
-    if (!isMetadataKey(key)) return `metadata ${key} is unknown`;
-    return !isProxy && isProxyKey(key) && `metadata ${key} applies only to proxy cache projects`;
-  });
-}
-
-const projectMetadata: Check = (body, { project }) =>
-  metadataWarnings(body, project?.registryId !== undefined);
-
-const immutableRule: Check = ({ action, template, priority, params }) => [
-  isOn(action) && action !== "immutable" && "action is always immutable",
-  isOn(template) && template !== "immutable_template" && "template is always immutable_template",
-  isOn(priority) && "priority: immutability rules have no order",
-  Object.keys(fieldsOf(params)).length > 0 && "params: immutability rules have none",
-];
-
-const collection: Check = ({ parameters }) =>
-  Object.entries(fieldsOf(parameters)).map(([name, value]) => {
-    if (name === "workers") return Number(value) > 1 && "workers: a collection has one worker";
-    if (name === "delete_tag") return isOn(value) && "delete_tag: tags are not stored as files";
-    const isApplied = name === "delete_untagged" || name === "dry_run";
-    return !isApplied && isOn(value) && `parameter ${name} is unknown`;
-  });
-
-const artifacts: Check = (_, { query }) => [
-  fieldsOf(query)["with_inherited_accessory"] === "true" &&
-    "with_inherited_accessory is not supported; read the accessories of the index",
-];
-
-const checks: Readonly<Record<string, Check>> = {
-  createProject: (body) => metadataWarnings(fieldsOf(body["metadata"]), isOn(body["registry_id"])),
-  updateProject: ({ metadata, project_name: name }, request) => [
-    isOn(name) && name !== request.project?.name && "project_name: a project cannot be renamed",
-    ...projectMetadata(fieldsOf(metadata), request),
-  ],
-  addProjectMetadatas: projectMetadata,
-  updateProjectMetadata: projectMetadata,
-  UpdateRobot: ({ secret }) => [isOn(secret) && "secret: set it with PATCH"],
-  CreateImmuRule: immutableRule,
-  UpdateImmuRule: immutableRule,
-  createGCSchedule: collection,
-  updateGCSchedule: collection,
-  updateConfigurations: ({ scan_all_policy: policy }) => [
-    (fieldsOf(policy)["type"] ?? "none") !== "none" &&
-      "scan_all_policy: use /system/scanAll/schedule",
-  ],
-  listArtifacts: artifacts,
-  getArtifact: artifacts,
-  listArtifactsOfProject: artifacts,
-};
-
-/** Adds the warnings for the operation's request to a successful reply. */
-export function warnOfUnapplied(operation: string, request: ApiRequest, reply: ApiReply): ApiReply {
-  const check = checks[operation];
-  if (check === undefined || reply.status >= 300) return reply;
-  return withWarnings(reply, check(fieldsOf(request.body), request));
-}
 
 export function withWarnings(reply: ApiReply, texts: readonly (string | false)[]): ApiReply {
   const added = texts

@@ -12,6 +12,7 @@ import { addMember } from "../../features/members/members.store.ts";
 import { createProject } from "../../features/projects/projects.store.ts";
 import { install } from "../../features/system/installation.store.ts";
 import { createUser } from "../../features/users/users.store.ts";
+import { createLazyRuleMatcher } from "../../features/workload-identity/index.ts";
 import { type Auth, createAuth } from "../auth.ts";
 import { createPasswords, type ScryptCosts } from "../passwords.ts";
 
@@ -61,7 +62,7 @@ export async function withAuth(
   };
   await install(store, { adminPasswordHash: await hashOf(adminPassword), nowMs: 0 });
   await createProject(store, { name: team, public: false, ...byAdmin });
-  const auth = createAuth(env, { store }, { mode, scrypt });
+  const auth = createAuth(env, { store, matchRule: createLazyRuleMatcher(env) }, { mode, scrypt });
   const addUser: AuthWorld["addUser"] = async (name, role) => {
     const password = `password of ${name}`;
     const profile = { name, email: `${name}@example.com`, realName: name, comment: "" };

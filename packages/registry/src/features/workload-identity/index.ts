@@ -1,8 +1,19 @@
 // Workload identity: rules by which a CI job or a pod logs in as a robot with its own OIDC token.
 // The login itself is in auth/workload-login.ts.
 
+import type { Env } from "@sampan/env";
+import type { RuleMatcher } from "../../auth/workload-login.ts";
 import type { Feature } from "../../management/feature.ts";
 import { workloadRuleRoutes } from "./rules.api.ts";
+
+/** Loads the verifier when the first token is presented. */
+export function createLazyRuleMatcher(env: Env): RuleMatcher {
+  let matcher: Promise<RuleMatcher> | undefined;
+  return async (token, rules) => {
+    matcher ??= import("./rule-matcher.job.ts").then((module) => module.createRuleMatcher(env));
+    return (await matcher)(token, rules);
+  };
+}
 
 export function createWorkloadIdentityFeature(): Feature {
   return { routes: workloadRuleRoutes };

@@ -3,28 +3,10 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { decodeJwt } from "jose";
-import type { WorkloadFailure } from "../../auth/workload-login.ts";
+import type { NoMatch, RuleMatcher } from "../../auth/workload-login.ts";
 import { createIssuers, type IssuerFailure } from "../oidc/issuers.job.ts";
 import { createAddressGuard } from "../webhooks/address-guard.job.ts";
-import { type Claims, findMismatch, type WorkloadRule } from "./rule.core.ts";
-
-export interface RuleMatch {
-  readonly rule: WorkloadRule;
-  readonly subject: string;
-  /** When the token expires, in milliseconds since the epoch. */
-  readonly expiresMs: number;
-}
-
-/** Its message reveals neither the robot's rules nor whether the robot exists. */
-export interface NoMatch extends WorkloadFailure {
-  /** For the server's log. */
-  readonly detail?: string;
-}
-
-export type RuleMatcher = (
-  token: string,
-  rules: readonly WorkloadRule[],
-) => Promise<Result<RuleMatch, NoMatch>>;
+import { type Claims, findMismatch } from "./rule.core.ts";
 
 export function createRuleMatcher(env: Env): RuleMatcher {
   // Each has its own cache and connections. They keep no connection open, so they need no closing.
