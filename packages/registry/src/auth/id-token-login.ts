@@ -12,6 +12,9 @@ export type IdTokenLogin = (
   token: string,
 ) => Promise<{ readonly identity: Identity; readonly forMs: number } | null>;
 
+/** A token is verified again after this long, because the provider may have withdrawn its key. */
+const cachedMsMax = 60_000;
+
 export function createIdTokenLogin(env: Env, external: ExternalLogins): IdTokenLogin {
   return async (token) => {
     const current = await external.active();
@@ -26,7 +29,7 @@ export function createIdTokenLogin(env: Env, external: ExternalLogins): IdTokenL
     const { expiresMs } = verdict;
     const stamp = secretFingerprint(user.passwordHash);
     const identity = accountIdentity(user, { type: "id-token", userId: user.id, stamp, expiresMs });
-    return { identity, forMs: expiresMs - env.clock.now() };
+    return { identity, forMs: Math.min(expiresMs - env.clock.now(), cachedMsMax) };
   };
 }
 
