@@ -1,7 +1,6 @@
 // Decides what the rules retain, as Harbor does. Each rule selects some of a repository's artifacts and
 // applies its template to those. Whatever any rule retains is retained.
 
-import { assert } from "@sampan/env";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { matchesPattern, parsePattern } from "../../core/doublestar.ts";
 import type { PolicyFields, Rule, Selector } from "./policy.core.ts";
@@ -35,7 +34,7 @@ export function itemsOf(candidate: Candidate, unit: PolicyFields["unit"]): Item[
 
 function compile({ pattern, excludes }: Selector): (name: string) => boolean {
   const parsed = parsePattern(pattern);
-  assert(parsed.ok, "the patterns of a stored policy are valid");
+  if (!parsed.ok) throw new Error(`cannot apply the pattern ${pattern}: ${parsed.error}`);
   return (name) => matchesPattern(parsed.value, name) !== excludes;
 }
 

@@ -22,11 +22,11 @@ import {
   apiRule,
   type Policy,
   type PolicyFields,
-  parseRules,
   repositoryDecorations,
   tagDecorations,
 } from "./policy.core.ts";
 import { findPolicy, vendorOf } from "./records.store.ts";
+import { parseRules } from "./rules.api.ts";
 
 const all = "/api/v2.0/retentions";
 export const policyPath = `${all}/:policy`;

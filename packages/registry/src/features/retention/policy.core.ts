@@ -1,15 +1,7 @@
-// A retention policy, and the validation of the rules that a client sends. Harbor ignores some invalid
-// rules, or runs them with a default. That could delete the wrong artifacts, so Sampan refuses them.
+// A retention policy and its rules, as they are stored and as the API and events show them.
 
-import { err, ok, type Result } from "@sampan/env";
-import { parsePattern } from "../../core/doublestar.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import {
-  type ApiRetentionRule,
-  type RetentionTemplate,
-  retentionRulesMax,
-  retentionTemplates,
-} from "../../schema/index.ts";
+import type { ApiRetentionRule, RetentionTemplate } from "../../schema/index.ts";
 
 export interface PolicyFields {
   readonly rules: readonly Rule[];
@@ -48,114 +40,10 @@ export interface Selector {
   readonly untagged: boolean | null;
 }
 
-type ApiSelectors = ApiRetentionRule["tag_selectors"];
-type Decorations = readonly [matches: string, excludes: string];
+export type Decorations = readonly [matches: string, excludes: string];
 
 export const tagDecorations: Decorations = ["matches", "excludes"];
 export const repositoryDecorations: Decorations = ["repoMatches", "repoExcludes"];
-
-/** Harbor's limits. */
-const amountsMax = { COUNT: 32_766, DAYS: 20_190_904 } as const;
-/** The rules are copied into events, so their JSON must stay small. */
-const rulesCharsMax = 16 * 1024;
-
-export interface RulesFailure {
-  readonly code: "bad-request" | "conflict";
-  readonly message: string;
-}
-
-export function parseRules(given: readonly ApiRetentionRule[]): Result<Rule[], RulesFailure> {
-  const invalid = (message: string) => err({ code: "bad-request" as const, message });
-  if (given.length > retentionRulesMax) {
-    return invalid(`a retention policy can have at most ${retentionRulesMax} rules`);
-  }
-  const rules: Rule[] = [];
-  const texts: string[] = [];
-  for (const [index, each] of given.entries()) {
-    const rule = parseRule(each, index + 1);
-    if (!rule.ok) return invalid(`retention rule ${index + 1}: ${rule.error}`);
-    const text = JSON.stringify({ ...rule.value, id: 0 });
-    if (texts.includes(text)) {
-      const message = `retention rule ${index + 1} is the same as rule ${texts.indexOf(text) + 1}`;
-      return err({ code: "conflict", message });
-    }
-    rules.push(rule.value);
-    texts.push(text);
-  }
-  if (texts.join("").length <= rulesCharsMax) return ok(rules);
-  return invalid("the retention rules are too long; use fewer selectors or shorter patterns");
-}
-
-function parseRule(rule: ApiRetentionRule, position: number): Result<Rule, string> {
-  if ((rule.action || "retain") !== "retain") return err("action must be retain");
-  if (!Object.hasOwn(retentionTemplates, rule.template ?? "")) {
-    return err(`template must be one of ${Object.keys(retentionTemplates).join(", ")}`);
-  }
-  const template = rule.template as RetentionTemplate;
-  const amount = parseAmount(template, (rule.params as Record<string, unknown> | null)?.[template]);
-  if (!amount.ok) return amount;
-  const tags = parseSelectors(rule.tag_selectors, tagDecorations);
-  if (!tags.ok) return err(`tag_selectors: ${tags.error}`);
-  const { repository, ...others } = rule.scope_selectors ?? {};
-  if (Object.values(others).some((selectors) => selectors?.length)) {
-    return err("scope_selectors can only have the key repository");
-  }
-  const repositories = parseSelectors(repository, repositoryDecorations);
-  if (!repositories.ok) return err(`scope_selectors.repository: ${repositories.error}`);
-  return ok({
-    id: rule.id || position,
-    priority: rule.priority ?? 0,
-    disabled: rule.disabled ?? false,
-    template,
-    amount: amount.value,
-    repositories: repositories.value,
-    tags: tags.value,
-  });
-}
-
-function parseAmount(template: RetentionTemplate, given: unknown): Result<number, string> {
-  const unit = retentionTemplates[template];
-  if (unit === null) return ok(0);
-  const isWhole = ["number", "string"].includes(typeof given) && /^\d+$/.test(String(given));
-  if (isWhole && Number(given) <= amountsMax[unit]) return ok(Number(given));
-  return err(`params.${template} must be a whole number from 0 to ${amountsMax[unit]}`);
-}
-
-function parseSelectors(given: ApiSelectors, decorations: Decorations): Result<Selector[], string> {
-  const selectors: Selector[] = [];
-  for (const { kind, decoration, pattern, extras } of given ?? []) {
-    if ((kind || "doublestar") !== "doublestar") return err("kind must be doublestar");
-    if (!decorations.includes(decoration ?? "")) {
-      return err(`decoration must be ${decorations.join(" or ")}`);
-    }
-    if (!pattern) return err("the pattern is missing; use ** to match everything");
-    // No name has a space, so `{a, b}` would silently fail to retain b.
-    if (/\s/.test(pattern)) return err(`remove the spaces from ${JSON.stringify(pattern)}`);
-    if (pattern.includes(",") && !/[{[]/.test(pattern)) {
-      return err(`put the alternatives in braces: {${pattern}}`);
-    }
-    const parsed = parsePattern(pattern);
-    if (!parsed.ok) return parsed;
-    const untagged = extras ? parseUntagged(extras) : ok(null);
-    if (!untagged.ok) return untagged;
-    selectors.push({ pattern, excludes: decoration === decorations[1], untagged: untagged.value });
-  }
-  return selectors.length > 0 ? ok(selectors) : err("at least one selector is required");
-}
-
-function parseUntagged(extras: string): Result<boolean, string> {
-  const invalid = err('extras must be {"untagged":true} or {"untagged":false}');
-  try {
-    const parsed: unknown = JSON.parse(extras);
-    if (typeof parsed !== "object") return invalid;
-    const { untagged = false, ...others } = (parsed ?? {}) as { untagged?: unknown };
-    return typeof untagged === "boolean" && Object.keys(others).length === 0
-      ? ok(untagged)
-      : invalid;
-  } catch {
-    return invalid;
-  }
-}
 
 export function apiRule(rule: Rule): ApiRetentionRule {
   const { id, priority, disabled, template, amount } = rule;

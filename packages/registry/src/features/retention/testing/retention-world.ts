@@ -20,8 +20,8 @@ import type { ApiRetentionRule } from "../../../schema/index.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { runExecution } from "../execution.job.ts";
 import { savePolicy } from "../policies.job.ts";
-import { parseRules } from "../policy.core.ts";
 import type { Counts } from "../records.store.ts";
+import { parseRules } from "../rules.api.ts";
 
 export const library = "library" as ProjectName;
 export const dayMs = 24 * 60 * 60 * 1_000;
