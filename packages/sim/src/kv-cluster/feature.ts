@@ -36,6 +36,8 @@ export interface ClusterFeature {
   readonly workloads?: readonly Workload<NodeTarget>[];
   /** Starts background work, and schedules faults within `durationMs`. `client` is never killed. */
   start?(client: Client<NodeTarget>, durationMs: number): void;
+  /** The age of the transaction that the feature's own client is running, or 0. */
+  transactionAgeMs?(): number;
   /** Called when the faults have ended. Resolves when the background work has stopped. */
   stop?(): Promise<void>;
   /** Polled after the clients have stopped, until it returns null. */

@@ -61,6 +61,8 @@ class StaleBank implements ClusterFeature {
   #running: Promise<void>[] = [];
   #isStopped = false;
   #clients = 0;
+  /** When the slow client began its current transfer, on the monotonic clock. */
+  #slowSinceMs: number | null = null;
 
   constructor(cluster: SimulatedCluster) {
     this.#cluster = cluster;
@@ -75,6 +77,12 @@ class StaleBank implements ClusterFeature {
       return this.#audit(host).catch(fail);
     });
     this.#running.push(this.#transferSlowly().catch(fail));
+  }
+
+  /** The slow client is the production one, whose transactions outlive the reference client's. */
+  transactionAgeMs(): number {
+    const nowMs = this.#cluster.world.env.clock.monotonic();
+    return nowMs - (this.#slowSinceMs ?? nowMs);
   }
 
   async stop(): Promise<void> {
@@ -122,7 +130,9 @@ class StaleBank implements ClusterFeature {
     const store = client.store();
     await client.regions("transactional").split([splitKey]).catch(outcomeOf);
     while (!this.#isStopped) {
+      this.#slowSinceMs = clock.monotonic();
       await this.#transfer(store, 0, accounts.length - 1);
+      this.#slowSinceMs = null;
       await clock.sleep(2 * slowCommitMs);
     }
     await store.close();

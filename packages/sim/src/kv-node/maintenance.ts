@@ -14,6 +14,8 @@ export interface MaintenanceOptions {
   readonly isRaw: boolean;
   /** Versions are retained for this long, because younger transactions may still read or commit. */
   readonly retentionMs: number;
+  /** The age of the oldest transaction that may outlive `retentionMs`. GC never passes its start. */
+  readonly oldestTransactionAgeMs?: () => number;
 }
 
 const locksPerScan = 100;
@@ -50,9 +52,8 @@ export async function runGc(
     try {
       const timestamp = await cluster.timestamp();
       moments.push({ timestamp, knownMs: clock.monotonic() });
-      const old = moments.findLast(
-        ({ knownMs }) => clock.monotonic() - knownMs > options.retentionMs,
-      );
+      const retentionMs = Math.max(options.retentionMs, options.oldestTransactionAgeMs?.() ?? 0);
+      const old = moments.findLast(({ knownMs }) => clock.monotonic() - knownMs > retentionMs);
       if (old !== undefined) await collect(cluster, old.timestamp);
     } catch (error) {
       if (!(error instanceof Unanswered)) throw error;

@@ -252,7 +252,9 @@ class ClusterRun {
 
   #startMaintenance({ cluster }: NodeTarget): { stop(): Promise<void> } {
     const stopping = new AbortController();
-    const { maintenance } = this.#settings;
+    const oldestTransactionAgeMs = () =>
+      Math.max(0, ...this.#features.map((feature) => feature.transactionAgeMs?.() ?? 0));
+    const maintenance = { ...this.#settings.maintenance, oldestTransactionAgeMs };
     const kinds = maintenance.isRaw ? [runSplits] : [runSplits, runGc];
     const running = kinds.map((task) =>
       task(cluster, maintenance, stopping.signal).catch((error: unknown) => {
