@@ -576,6 +576,70 @@ paths:
                 $ref: "#/components/schemas/Errors"
           description: Error.
       security: []
+  /api/v2.0/icons/{digest}:
+    get:
+      description: Requires no login; the response depends on the caller's permissions.
+      operationId: getIcon
+      parameters:
+        - in: path
+          name: digest
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  content:
+                    type: string
+                  content-type:
+                    type: string
+                required:
+                  - content-type
+                  - content
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - {}
+        - password: []
+  /api/v2.0/internalconfig:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: getInternalconfig
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                additionalProperties:
+                  properties:
+                    editable:
+                      type: boolean
+                    value:
+                      type:
+                        - string
+                        - number
+                        - boolean
+                  type: object
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/jobservice/jobs:
     get:
       description: Requires system permission `jobservice-monitor:list`.
@@ -1113,6 +1177,201 @@ paths:
         required: true
       responses:
         2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/ldap/groups/search:
+    get:
+      description: Requires system permission `ldap-user:list`.
+      operationId: searchLdapGroup
+      parameters:
+        - in: query
+          name: groupname
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: groupdn
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    group_name:
+                      type: string
+                    group_type:
+                      type: integer
+                    ldap_group_dn:
+                      type: string
+                  required:
+                    - group_name
+                    - group_type
+                    - ldap_group_dn
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/ldap/ping:
+    post:
+      description: Requires system permission `configuration:read`.
+      operationId: pingLdap
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                ldap_base_dn:
+                  maxLength: 1024
+                  type:
+                    - string
+                    - "null"
+                ldap_connection_timeout:
+                  maximum: 60
+                  minimum: 0
+                  type:
+                    - integer
+                    - "null"
+                ldap_filter:
+                  maxLength: 4096
+                  type:
+                    - string
+                    - "null"
+                ldap_scope:
+                  maximum: 2
+                  minimum: 0
+                  type:
+                    - integer
+                    - "null"
+                ldap_search_dn:
+                  maxLength: 1024
+                  type:
+                    - string
+                    - "null"
+                ldap_search_password:
+                  maxLength: 1024
+                  type:
+                    - string
+                    - "null"
+                ldap_uid:
+                  maxLength: 1024
+                  type:
+                    - string
+                    - "null"
+                ldap_url:
+                  maxLength: 1024
+                  type:
+                    - string
+                    - "null"
+                ldap_verify_cert:
+                  type:
+                    - boolean
+                    - "null"
+              type:
+                - object
+                - "null"
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  message:
+                    type: string
+                  success:
+                    type: boolean
+                required:
+                  - success
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/ldap/users/import:
+    post:
+      description: Requires system permission `ldap-user:create`.
+      operationId: importLdapUser
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                ldap_uid_list:
+                  items:
+                    maxLength: 255
+                    type: string
+                  maxItems: 1000
+                  type: array
+              required:
+                - ldap_uid_list
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/ldap/users/search:
+    get:
+      description: Requires system permission `ldap-user:list`.
+      operationId: searchLdapUser
+      parameters:
+        - in: query
+          name: username
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    email:
+                      type: string
+                    realname:
+                      type: string
+                    username:
+                      type: string
+                  required:
+                    - username
+                    - realname
+                    - email
+                  type: object
+                type: array
           description: Success.
         default:
           content:
@@ -2196,6 +2455,8 @@ paths:
                     extra_attrs:
                       additionalProperties: true
                       type: object
+                    icon:
+                      type: string
                     id:
                       type: integer
                     labels:
@@ -3039,7 +3300,7 @@ paths:
           name: entityname
           required: false
           schema:
-            maxLength: 255
+            maxLength: 1024
             type: string
       responses:
         2XX:
@@ -3061,6 +3322,8 @@ paths:
                     role_id:
                       type: integer
                     role_name:
+                      type: string
+                    sampan_ldap_group_dn:
                       type: string
                   required:
                     - id
@@ -3199,6 +3462,8 @@ paths:
                   role_id:
                     type: integer
                   role_name:
+                    type: string
+                  sampan_ldap_group_dn:
                     type: string
                 required:
                   - id
@@ -4509,6 +4774,8 @@ paths:
                     extra_attrs:
                       additionalProperties: true
                       type: object
+                    icon:
+                      type: string
                     id:
                       type: integer
                     labels:
@@ -4969,6 +5236,8 @@ paths:
                   extra_attrs:
                     additionalProperties: true
                     type: object
+                  icon:
+                    type: string
                   id:
                     type: integer
                   labels:
@@ -6246,6 +6515,8 @@ paths:
                         extra_attrs:
                           additionalProperties: true
                           type: object
+                        icon:
+                          type: string
                         id:
                           type: integer
                         labels:
@@ -7239,6 +7510,891 @@ paths:
             type: string
         - in: path
           name: document
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/webhook/events:
+    get:
+      description: Requires project permission `notification-policy:read`.
+      operationId: GetSupportedEventTypes
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  event_type:
+                    items:
+                      type: string
+                    type: array
+                  notify_type:
+                    items:
+                      type: string
+                    type: array
+                  payload_formats:
+                    items:
+                      properties:
+                        formats:
+                          items:
+                            type: string
+                          type: array
+                        notify_type:
+                          type: string
+                      type: object
+                    type: array
+                required:
+                  - event_type
+                  - notify_type
+                  - payload_formats
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/webhook/jobs:
+    get:
+      description: Requires project permission `notification-policy:list`.
+      operationId: ListWebhookJobs
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: q
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: sort
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: policy_id
+          required: true
+          schema:
+            type: integer
+        - in: query
+          name: status
+          required: false
+          schema:
+            items:
+              maxLength: 255
+              type: string
+            maxItems: 10
+            type: array
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    creation_time:
+                      format: date-time
+                      type: string
+                    event_type:
+                      type: string
+                    id:
+                      type: integer
+                    job_detail:
+                      type: string
+                    notify_type:
+                      type: string
+                    policy_id:
+                      type: integer
+                    status:
+                      type: string
+                    update_time:
+                      format: date-time
+                      type: string
+                  required:
+                    - id
+                    - policy_id
+                    - event_type
+                    - notify_type
+                    - status
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/webhook/lasttrigger:
+    get:
+      description: Requires project permission `notification-policy:read`.
+      operationId: LastTrigger
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    creation_time:
+                      format: date-time
+                      type: string
+                    enabled:
+                      type: boolean
+                    event_type:
+                      type: string
+                    last_trigger_time:
+                      format: date-time
+                      type: string
+                    policy_name:
+                      type: string
+                  required:
+                    - policy_name
+                    - event_type
+                    - enabled
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/webhook/policies:
+    get:
+      description: Requires project permission `notification-policy:list`.
+      operationId: ListWebhookPoliciesOfProject
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: q
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: sort
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    creation_time:
+                      format: date-time
+                      type: string
+                    creator:
+                      type: string
+                    description:
+                      type: string
+                    enabled:
+                      type: boolean
+                    event_types:
+                      items:
+                        type: string
+                      type: array
+                    id:
+                      type: integer
+                    name:
+                      type: string
+                    project_id:
+                      type: integer
+                    targets:
+                      items:
+                        properties:
+                          address:
+                            type: string
+                          backlog:
+                            type: integer
+                          dropped:
+                            type: integer
+                          has_auth_header:
+                            type: boolean
+                          has_secret:
+                            type: boolean
+                          last_error:
+                            type: string
+                          payload_format:
+                            type: string
+                          skip_cert_verify:
+                            type: boolean
+                          type:
+                            type: string
+                        required:
+                          - type
+                          - address
+                          - skip_cert_verify
+                          - has_auth_header
+                          - has_secret
+                          - backlog
+                        type: object
+                      type: array
+                    update_time:
+                      format: date-time
+                      type: string
+                  required:
+                    - id
+                    - name
+                    - description
+                    - project_id
+                    - targets
+                    - event_types
+                    - enabled
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires project permission `notification-policy:create`.
+      operationId: CreateWebhookPolicyOfProject
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                description:
+                  maxLength: 4096
+                  type: string
+                enabled:
+                  type:
+                    - boolean
+                    - "null"
+                event_types:
+                  items:
+                    maxLength: 255
+                    type: string
+                  maxItems: 100
+                  type:
+                    - array
+                    - "null"
+                name:
+                  maxLength: 255
+                  type: string
+                targets:
+                  items:
+                    properties:
+                      address:
+                        maxLength: 2048
+                        type: string
+                      auth_header:
+                        maxLength: 4096
+                        type:
+                          - string
+                          - "null"
+                      payload_format:
+                        maxLength: 255
+                        type: string
+                      secret:
+                        maxLength: 4096
+                        type:
+                          - string
+                          - "null"
+                      skip_cert_verify:
+                        type:
+                          - boolean
+                          - "null"
+                      type:
+                        maxLength: 255
+                        type: string
+                    type: object
+                  maxItems: 5
+                  type:
+                    - array
+                    - "null"
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/webhook/policies/{policy}:
+    delete:
+      description: Requires project permission `notification-policy:delete`.
+      operationId: DeleteWebhookPolicyOfProject
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    get:
+      description: Requires project permission `notification-policy:read`.
+      operationId: GetWebhookPolicyOfProject
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  creation_time:
+                    format: date-time
+                    type: string
+                  creator:
+                    type: string
+                  description:
+                    type: string
+                  enabled:
+                    type: boolean
+                  event_types:
+                    items:
+                      type: string
+                    type: array
+                  id:
+                    type: integer
+                  name:
+                    type: string
+                  project_id:
+                    type: integer
+                  targets:
+                    items:
+                      properties:
+                        address:
+                          type: string
+                        backlog:
+                          type: integer
+                        dropped:
+                          type: integer
+                        has_auth_header:
+                          type: boolean
+                        has_secret:
+                          type: boolean
+                        last_error:
+                          type: string
+                        payload_format:
+                          type: string
+                        skip_cert_verify:
+                          type: boolean
+                        type:
+                          type: string
+                      required:
+                        - type
+                        - address
+                        - skip_cert_verify
+                        - has_auth_header
+                        - has_secret
+                        - backlog
+                      type: object
+                    type: array
+                  update_time:
+                    format: date-time
+                    type: string
+                required:
+                  - id
+                  - name
+                  - description
+                  - project_id
+                  - targets
+                  - event_types
+                  - enabled
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires project permission `notification-policy:update`.
+      operationId: UpdateWebhookPolicyOfProject
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                description:
+                  maxLength: 4096
+                  type: string
+                enabled:
+                  type:
+                    - boolean
+                    - "null"
+                event_types:
+                  items:
+                    maxLength: 255
+                    type: string
+                  maxItems: 100
+                  type:
+                    - array
+                    - "null"
+                name:
+                  maxLength: 255
+                  type: string
+                targets:
+                  items:
+                    properties:
+                      address:
+                        maxLength: 2048
+                        type: string
+                      auth_header:
+                        maxLength: 4096
+                        type:
+                          - string
+                          - "null"
+                      payload_format:
+                        maxLength: 255
+                        type: string
+                      secret:
+                        maxLength: 4096
+                        type:
+                          - string
+                          - "null"
+                      skip_cert_verify:
+                        type:
+                          - boolean
+                          - "null"
+                      type:
+                        maxLength: 255
+                        type: string
+                    type: object
+                  maxItems: 5
+                  type:
+                    - array
+                    - "null"
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/webhook/policies/{policy}/executions:
+    get:
+      description: Requires project permission `notification-policy:read`.
+      operationId: ListExecutionsOfWebhookPolicy
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: q
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: sort
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    end_time:
+                      format: date-time
+                      type: string
+                    extra_attrs:
+                      properties:
+                        address:
+                          type: string
+                        attempts:
+                          type: integer
+                        event_type:
+                          type: string
+                        payload:
+                          type: string
+                      required:
+                        - event_type
+                        - payload
+                        - address
+                        - attempts
+                      type: object
+                    id:
+                      type: integer
+                    metrics:
+                      properties:
+                        error_task_count:
+                          type: integer
+                        pending_task_count:
+                          type: integer
+                        running_task_count:
+                          type: integer
+                        stopped_task_count:
+                          type: integer
+                        success_task_count:
+                          type: integer
+                        task_count:
+                          type: integer
+                      type: object
+                    start_time:
+                      format: date-time
+                      type: string
+                    status:
+                      type: string
+                    status_message:
+                      type: string
+                    trigger:
+                      type: string
+                    vendor_id:
+                      type: integer
+                    vendor_type:
+                      type: string
+                  required:
+                    - id
+                    - status
+                    - status_message
+                    - extra_attrs
+                    - start_time
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/webhook/policies/{policy}/executions/{execution}/redeliver:
+    post:
+      description: Requires project permission `notification-policy:update`.
+      operationId: sampanRedeliverWebhook
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/webhook/policies/{policy}/executions/{execution}/stop:
+    post:
+      description: Requires project permission `notification-policy:update`.
+      operationId: sampanStopWebhookDelivery
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/webhook/policies/{policy}/executions/{execution}/tasks:
+    get:
+      description: Requires project permission `notification-policy:read`.
+      operationId: ListTasksOfWebhookExecution
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: q
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: sort
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    creation_time:
+                      format: date-time
+                      type: string
+                    end_time:
+                      format: date-time
+                      type: string
+                    execution_id:
+                      type: integer
+                    id:
+                      type: integer
+                    run_count:
+                      type: integer
+                    start_time:
+                      format: date-time
+                      type: string
+                    status:
+                      type: string
+                    status_message:
+                      type: string
+                    update_time:
+                      format: date-time
+                      type: string
+                  required:
+                    - id
+                    - execution_id
+                    - status
+                    - status_message
+                    - run_count
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/webhook/policies/{policy}/executions/{execution}/tasks/{task}/log:
+    get:
+      description: Requires project permission `notification-policy:read`.
+      operationId: GetLogsOfWebhookTask
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: task
           required: true
           schema:
             type: integer
@@ -9432,6 +10588,823 @@ paths:
       security:
         - {}
         - password: []
+  /api/v2.0/retentions:
+    post:
+      description: Requires project permission `tag-retention:create`.
+      operationId: createRetention
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                algorithm:
+                  maxLength: 255
+                  type:
+                    - string
+                    - "null"
+                id:
+                  type: integer
+                rules:
+                  items:
+                    properties:
+                      action:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                      disabled:
+                        type: boolean
+                      id:
+                        type: integer
+                      params:
+                        additionalProperties: true
+                        type:
+                          - object
+                          - "null"
+                      priority:
+                        type: integer
+                      scope_selectors:
+                        additionalProperties:
+                          items:
+                            properties:
+                              decoration:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              extras:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              kind:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              pattern:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 16
+                          type:
+                            - array
+                            - "null"
+                        type:
+                          - object
+                          - "null"
+                      tag_selectors:
+                        items:
+                          properties:
+                            decoration:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            extras:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            kind:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            pattern:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                          type: object
+                        maxItems: 16
+                        type:
+                          - array
+                          - "null"
+                      template:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                    type: object
+                  type:
+                    - array
+                    - "null"
+                scope:
+                  properties:
+                    level:
+                      maxLength: 255
+                      type:
+                        - string
+                        - "null"
+                    ref:
+                      type: integer
+                  type: object
+                trigger:
+                  properties:
+                    kind:
+                      maxLength: 255
+                      type:
+                        - string
+                        - "null"
+                    settings:
+                      properties:
+                        cron:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                        next_scheduled_time:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                      type:
+                        - object
+                        - "null"
+                  type: object
+                unit:
+                  enum:
+                    - artifact
+                    - tag
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/retentions/metadatas:
+    get:
+      description: Requires a login.
+      operationId: getRentenitionMetadata
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  scope_selectors:
+                    items:
+                      properties:
+                        decorations:
+                          items:
+                            type: string
+                          type: array
+                        display_text:
+                          type: string
+                        kind:
+                          type: string
+                      type: object
+                    type: array
+                  tag_selectors:
+                    items:
+                      properties:
+                        decorations:
+                          items:
+                            type: string
+                          type: array
+                        display_text:
+                          type: string
+                        kind:
+                          type: string
+                      type: object
+                    type: array
+                  templates:
+                    items:
+                      properties:
+                        action:
+                          type: string
+                        display_text:
+                          type: string
+                        params:
+                          items:
+                            properties:
+                              required:
+                                type: boolean
+                              type:
+                                type: string
+                              unit:
+                                type: string
+                            type: object
+                          type: array
+                        rule_template:
+                          type: string
+                      type: object
+                    type: array
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/retentions/{policy}:
+    delete:
+      description: Requires project permission `tag-retention:delete`.
+      operationId: deleteRetention
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    get:
+      description: Requires project permission `tag-retention:read`.
+      operationId: getRetention
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  algorithm:
+                    maxLength: 255
+                    type:
+                      - string
+                      - "null"
+                  id:
+                    type: integer
+                  rules:
+                    items:
+                      properties:
+                        action:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                        disabled:
+                          type: boolean
+                        id:
+                          type: integer
+                        params:
+                          additionalProperties: true
+                          type:
+                            - object
+                            - "null"
+                        priority:
+                          type: integer
+                        scope_selectors:
+                          additionalProperties:
+                            items:
+                              properties:
+                                decoration:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                extras:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                kind:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                pattern:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                              type: object
+                            maxItems: 16
+                            type:
+                              - array
+                              - "null"
+                          type:
+                            - object
+                            - "null"
+                        tag_selectors:
+                          items:
+                            properties:
+                              decoration:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              extras:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              kind:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              pattern:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 16
+                          type:
+                            - array
+                            - "null"
+                        template:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                      type: object
+                    type:
+                      - array
+                      - "null"
+                  scope:
+                    properties:
+                      level:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                      ref:
+                        type: integer
+                    type: object
+                  trigger:
+                    properties:
+                      kind:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                      settings:
+                        properties:
+                          cron:
+                            maxLength: 255
+                            type:
+                              - string
+                              - "null"
+                          next_scheduled_time:
+                            maxLength: 255
+                            type:
+                              - string
+                              - "null"
+                        type:
+                          - object
+                          - "null"
+                    type: object
+                  unit:
+                    enum:
+                      - artifact
+                      - tag
+                    type: string
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires project permission `tag-retention:update`.
+      operationId: updateRetention
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                algorithm:
+                  maxLength: 255
+                  type:
+                    - string
+                    - "null"
+                id:
+                  type: integer
+                rules:
+                  items:
+                    properties:
+                      action:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                      disabled:
+                        type: boolean
+                      id:
+                        type: integer
+                      params:
+                        additionalProperties: true
+                        type:
+                          - object
+                          - "null"
+                      priority:
+                        type: integer
+                      scope_selectors:
+                        additionalProperties:
+                          items:
+                            properties:
+                              decoration:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              extras:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              kind:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              pattern:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 16
+                          type:
+                            - array
+                            - "null"
+                        type:
+                          - object
+                          - "null"
+                      tag_selectors:
+                        items:
+                          properties:
+                            decoration:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            extras:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            kind:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            pattern:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                          type: object
+                        maxItems: 16
+                        type:
+                          - array
+                          - "null"
+                      template:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                    type: object
+                  type:
+                    - array
+                    - "null"
+                scope:
+                  properties:
+                    level:
+                      maxLength: 255
+                      type:
+                        - string
+                        - "null"
+                    ref:
+                      type: integer
+                  type: object
+                trigger:
+                  properties:
+                    kind:
+                      maxLength: 255
+                      type:
+                        - string
+                        - "null"
+                    settings:
+                      properties:
+                        cron:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                        next_scheduled_time:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                      type:
+                        - object
+                        - "null"
+                  type: object
+                unit:
+                  enum:
+                    - artifact
+                    - tag
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/retentions/{policy}/executions:
+    get:
+      description: Requires project permission `tag-retention:list`.
+      operationId: listRetentionExecutions
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    deleted_artifacts:
+                      type: integer
+                    deleted_tags:
+                      type: integer
+                    dry_run:
+                      type: boolean
+                    end_time:
+                      format: date-time
+                      type: string
+                    freed_bytes:
+                      type: integer
+                    id:
+                      type: integer
+                    policy_id:
+                      type: integer
+                    retained:
+                      type: integer
+                    start_time:
+                      format: date-time
+                      type: string
+                    status:
+                      type: string
+                    status_message:
+                      type: string
+                    total:
+                      type: integer
+                    trigger:
+                      type: string
+                  required:
+                    - id
+                    - policy_id
+                    - status
+                    - trigger
+                    - dry_run
+                    - start_time
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires project permission `tag-retention:update`.
+      operationId: triggerRetentionExecution
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                dry_run:
+                  type: boolean
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/retentions/{policy}/executions/{execution}:
+    patch:
+      description: Requires project permission `tag-retention:update`.
+      operationId: operateRetentionExecution
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                action:
+                  maxLength: 255
+                  type:
+                    - string
+                    - "null"
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/retentions/{policy}/executions/{execution}/tasks:
+    get:
+      description: Requires project permission `tag-retention:list`.
+      operationId: listRetentionTasks
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    deleted_artifacts:
+                      type: integer
+                    deleted_tags:
+                      type: integer
+                    end_time:
+                      format: date-time
+                      type: string
+                    execution_id:
+                      type: integer
+                    freed_bytes:
+                      type: integer
+                    id:
+                      type: integer
+                    job_id:
+                      type: string
+                    repository:
+                      type: string
+                    retained:
+                      type: integer
+                    start_time:
+                      format: date-time
+                      type: string
+                    status:
+                      type: string
+                    status_code:
+                      type: integer
+                    total:
+                      type: integer
+                  required:
+                    - id
+                    - execution_id
+                    - repository
+                    - status
+                    - total
+                    - retained
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/retentions/{policy}/executions/{execution}/tasks/{task}:
+    get:
+      description: Requires project permission `tag-retention:read`.
+      operationId: getRetentionTaskLog
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: task
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/robots:
     get:
       description: Requires system permission `robot:list`, or project permission `robot:list` for a project's resource.
@@ -9625,6 +11598,10 @@ paths:
                   maxItems: 500
                   minItems: 1
                   type: array
+                secret:
+                  type:
+                    - string
+                    - "null"
               required:
                 - name
                 - level
@@ -9907,6 +11884,10 @@ paths:
                   maxItems: 500
                   minItems: 1
                   type: array
+                secret:
+                  type:
+                    - string
+                    - "null"
               required:
                 - name
                 - level
@@ -9915,6 +11896,226 @@ paths:
         required: true
       responses:
         2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/robots/{robot}/workload-identities:
+    get:
+      description: Requires system permission `robot:read`, or project permission `robot:read` for a project's resource.
+      operationId: sampanListWorkloadRules
+      parameters:
+        - in: path
+          name: robot
+          required: true
+          schema:
+            minimum: 1
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    audience:
+                      maxLength: 512
+                      type: string
+                    claims:
+                      additionalProperties:
+                        items:
+                          maxLength: 512
+                          minLength: 1
+                          type: string
+                        maxItems: 16
+                        minItems: 1
+                        type: array
+                      maxProperties: 16
+                      type: object
+                    issuer:
+                      maxLength: 512
+                      type: string
+                    jwks:
+                      properties:
+                        keys:
+                          items:
+                            type: object
+                          maxItems: 16
+                          minItems: 1
+                          type: array
+                      required:
+                        - keys
+                      type:
+                        - object
+                        - "null"
+                    name:
+                      type: string
+                    private_addresses:
+                      type: boolean
+                    update_time:
+                      format: date-time
+                      type: string
+                  required:
+                    - name
+                    - issuer
+                    - audience
+                    - claims
+                    - jwks
+                    - private_addresses
+                    - update_time
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/robots/{robot}/workload-identities/{rule}:
+    delete:
+      description: Requires system permission `robot:update`, or project permission `robot:update` for a project's resource.
+      operationId: sampanDeleteWorkloadRule
+      parameters:
+        - in: path
+          name: robot
+          required: true
+          schema:
+            minimum: 1
+            type: integer
+        - in: path
+          name: rule
+          required: true
+          schema:
+            maxLength: 64
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `robot:update`, or project permission `robot:update` for a project's resource.
+      operationId: sampanSaveWorkloadRule
+      parameters:
+        - in: path
+          name: robot
+          required: true
+          schema:
+            minimum: 1
+            type: integer
+        - in: path
+          name: rule
+          required: true
+          schema:
+            maxLength: 64
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                audience:
+                  maxLength: 512
+                  type: string
+                claims:
+                  additionalProperties:
+                    items:
+                      maxLength: 512
+                      minLength: 1
+                      type: string
+                    maxItems: 16
+                    minItems: 1
+                    type: array
+                  maxProperties: 16
+                  type: object
+                issuer:
+                  maxLength: 512
+                  type: string
+                jwks:
+                  properties:
+                    keys:
+                      items:
+                        type: object
+                      maxItems: 16
+                      minItems: 1
+                      type: array
+                  required:
+                    - keys
+                  type:
+                    - object
+                    - "null"
+              required:
+                - issuer
+                - audience
+                - claims
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  audience:
+                    maxLength: 512
+                    type: string
+                  claims:
+                    additionalProperties:
+                      items:
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      maxItems: 16
+                      minItems: 1
+                      type: array
+                    maxProperties: 16
+                    type: object
+                  issuer:
+                    maxLength: 512
+                    type: string
+                  jwks:
+                    properties:
+                      keys:
+                        items:
+                          type: object
+                        maxItems: 16
+                        minItems: 1
+                        type: array
+                    required:
+                      - keys
+                    type:
+                      - object
+                      - "null"
+                  name:
+                    type: string
+                  private_addresses:
+                    type: boolean
+                  update_time:
+                    format: date-time
+                    type: string
+                required:
+                  - name
+                  - issuer
+                  - audience
+                  - claims
+                  - jwks
+                  - private_addresses
+                  - update_time
+                type: object
           description: Success.
         default:
           content:
@@ -12165,6 +14366,33 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/oidc/ping:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: pingOIDC
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                url:
+                  maxLength: 2048
+                  type: string
+                verify_cert:
+                  type: boolean
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/system/p2p:
     get:
       description: Requires system permission `configuration:read`.
@@ -13232,6 +15460,8 @@ paths:
                     type: string
                   has_ca_root:
                     type: boolean
+                  oidc_provider_name:
+                    type: string
                   primary_auth_mode:
                     type: boolean
                   project_creation_restriction:
@@ -13265,6 +15495,20 @@ paths:
       security:
         - {}
         - password: []
+  /api/v2.0/systeminfo/getcert:
+    get:
+      description: Requires no login.
+      operationId: getCert
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security: []
   /api/v2.0/systeminfo/volumes:
     get:
       description: Requires system permission `system-volumes:read`.
@@ -13290,6 +15534,244 @@ paths:
                 required:
                   - storage
                 type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/usergroups:
+    get:
+      description: Requires system permission `user-group:list`.
+      operationId: listUserGroups
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: group_name
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: ldap_group_dn
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    group_name:
+                      type: string
+                    group_type:
+                      type: integer
+                    id:
+                      type: integer
+                    ldap_group_dn:
+                      type: string
+                  required:
+                    - id
+                    - group_name
+                    - group_type
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires system permission `user-group:create`.
+      operationId: createUserGroup
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                group_name:
+                  type: string
+                group_type:
+                  type: integer
+                id:
+                  type: integer
+                ldap_group_dn:
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/usergroups/search:
+    get:
+      description: Requires a login.
+      operationId: searchUserGroups
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: groupname
+          required: true
+          schema:
+            maxLength: 255
+            minLength: 1
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    group_name:
+                      type: string
+                    group_type:
+                      type: integer
+                    id:
+                      type: integer
+                  required:
+                    - id
+                    - group_name
+                    - group_type
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/usergroups/{group}:
+    delete:
+      description: Requires system permission `user-group:delete`.
+      operationId: deleteUserGroup
+      parameters:
+        - in: path
+          name: group
+          required: true
+          schema:
+            minimum: 1
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    get:
+      description: Requires system permission `user-group:read`.
+      operationId: getUserGroup
+      parameters:
+        - in: path
+          name: group
+          required: true
+          schema:
+            minimum: 1
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  group_name:
+                    type: string
+                  group_type:
+                    type: integer
+                  id:
+                    type: integer
+                  ldap_group_dn:
+                    type: string
+                required:
+                  - id
+                  - group_name
+                  - group_type
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `user-group:update`.
+      operationId: updateUserGroup
+      parameters:
+        - in: path
+          name: group
+          required: true
+          schema:
+            minimum: 1
+            type: integer
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                group_name:
+                  type: string
+                group_type:
+                  type: integer
+                id:
+                  type: integer
+                ldap_group_dn:
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
           description: Success.
         default:
           content:
@@ -13350,6 +15832,12 @@ paths:
                   properties:
                     admin_role_in_auth:
                       type: boolean
+                    auth_source:
+                      enum:
+                        - local
+                        - ldap
+                        - oidc
+                      type: string
                     comment:
                       type: string
                     creation_time:
@@ -13359,6 +15847,23 @@ paths:
                       type: boolean
                     email:
                       type: string
+                    oidc_user_meta:
+                      properties:
+                        creation_time:
+                          format: date-time
+                          type: string
+                        id:
+                          type: integer
+                        secret:
+                          type: string
+                        subiss:
+                          type: string
+                        update_time:
+                          format: date-time
+                          type: string
+                        user_id:
+                          type: integer
+                      type: object
                     realname:
                       type: string
                     sysadmin_flag:
@@ -13447,6 +15952,12 @@ paths:
                 properties:
                   admin_role_in_auth:
                     type: boolean
+                  auth_source:
+                    enum:
+                      - local
+                      - ldap
+                      - oidc
+                    type: string
                   comment:
                     type: string
                   creation_time:
@@ -13456,6 +15967,23 @@ paths:
                     type: boolean
                   email:
                     type: string
+                  oidc_user_meta:
+                    properties:
+                      creation_time:
+                        format: date-time
+                        type: string
+                      id:
+                        type: integer
+                      secret:
+                        type: string
+                      subiss:
+                        type: string
+                      update_time:
+                        format: date-time
+                        type: string
+                      user_id:
+                        type: integer
+                    type: object
                   realname:
                     type: string
                   sysadmin_flag:
@@ -13811,6 +16339,12 @@ paths:
                 properties:
                   admin_role_in_auth:
                     type: boolean
+                  auth_source:
+                    enum:
+                      - local
+                      - ldap
+                      - oidc
+                    type: string
                   comment:
                     type: string
                   creation_time:
@@ -13820,6 +16354,23 @@ paths:
                     type: boolean
                   email:
                     type: string
+                  oidc_user_meta:
+                    properties:
+                      creation_time:
+                        format: date-time
+                        type: string
+                      id:
+                        type: integer
+                      secret:
+                        type: string
+                      subiss:
+                        type: string
+                      update_time:
+                        format: date-time
+                        type: string
+                      user_id:
+                        type: integer
+                    type: object
                   realname:
                     type: string
                   sysadmin_flag:
@@ -13902,6 +16453,16 @@ paths:
           schema:
             minimum: 1
             type: integer
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                secret:
+                  maxLength: 1024
+                  type: string
+              type: object
+        required: true
       responses:
         2XX:
           description: Success.
@@ -14171,6 +16732,80 @@ paths:
               required:
                 - principal
                 - password
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security: []
+  /c/oidc/callback:
+    get:
+      description: Requires no login.
+      operationId: sampanOidcCallback
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security: []
+  /c/oidc/login:
+    get:
+      description: Requires no login.
+      operationId: sampanOidcLogin
+      parameters:
+        - in: query
+          name: redirect_url
+          required: false
+          schema:
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security: []
+  /c/oidc/logout:
+    get:
+      description: Requires no login.
+      operationId: sampanOidcLogout
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security: []
+  /c/oidc/onboard:
+    post:
+      description: Requires no login.
+      operationId: sampanOidcOnboard
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                username:
+                  maxLength: 1024
+                  type: string
+              required:
+                - username
               type: object
         required: true
       responses:
