@@ -84,7 +84,9 @@ async function runRound(directory: string, seed: number, notes: string[]): Promi
     await registry.restart();
     const restMs = await down.until(pushesCount);
     notes.push(`killed again in the backlog; the rest arrived in ${restMs} ms`);
-    notes.push(`repeated requests: ${live.repeats()} to the live target, ${down.repeats()} to the other`);
+    notes.push(
+      `repeated requests: ${live.repeats()} to the live target, ${down.repeats()} to the other`,
+    );
     return [...live.findings("the live target"), ...down.findings("the target that was down")];
   } finally {
     await registry.kill();

@@ -78,7 +78,11 @@ test("a retention run names what it deleted, and oversized data is left out", ()
       retained: 1,
       deleted: [[tag("v1")], []].map((tags) => ({ digest, tags })),
     } as const;
-    const context = { type: "TAG_RETENTION", project: { name: project, public: true }, origin } as const;
+    const context = {
+      type: "TAG_RETENTION",
+      project: { name: project, public: true },
+      origin,
+    } as const;
     const dataWith = async (rules: (typeof rule)[]) =>
       (await read((reader) => payloadOf(reader, { ...event, rules }, context))).event_data;
     const deleted = { type: "image", status: "SUCCESS", references: null };

@@ -23,7 +23,9 @@ const by = { actor: "admin", nowMs };
 
 async function openQueue({ calm: store, read }: MetaWorld) {
   const project = "hooks" as ProjectName;
-  const { id: projectId } = value(await createProject(store, { ...by, name: project, public: false }));
+  const { id: projectId } = value(
+    await createProject(store, { ...by, name: project, public: false }),
+  );
   const targets = [{ type: "http", address: "https://ci.example" }];
   const fields = parsePolicy({ name: "ci", enabled: true, event_types: ["REPLICATION"], targets });
   if (!fields.ok) throw new Error(fields.error);
@@ -35,7 +37,9 @@ async function openQueue({ calm: store, read }: MetaWorld) {
     value(await runTransaction<T, never>(store, async (each) => ok(await body(each))));
   const payload = { type: "REPLICATION", occur_at: 0, operator: "", event_data: {} } as const;
   const add = (uuid: string) =>
-    write((each) => enqueue(each, { policy, target }, { uuid, payload }, { trigger: "EVENT", nowMs }));
+    write((each) =>
+      enqueue(each, { policy, target }, { uuid, payload }, { trigger: "EVENT", nowMs }),
+    );
   const base = { policy, targetId: target.id, expectedRun: null, made: null, nowMs, jitter: 1 };
   const turn = (given: Partial<TurnRequest> = {}) =>
     write((each) => takeTurn(each, { ...base, claim: { owner: "a", run: 1 }, ...given }));
@@ -53,7 +57,10 @@ async function openQueue({ calm: store, read }: MetaWorld) {
   return { store, read, policy, target, write, add, turn, state, answer, statusOf };
 }
 
-function check(name: string, body: (queue: Awaited<ReturnType<typeof openQueue>>) => Promise<void>) {
+function check(
+  name: string,
+  body: (queue: Awaited<ReturnType<typeof openQueue>>) => Promise<void>,
+) {
   test(name, () => withMeta({}, async (meta) => body(await openQueue(meta))));
 }
 
@@ -72,16 +79,19 @@ check("an outage holds the queue with backoff, until a delivery expires", async 
   deepEqual([await queue.statusOf(1), await queue.answer("success")], ["Error", "b"]);
 });
 
-check("a target that rejects everything gets five attempts, then one for each event", async (queue) => {
-  for (const uuid of "abcde") await queue.add(uuid);
-  let sent = "";
-  for (let n = 0; n < 7; n += 1) sent += await queue.answer("rejected");
-  for (const outcome of ["success", "rejected", "success"] as const) {
-    sent += await queue.answer(outcome);
-  }
-  equal(sent, "aaaaabcdee");
-  deepEqual(await Promise.all([3, 5].map(queue.statusOf)), ["Error", "Success"]);
-});
+check(
+  "a target that rejects everything gets five attempts, then one for each event",
+  async (queue) => {
+    for (const uuid of "abcde") await queue.add(uuid);
+    let sent = "";
+    for (let n = 0; n < 7; n += 1) sent += await queue.answer("rejected");
+    for (const outcome of ["success", "rejected", "success"] as const) {
+      sent += await queue.answer(outcome);
+    }
+    equal(sent, "aaaaabcdee");
+    deepEqual(await Promise.all([3, 5].map(queue.statusOf)), ["Error", "Success"]);
+  },
+);
 
 check("a process whose claim was taken over records nothing", async (queue) => {
   await queue.add("a");
