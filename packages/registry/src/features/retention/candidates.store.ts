@@ -4,7 +4,8 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { accessoryTagsOf, subjectOfTag } from "../../content/accessory-tags.ts";
-import { formerSubjectsRange, repushKey } from "../../content/gc-keys.ts";
+import { decodeOutline } from "../../content/content.ts";
+import { formerAccessoriesRange, formerSubjectsRange, repushKey } from "../../content/gc-keys.ts";
 import { decodeManifest, type ManifestOf } from "../../content/manifest-records.ts";
 import { tagsTogetherMax } from "../../content/manifest-removal.ts";
 import { listManifests } from "../../content/manifests.ts";
@@ -14,6 +15,7 @@ import {
   keyAfter,
   manifestKey,
   manifestTagsRange,
+  outlineKey,
   pushTimeKey,
   readFeatureKey,
 } from "../../meta/keys.ts";
@@ -25,9 +27,12 @@ const tagsPage = 2_000;
 /** A page of manifests with more tags than this fails the repository's task. */
 const pageTagsMax = 200_000;
 const formerSubjectsMax = 64;
+const formerAccessoriesMax = 2_000;
 
 export interface CandidatePage {
   readonly candidates: readonly Candidate[];
+  /** The manifests that this page shows to be an index, a child or the subject of an accessory. */
+  readonly related: readonly Digest[];
   /** The digest after which the next page starts, or null if this is the last page. */
   readonly next: Digest | null;
 }
@@ -39,22 +44,52 @@ export async function listCandidates(
 ): Promise<CandidatePage> {
   const page = await listManifests(reader, repository, { after, limit: manifestsPage });
   const next = page.more ? (page.manifests.at(-1)?.digest ?? null) : null;
-  return { candidates: await candidatesAmong(reader, repository, page.manifests), next };
+  if (page.manifests.length === 0) return { candidates: [], related: [], next };
+  const digests = page.manifests.map(({ digest }) => digest);
+  const tags = await readTags(reader, repository, digests);
+  const candidates = await candidatesAmong(reader, repository, page.manifests, tags);
+  const subjects = [...tags.values()].flat().flatMap(({ tag }) => subjectOfTag(tag) ?? []);
+  const related = [...subjects, ...(await relatedAmong(reader, repository, digests))];
+  return { candidates, related, next };
 }
 
-/** `manifests` are consecutive manifests of the repository, in key order. */
+async function relatedAmong(
+  reader: Reader,
+  repository: RepositoryName,
+  digests: readonly Digest[],
+): Promise<Digest[]> {
+  const { start } = formerAccessoriesRange(repository, digests[0] as Digest);
+  const { end } = formerAccessoriesRange(repository, digests.at(-1) as Digest);
+  const former = await reader.scan({ start, end }, { limit: formerAccessoriesMax, keysOnly: true });
+  const outlines = await reader.getMany(digests.map(outlineKey));
+  const related = digests.flatMap((digest, index) => {
+    const outline = outlines[index] ?? null;
+    if (outline === null) return [digest];
+    const { children, subject } = decodeOutline(outline);
+    // An accessory tag holds only a part of a longer digest, so `subjectOfTag` cannot find those.
+    const isUnsure = !digest.startsWith("sha256:") || former.length === formerAccessoriesMax;
+    const own = children.length > 0 || isUnsure ? [digest] : [];
+    return [...own, ...children, ...(subject === null ? [] : [subject])];
+  });
+  for (const { key } of former) {
+    const segments = readFeatureKey(key);
+    segments.text();
+    related.push(segments.digest());
+  }
+  return related;
+}
+
 async function candidatesAmong(
   reader: Reader,
   repository: RepositoryName,
   manifests: readonly { readonly digest: Digest; readonly pushedMs: number }[],
+  tags: ReadonlyMap<Digest, readonly TagTimes[]>,
 ): Promise<Candidate[]> {
-  if (manifests.length === 0) return [];
   const digests = manifests.map(({ digest }) => digest);
-  const [listed, repushes, pulls, tags] = await Promise.all([
+  const [listed, repushes, pulls] = await Promise.all([
     reader.getMany(manifests.map((each) => pushTimeKey(repository, each.pushedMs, each.digest))),
     reader.getMany(digests.map((digest) => repushKey(repository, digest))),
     readPullTimes(reader, repository, digests),
-    readTags(reader, repository, digests),
   ]);
   const candidates: Candidate[] = [];
   for (const [index, { digest, pushedMs }] of manifests.entries()) {
@@ -75,6 +110,7 @@ async function candidatesAmong(
 
 type TagTimes = Candidate["tags"][number] & { readonly pulledMs: number };
 
+/** `digests` are consecutive manifests of the repository, in key order. */
 async function readTags(reader: Reader, repository: RepositoryName, digests: readonly Digest[]) {
   const tags = new Map<Digest, TagTimes[]>();
   let { start } = manifestTagsRange(repository, digests[0] as Digest);
@@ -133,7 +169,9 @@ export async function hasChanged(
 ): Promise<boolean> {
   const link = await reader.get(manifestKey(repository, digest));
   if (link === null) return true;
-  const [now] = await candidatesAmong(reader, repository, [{ digest, ...decodeManifest(link) }]);
+  const manifests = [{ digest, ...decodeManifest(link) }];
+  const tags = await readTags(reader, repository, [digest]);
+  const [now] = await candidatesAmong(reader, repository, manifests, tags);
   if (now === undefined || now.repushedMs !== before.repushedMs) return true;
   if (pullsCount && now.pulledMs > before.pulledMs) return true;
   // The deletion of an artifact with many tags first removes some of them itself.

@@ -1,7 +1,7 @@
 // Counts the bytes that deletions free. A blob counts once, and only if no manifest that remains, in any
 // repository of any project, references it.
 
-import type { Reader } from "@sampan/kv/txn";
+import type { Key, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { decodeBlob } from "../../content/blob-records.ts";
 import { decodeOutline } from "../../content/content.ts";
@@ -10,21 +10,33 @@ import type { ManifestOf } from "../../content/manifest-records.ts";
 import { blobKey, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
 import { type ManifestSet, manifestName } from "../gc/untagged.store.ts";
 
-/** Adds the manifest's blobs to `sizes`. Call it before the deletion, while the records exist. */
+const keysTogether = 1_000;
+
+/** Adds the manifests' blobs to `sizes`. Call it before the deletion, while the records exist. */
 export async function addBlobSizes(
   reader: Reader,
-  manifest: ManifestOf,
+  manifests: readonly ManifestOf[],
   sizes: Map<Digest, number>,
 ): Promise<void> {
-  const outline = await reader.get(outlineKey(manifest.digest));
-  if (outline === null) return;
-  const held = await heldBlobs(reader, manifest, decodeOutline(outline));
-  const blobs = held.filter((blob) => !sizes.has(blob));
-  if (blobs.length === 0) return;
-  const values = await reader.getMany(blobs.map(blobKey));
-  for (const [index, blob] of blobs.entries()) {
-    const value = values[index] ?? null;
-    if (value !== null) sizes.set(blob, decodeBlob(value).bytes);
+  const blobs = new Set<Digest>();
+  const outlines = readEach(reader, manifests, ({ digest }) => outlineKey(digest));
+  for await (const [manifest, outline] of outlines) {
+    const held = await heldBlobs(reader, manifest, decodeOutline(outline));
+    for (const blob of held) if (!sizes.has(blob)) blobs.add(blob);
+  }
+  for await (const [blob, record] of readEach(reader, [...blobs], blobKey)) {
+    sizes.set(blob, decodeBlob(record).bytes);
+  }
+}
+
+/** Yields the items whose record exists, with that record. */
+async function* readEach<Item>(reader: Reader, items: readonly Item[], keyOf: (item: Item) => Key) {
+  for (let start = 0; start < items.length; start += keysTogether) {
+    const some = items.slice(start, start + keysTogether);
+    const values = await reader.getMany(some.map(keyOf));
+    for (const [index, value] of values.entries()) {
+      if (value !== null) yield [some[index] as Item, value] as const;
+    }
   }
 }
 

@@ -4,7 +4,7 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeTag } from "../../content/manifest-records.ts";
+import { decodeTag, type ManifestOf } from "../../content/manifest-records.ts";
 import { deleteTagUnless } from "../../content/manifest-removal.ts";
 import { lastPushMs } from "../../content/repushes.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
@@ -39,6 +39,8 @@ export interface Removal extends RetentionDeps, RunParameters {
   readonly pullsCount: boolean;
   /** The artifacts that get a verdict of their own, and so never go with an index. */
   readonly evaluated: ReadonlySet<Digest>;
+  /** The repository's indexes, children and subjects, or null if not all are known. */
+  readonly related: ReadonlySet<Digest> | null;
   /** The manifests that a dry run would have deleted so far. */
   readonly gone: Set<string>;
   /** The blobs of the deleted manifests, with their sizes. */
@@ -62,27 +64,41 @@ async function verdictOf(removal: Removal, code: string): Promise<Verdict> {
   return code === "contended" || code === "undetermined" ? "ERR" : "CHANGED";
 }
 
-/** Returns the verdict. It is `DEL` if nothing prevents the deletion, which a dry run then records. */
-export async function planRemoval(
+/** Returns the verdicts. One is `DEL` if nothing prevents the deletion, which a dry run then records. */
+export async function planRemovals(
+  reader: Reader,
+  removal: Removal,
+  candidates: readonly Candidate[],
+): Promise<Verdict[]> {
+  const verdicts: Verdict[] = [];
+  const deleted: ManifestOf[] = [];
+  for (const candidate of candidates) {
+    const plan = await planRemoval(reader, removal, candidate);
+    verdicts.push(typeof plan === "string" ? plan : "DEL");
+    if (typeof plan === "string") continue;
+    for (const manifest of plan) {
+      deleted.push(manifest);
+      if (removal.isDryRun) removal.gone.add(manifestName(manifest));
+    }
+  }
+  await addBlobSizes(reader, deleted, removal.sizes);
+  return verdicts;
+}
+
+/** Returns the manifests that go with the artifact, or the reason why it stays. */
+async function planRemoval(
   reader: Reader,
   removal: Removal,
   candidate: Candidate,
-): Promise<Verdict> {
-  const { repository, immutable, gone } = removal;
+): Promise<readonly ManifestOf[] | Verdict> {
+  const { repository, immutable, gone, related } = removal;
   const root = { repository, digest: candidate.digest };
-  if (candidate.tags.some(({ tag }) => immutable.has(tag))) return "IMMUTABLE";
+  // This saves three range reads. A real deletion looks for itself, in its transaction.
+  if (related?.has(root.digest) === false) return [root];
+  if (await hasParent(reader, root, gone)) return "REFERENCED";
   const isChildKept = childKeeper(removal, candidate);
-  const [isReferenced, plan] = await Promise.all([
-    hasParent(reader, root, gone),
-    planDeletion(reader, root, { gone, keepSinceMs: null, isChildKept }),
-  ]);
-  if (isReferenced) return "REFERENCED";
-  if (immutableIn(plan, immutable) !== null) return "IMMUTABLE";
-  for (const manifest of plan.manifests) {
-    await addBlobSizes(reader, manifest, removal.sizes);
-    if (removal.isDryRun) gone.add(manifestName(manifest));
-  }
-  return "DEL";
+  const plan = await planDeletion(reader, root, { gone, keepSinceMs: null, isChildKept });
+  return immutableIn(plan, immutable) === null ? plan.manifests : "IMMUTABLE";
 }
 
 /** A child that was recently pushed again, after its index, is probably part of a push in progress. */

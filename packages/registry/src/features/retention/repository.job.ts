@@ -22,7 +22,7 @@ import { isReferenced } from "./freed-bytes.store.ts";
 import type { PolicyFields, Rule } from "./policy.core.ts";
 import type { RunParameters } from "./records.store.ts";
 import {
-  planRemoval,
+  planRemovals,
   type Removal,
   type RetentionDeps,
   removeArtifact,
@@ -52,6 +52,8 @@ export interface Progress {
 const readsTogether = 100;
 const selectionsTogether = 2_000;
 const pauseMs = 1;
+/** With more indexes, children and subjects than this, a run looks up each artifact's own. */
+const relatedMax = 200_000;
 
 export async function applyRules(
   run: Run,
@@ -78,9 +80,17 @@ export async function applyRules(
       } else if (unretained.has(item.candidate)) unretained.get(item.candidate)?.push(item);
       else unretained.set(item.candidate, [item]);
     }
-    const { immutable } = part;
+    const { immutable, related } = part;
     const evaluated = new Set(part.items.map(({ candidate }) => candidate.digest));
-    const removal = { ...run, repository, immutable, pullsCount, evaluated, sizes: new Map() };
+    const removal = {
+      ...run,
+      repository,
+      immutable,
+      related,
+      pullsCount,
+      evaluated,
+      sizes: new Map(),
+    };
     try {
       await removeAll(removal, { all: [...unretained], retained }, progress);
     } finally {
@@ -91,7 +101,7 @@ export async function applyRules(
   } while (after !== null);
 }
 
-type Part = Pick<Removal, "immutable"> & {
+type Part = Pick<Removal, "immutable" | "related"> & {
   readonly items: readonly Item[];
   readonly next: Digest | null;
 };
@@ -104,6 +114,7 @@ async function readPart(
 ): Promise<Part> {
   const immutable = await readImmutableTags(reader, repository);
   const items: Item[] = [];
+  const related = new Set<Digest>();
   let size = 0;
   for (let next = after; ; ) {
     const page = await listCandidates(reader, repository, next);
@@ -111,8 +122,11 @@ async function readPart(
       for (const item of itemsOf(candidate, run.unit)) items.push(item);
       size += Math.max(candidate.tags.length, 1);
     }
+    if (related.size <= relatedMax) for (const digest of page.related) related.add(digest);
     next = page.next;
-    if (next === null || size >= run.partSizeMax) return { items, next, immutable };
+    if (next === null && after === null)
+      return { items, next, immutable, related: related.size > relatedMax ? null : related };
+    if (next === null || size >= run.partSizeMax) return { items, next, immutable, related: null };
     await pause(run);
   }
 }
@@ -182,11 +196,8 @@ async function removeArtifacts(
   for (let start = 0; start < artifacts.length; start += together) {
     run.signal.throwIfAborted();
     const some = artifacts.slice(start, start + together);
-    const planned = await withSnapshot(run.store, async (reader) => {
-      const verdicts: Verdict[] = [];
-      for (const [candidate] of some) verdicts.push(await planRemoval(reader, run, candidate));
-      return verdicts;
-    });
+    const candidates = some.map(([candidate]) => candidate);
+    const planned = await withSnapshot(run.store, (at) => planRemovals(at, run, candidates));
     for (const [index, each] of some.entries()) {
       let verdict = planned[index] as Verdict;
       if (verdict === "DEL" && !run.isDryRun) verdict = await removeArtifact(run, each[0]);
@@ -203,9 +214,10 @@ async function countFreed(run: Run & Removal, progress: Progress): Promise<void>
   for (let start = 0; start < blobs.length; start += readsTogether) {
     if (start > 0) await pause(run);
     await withSnapshot(run.store, async (reader) => {
-      for (const [blob, bytes] of blobs.slice(start, start + readsTogether)) {
+      const counted = blobs.slice(start, start + readsTogether).map(async ([blob, bytes]) => {
         if (!(await isReferenced(reader, blob, run.gone))) progress.freed(bytes);
-      }
+      });
+      await Promise.all(counted);
     });
   }
 }
