@@ -7,6 +7,7 @@ import { createNodeEnv } from "@sampan/env/node";
 import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Store } from "@sampan/kv/txn";
+import { saveExternalUser } from "../features/users/external-users.store.ts";
 import { changeUser, createUser } from "../features/users/users.store.ts";
 import { createAuth } from "./auth.ts";
 import { initialise, resetPassword } from "./first-start.ts";
@@ -75,6 +76,16 @@ test("a lost password is reset on the host, which also enables the user", () =>
     assert.ok(!unknown.ok && unknown.error.code === "user-unknown");
     const weak = await resetPassword(env, store, { user: "admin", password: "short" });
     assert.ok(!weak.ok && weak.error.code === "password-weak");
+  }));
+
+test("a reset says that an external user has no password here", () =>
+  withStore(async (env, store) => {
+    await initialise(env, store, { adminPassword: "given password" });
+    const id = { provider: "ldap", issuer: "directory", subject: "1" } as const;
+    const ann = { id, name: "ann", email: "", realName: "", groupIds: [], admin: false };
+    await saveExternalUser(store, { ...ann, passwordHash: "", actor: "ann", nowMs: 0 });
+    const reset = await resetPassword(env, store, { user: "ann", password: null });
+    assert.deepEqual(reset, { ok: false, error: { code: "user-external" } });
   }));
 
 test("a password has many hashes and each knows it alone", () =>

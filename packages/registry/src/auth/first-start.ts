@@ -8,8 +8,9 @@ import type { FormatFailure } from "../features/system/installation.store.ts";
 import { install, isInstalled } from "../features/system/installation.store.ts";
 import type { UpgradeOptions } from "../features/system/upgrade.store.ts";
 import { pendingMigration, upgrade } from "../features/system/upgrade.store.ts";
-import { setPasswordHash } from "../features/users/users.store.ts";
+import { findUser, setPasswordHash } from "../features/users/users.store.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
+import { withSnapshot } from "../meta/snapshot.ts";
 import { createPasswords, generatePassword, passwordWeakness, scryptCosts } from "./passwords.ts";
 
 export interface Initialised {
@@ -95,11 +96,16 @@ export async function resetPassword(
 ): Promise<
   Result<
     { readonly generatedPassword: string | null },
-    FormatFailure | PasswordFailure | { readonly code: "user-unknown" } | CommitFailure
+    | FormatFailure
+    | PasswordFailure
+    | { readonly code: "user-unknown" | "user-external" }
+    | CommitFailure
   >
 > {
   const installed = await isInstalled(store);
   if (!installed.ok) return installed;
+  const user = await withSnapshot(store, (reader) => findUser(reader, what.user));
+  if (user?.external !== undefined) return err({ code: "user-external" });
   const password = what.password ?? generatePassword(env);
   const hash = await hashOf(env, password);
   if (!hash.ok) return hash;

@@ -50,6 +50,11 @@ function explain(
   switch (failure.code) {
     case "user-unknown":
       return `there is no user ${user}`;
+    case "user-external":
+      return (
+        `cannot reset the password of ${user}: the login provider manages it; ` +
+        "change it there, or reset the password of a local user such as admin"
+      );
     case "password-weak":
       return failure.message;
     case "format-newer":
