@@ -26,7 +26,8 @@ export function createIdTokenLogin(env: Env, external: ExternalLogins): IdTokenL
     if (verdict.status !== "valid") return null;
     const user = await external.find(sourceOf(current), verdict.subject);
     if (user === null || user.disabled) return null;
-    const { expiresMs } = verdict;
+    const { issuedMs, expiresMs } = verdict;
+    if (issuedMs <= (user.external.idTokensEndedMs ?? -1)) return null;
     const stamp = secretFingerprint(user.passwordHash);
     const identity = accountIdentity(user, { type: "id-token", userId: user.id, stamp, expiresMs });
     return { identity, forMs: Math.min(expiresMs - env.clock.now(), cachedMsMax) };

@@ -43,7 +43,12 @@ export type PasswordVerdict =
   | (Unavailable & { readonly beforePassword?: boolean });
 
 export type BearerVerdict =
-  | { readonly status: "valid"; readonly subject: string; readonly expiresMs: number }
+  | {
+      readonly status: "valid";
+      readonly subject: string;
+      readonly issuedMs: number;
+      readonly expiresMs: number;
+    }
   | { readonly status: "wrong" }
   | Unavailable;
 

@@ -45,7 +45,12 @@ export async function useMemoryProvider(api: Api, name: ProviderName): Promise<M
   };
   const checkBearer: LoginProvider["checkBearer"] = async (_, token) =>
     token.startsWith("id:")
-      ? { status: "valid", subject: token.slice(3), expiresMs: api.env.clock.now() + 3_600_000 }
+      ? {
+          status: "valid",
+          subject: token.slice(3),
+          issuedMs: 0,
+          expiresMs: api.env.clock.now() + 3_600_000,
+        }
       : { status: "wrong" };
   api.auth.external.register([
     {

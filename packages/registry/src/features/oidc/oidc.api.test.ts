@@ -6,7 +6,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { listGrants } from "./grants.store.ts";
 import { issuerLimits } from "./issuers.job.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";
-import { createOidcProvider } from "./provider.job.ts";
+import { createOidcProvider, exchangeLimits } from "./provider.job.ts";
 import { clientId, clientSecret, startProvider, type TestProvider } from "./testing/provider.ts";
 import { createVisitor, type Visitor } from "./testing/visitor.ts";
 
@@ -259,6 +259,40 @@ checkOidc("logout goes to the provider only with oidc_logout", async (world) => 
   const url = new URL(await (await world.signedIn()).follow("/c/oidc/logout"));
   equal(url.origin, world.provider.issuer);
   ok(url.searchParams.has("id_token_hint"));
+});
+
+checkOidc("the ID token in a logout URL is not a credential", async (world) => {
+  await world.configure({ oidc_logout: true });
+  const url = new URL(await (await world.signedIn()).follow("/c/oidc/logout"));
+  const status = async (token: string | null) =>
+    (await world.call(current, { authorization: `Bearer ${token}` })).status;
+  await world.signedIn();
+  equal(await status(url.searchParams.get("id_token_hint")), 401);
+  const iat = Math.floor(world.env.clock.now() / 1000) + 1;
+  equal(await status(await world.provider.sign({ sub: "ann", iat })), 200);
+});
+
+checkOidc("slow sign-ins leave connections to the provider free", async (world) => {
+  const { provider } = world;
+  const oidc = createOidcProvider(world.env, world);
+  const configuration = await world.auth.configuration();
+  const challenge = { state: "s", nonce: "n", verifier: "v", redirectUri: provider.issuer };
+  const query = `code=unknown&state=s&iss=${provider.issuer}`;
+  let openGate = () => {};
+  provider.tokenGate = new Promise((resolve) => {
+    openGate = resolve;
+  });
+  const signIns = Array.from({ length: exchangeLimits.running + exchangeLimits.waiting + 1 }, () =>
+    oidc.signIn(configuration, query, challenge),
+  );
+  try {
+    match(JSON.stringify(await Promise.race(signIns)), /too many sign-ins/);
+    equal(await oidc.ping(provider.issuer, true), null);
+  } finally {
+    openGate();
+    await Promise.all(signIns);
+    oidc.close();
+  }
 });
 
 checkOidc("a ping says why a URL is not a usable issuer", async ({ call, provider }) => {

@@ -2,7 +2,9 @@
 // ask whether the person still exists. Load this file with `await import`.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
+import { decodeJwt } from "jose";
 import type { BearerVerdict, ExternalProfile, RecheckVerdict } from "../../auth/login-provider.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Configuration } from "../configuration/configuration.core.ts";
@@ -25,7 +27,7 @@ import {
   putGrant,
 } from "./grants.store.ts";
 import { issuerName } from "./issuer-url.core.ts";
-import { createIssuers } from "./issuers.job.ts";
+import { createIssuers, issuerLimits } from "./issuers.job.ts";
 import { openJson, sealJson } from "./sealed-json.job.ts";
 
 type Outcome<T> = Promise<Result<T, ClientFailure>>;
@@ -43,7 +45,7 @@ export interface OidcProvider {
   recheck(configuration: Configuration, subject: string): Promise<RecheckVerdict>;
   checkBearer(configuration: Configuration, token: string): Promise<BearerVerdict>;
   /** Returns the person's latest ID token, or null. */
-  idTokenOf(id: GrantId): Promise<string | null>;
+  idTokenOf(id: GrantId): Promise<{ readonly token: string; readonly issuedMs: number } | null>;
   close(): void;
 }
 
@@ -52,6 +54,15 @@ interface Secrets extends Tokens {
   /** The claims that only an ID token supplies. A refresh need not return a new ID token. */
   readonly idClaims: Claims;
 }
+
+/**
+ * Any visitor can cause a code exchange, so exchanges get only half of the connections to the
+ * provider. Rechecks need the rest. A sign-in fails at once if the queue is full.
+ */
+export const exchangeLimits: { readonly running: number; readonly waiting: number } = {
+  running: issuerLimits.connections / 2,
+  waiting: 32,
+};
 
 /** Longer than the four requests of a recheck can take. */
 const leaseMs = 60_000;
@@ -63,6 +74,7 @@ const accessMsDefault = 60 * 60_000;
 export function createOidcProvider(env: Env, { store }: { readonly store: Store }): OidcProvider {
   const verifying = createIssuers(env);
   const trusting = createIssuers(env, { insecure: true });
+  const exchanges = new Semaphore(exchangeLimits.running);
   const purposeOf = ({ issuer, subject }: GrantId) => `grant ${JSON.stringify([issuer, subject])}`;
   const seal = (id: GrantId, secrets: Secrets) => sealJson({ env, store }, purposeOf(id), secrets);
   const open = (grant: Grant) => openJson<Secrets>(store, purposeOf(grant), grant.sealed);
@@ -82,7 +94,13 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
   ): Outcome<ExternalProfile> {
     const connected = await client(configuration);
     if (!connected.ok) return connected;
-    const tokens = await connected.value.exchange(query, challenge);
+    if (exchanges.waiting >= exchangeLimits.waiting) {
+      return err({
+        code: "unavailable",
+        message: "too many sign-ins are waiting for the provider",
+      });
+    }
+    const tokens = await exchanges.run(1, () => connected.value.exchange(query, challenge));
     if (!tokens.ok) return tokens;
     const read = await readClaims(connected.value, configuration, tokens.value, null);
     if (!read.ok) return read;
@@ -101,21 +119,6 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
       );
     }
     return stored.ok ? ok(profile) : storeBusy;
-  }
-
-  /** Waits for another process that is refreshing the same grant. */
-  async function lease(id: GrantId): Outcome<Grant> {
-    const leaseId = env.random.uuid();
-    const endMs = env.clock.monotonic() + leaseWaitMs;
-    while (env.clock.monotonic() < endMs) {
-      const nowMs = env.clock.now();
-      const wanted = { id: leaseId, untilMs: nowMs + leaseMs };
-      const leased = await leaseGrant(store, id, { lease: wanted, nowMs });
-      if (leased.ok) return leased;
-      if (leased.error.code === "grant-unknown") return revoked("the registry has no tokens");
-      await env.clock.sleep(leasePollMs);
-    }
-    return err({ code: "unavailable", message: "another process is refreshing the user's tokens" });
   }
 
   /** The caller holds the grant's lease. */
@@ -160,7 +163,7 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
   async function refreshProfile(configuration: Configuration, id: GrantId) {
     const connected = await client(configuration);
     if (!connected.ok) return connected;
-    const grant = await lease(id);
+    const grant = await waitForLease(env, store, id);
     if (!grant.ok) return grant;
     let isRevoked = false;
     try {
@@ -196,14 +199,16 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
       const claims = connected.ok ? await connected.value.verify(token, false) : connected;
       if (claims.ok) {
         const { sub: subject, exp } = claims.value;
-        return { status: "valid", subject, expiresMs: Number(exp) * 1000 };
+        const issuedMs = issuedMsOf(claims.value);
+        return { status: "valid", subject, issuedMs, expiresMs: Number(exp) * 1000 };
       }
       const { code, message: reason } = claims.error;
       return code === "unavailable" ? { status: "unavailable", reason } : { status: "wrong" };
     },
     async idTokenOf(id) {
       const grant = await withSnapshot(store, (reader) => findGrant(reader, id));
-      return (grant === null ? null : await open(grant))?.idToken ?? null;
+      const token = (grant === null ? null : await open(grant))?.idToken ?? null;
+      return token === null ? null : { token, issuedMs: issuedMsOf(decodeJwt(token)) };
     },
     close() {
       verifying.close();
@@ -213,6 +218,25 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
 }
 
 const storeBusy = err({ code: "unavailable", message: "the metadata store is busy" } as const);
+
+/** Waits for another process that is refreshing the same grant. */
+async function waitForLease(env: Env, store: Store, id: GrantId): Outcome<Grant> {
+  const leaseId = env.random.uuid();
+  const endMs = env.clock.monotonic() + leaseWaitMs;
+  while (env.clock.monotonic() < endMs) {
+    const nowMs = env.clock.now();
+    const wanted = { id: leaseId, untilMs: nowMs + leaseMs };
+    const leased = await leaseGrant(store, id, { lease: wanted, nowMs });
+    if (leased.ok) return leased;
+    if (leased.error.code === "grant-unknown") return revoked("the registry has no tokens");
+    await env.clock.sleep(leasePollMs);
+  }
+  return err({ code: "unavailable", message: "another process is refreshing the user's tokens" });
+}
+
+function issuedMsOf({ iat }: Claims): number {
+  return typeof iat === "number" ? iat * 1000 : 0;
+}
 
 function revoked(message: string): Result<never, ClientFailure> {
   return err({ code: "revoked", message });

@@ -9,6 +9,7 @@ import { commitFailed, csrfHeader, failed } from "../../management/failure.ts";
 import { type ApiReply, type ApiRequest, type Context, read } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ApiOidcError, ApiOidcOnboard } from "../../schema/index.ts";
+import { endIdTokens } from "../users/external-users.store.ts";
 import { userNameProblem } from "../users/user-profile.core.ts";
 import { findUserById } from "../users/users.store.ts";
 import type { Challenge } from "./client.job.ts";
@@ -155,8 +156,15 @@ export async function logout(
   const client = await provider.client(active.configuration);
   if (!client.ok) return home;
   const back = `${context.originOf(request.headers)}/sign-in`;
-  const url = client.value.logoutUrl(await provider.idTokenOf(user.external), back);
-  return url === null ? home : redirect(url, headers);
+  const hint = await provider.idTokenOf(user.external);
+  const url = client.value.logoutUrl(hint?.token ?? null, back);
+  if (url === null) return home;
+  if (hint !== null) {
+    // The URL stays in the browser's history, so its ID token must not work as a bearer token.
+    const saved = await endIdTokens(context.store, { id: user.id, issuedMs: hint.issuedMs });
+    if (!saved.ok) return commitFailed(saved.error);
+  }
+  return redirect(url, headers);
 }
 
 async function activeOidc({ auth }: Context): Promise<ActiveProvider | null> {

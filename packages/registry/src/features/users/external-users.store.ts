@@ -116,6 +116,20 @@ export function saveRecheck(
   });
 }
 
+/** Refuses the user's ID tokens that were issued at or before `issuedMs`. */
+export function endIdTokens(
+  store: Store,
+  { id, issuedMs }: { readonly id: number; readonly issuedMs: number },
+): Promise<Result<null, CommitFailure>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    const user = await findUserById(transaction, id);
+    if (user === null || !isExternal(user)) return ok(null);
+    const idTokensEndedMs = Math.max(issuedMs, user.external.idTokensEndedMs ?? 0);
+    putUser(transaction, { ...user, external: { ...user.external, idTokensEndedMs } });
+    return ok(null);
+  });
+}
+
 export interface CliSecretSetting {
   readonly id: number;
   readonly cliSecret: CliSecret;

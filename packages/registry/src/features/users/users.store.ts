@@ -72,6 +72,8 @@ export interface External extends ExternalId {
   /** The provider no longer confirms the user. */
   readonly removed?: true;
   readonly cliSecret?: CliSecret;
+  /** ID tokens issued at or before this time, on the provider's clock, are refused. */
+  readonly idTokensEndedMs?: number;
 }
 
 /** What an OIDC user gives docker in place of a password. Never logged. */

@@ -20,6 +20,8 @@ export interface TestProvider {
   readonly requests: string[];
   /** The provider drops the connection of a request for one of these paths. */
   downPaths: RegExp | null;
+  /** The token endpoint waits for this promise before it responds. */
+  tokenGate: Promise<void> | null;
   /** Claims to change in the ID tokens that the token endpoint returns. */
   alteredClaims: Record<string, unknown> | null;
   /** If true, those ID tokens are signed with a key that the provider does not publish. */
@@ -103,6 +105,7 @@ export async function startProvider(registry: string): Promise<TestProvider> {
       },
     });
     created.use(async (context, next) => {
+      if (context.path === "/token") await self.tokenGate;
       await next();
       const body = context.body as { id_token?: string } | undefined;
       const { alteredClaims, usesUnknownKey } = self;
@@ -120,6 +123,7 @@ export async function startProvider(registry: string): Promise<TestProvider> {
     accounts: new Map(),
     requests: [],
     downPaths: null,
+    tokenGate: null,
     alteredClaims: null,
     usesUnknownKey: false,
     rotateKey() {
