@@ -20,7 +20,6 @@ export interface RegistrationFields extends Omit<AdapterTarget, "credential"> {
   readonly description: string;
   /** Encrypted and bound to the URL; null if `auth` is empty. */
   readonly sealedCredential: string | null;
-  readonly useInternalAddress: boolean;
   readonly disabled: boolean;
   /** The registry's origin in the request that saved this. Used if there is no external URL. */
   readonly registryUrl: string;
@@ -41,7 +40,6 @@ export const builtIn: Registration = {
   auth: "",
   sealedCredential: null,
   skipCertVerify: false,
-  useInternalAddress: false,
   disabled: false,
   registryUrl: "",
   createdMs: 0,

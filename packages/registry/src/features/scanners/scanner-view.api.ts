@@ -106,7 +106,7 @@ export function apiScanner(scanner: Registration, fallback: Registration): ApiSc
     disabled,
     is_default: uuid === fallback.uuid,
     skip_certVerify: scanner.skipCertVerify,
-    use_internal_addr: scanner.useInternalAddress,
+    use_internal_addr: false,
     ...(isBuiltIn(scanner) ? {} : times),
     // The built-in scanner generates the SBOMs of every project.
     capabilities: { support_vulnerability: true, support_sbom: true },

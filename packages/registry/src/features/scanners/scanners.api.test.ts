@@ -98,6 +98,7 @@ checkWithAdapter("invalid settings and unusable adapters are rejected", async (a
   await rejected({ name: " " }, /name must not be empty/);
   await rejected({ url: "ftp://a" }, /must start with http/);
   await rejected({ url: url.replace("//", "//u:p@") }, /must not contain credentials/);
+  await rejected({ use_internal_addr: true }, /use_internal_addr is not supported/);
   await rejected({ auth: "Digest" }, /auth must be/);
   await rejected({ auth: "Basic", access_credential: "x" }, /USER:PASSWORD/);
   await rejected({ auth: "Bearer", access_credential: "a\r\nb" }, /printable ASCII/);

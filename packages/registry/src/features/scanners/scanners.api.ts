@@ -293,7 +293,6 @@ async function fieldsOf(
     name: body.name,
     description: body.description ?? "",
     sealedCredential: sealed.value,
-    useInternalAddress: body.use_internal_addr === true,
     disabled: body.disabled === true,
     registryUrl,
   });
