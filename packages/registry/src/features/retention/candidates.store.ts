@@ -19,8 +19,8 @@ import {
   pushTimeKey,
   readFeatureKey,
 } from "../../meta/keys.ts";
-import { readPullTimes } from "../pulls/pulls.store.ts";
 import type { Candidate } from "./evaluation.core.ts";
+import { type PushedManifest, readLastPulls } from "./pull-times.store.ts";
 
 const manifestsPage = 250;
 const tagsPage = 2_000;
@@ -82,14 +82,14 @@ async function relatedAmong(
 async function candidatesAmong(
   reader: Reader,
   repository: RepositoryName,
-  manifests: readonly { readonly digest: Digest; readonly pushedMs: number }[],
+  manifests: readonly PushedManifest[],
   tags: ReadonlyMap<Digest, readonly TagTimes[]>,
 ): Promise<Candidate[]> {
   const digests = manifests.map(({ digest }) => digest);
   const [listed, repushes, pulls] = await Promise.all([
     reader.getMany(manifests.map((each) => pushTimeKey(repository, each.pushedMs, each.digest))),
     reader.getMany(digests.map((digest) => repushKey(repository, digest))),
-    readPullTimes(reader, repository, digests),
+    readLastPulls(reader, repository, manifests),
   ]);
   const candidates: Candidate[] = [];
   for (const [index, { digest, pushedMs }] of manifests.entries()) {

@@ -11,7 +11,7 @@ export interface Candidate {
   readonly createdMs: number;
   /** When it was last pushed by digest, or else `createdMs`. */
   readonly repushedMs: number;
-  /** Its last pull, by any tag or by digest; 0 if it was never pulled. */
+  /** Its last pull, by any tag, by digest or of a child; 0 if it was never pulled. */
   readonly pulledMs: number;
   readonly tags: readonly { readonly tag: Tag; readonly pushedMs: number }[];
 }

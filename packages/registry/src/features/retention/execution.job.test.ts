@@ -19,7 +19,8 @@ import {
   withMeta,
 } from "../../meta/testing/meta-world.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { deleteProject } from "../projects/project-removal.store.ts";
+import { deleteProject, deleteRepository } from "../projects/project-removal.store.ts";
+import { createProject } from "../projects/projects.store.ts";
 import { addPulls } from "../pulls/pulls.store.ts";
 import { createRetentionFeature } from "./index.ts";
 import { createProjectCleanup, startRun } from "./policies.job.ts";
@@ -85,6 +86,31 @@ test("a tag stays if its artifact is pulled while the tag is being deleted", () 
     const tags = await meta.read((at) => listTagsOf(at, app, { digest: old.digest, limit: 9 }));
     assert.deepEqual(tags, ["pr-1", "v1"]);
   }));
+
+test("a pull of a child counts for the indexes that listed it then", () =>
+  withMeta({}, async (meta) => {
+    const other = testImage("other");
+    const [earlier, later] = [testIndex([old]), testIndex([old, other])];
+    for (const child of [old, other]) await push(meta, child, [], 5);
+    await push(meta, earlier, ["v1"], 5);
+    await pull(meta);
+    await meta.env.clock.sleep(1_000);
+    await push(meta, later, ["v2"]);
+    await setPolicy(meta, pulledToday);
+    await runPolicy(meta.env, { store: meta.store });
+    const left = [earlier, old, later].map((each) => exists(meta.calm, app, each));
+    assert.deepEqual(await Promise.all(left), [true, true, false]);
+  }));
+
+for (const unit of ["artifact", "tag"] as const) {
+  test(`an index keeps its ${unit} if a child is pulled during the deletion`, () =>
+    withMeta({}, async (meta) => {
+      await push(meta, old, [], 5);
+      await push(meta, testIndex([old]), unit === "tag" ? ["v1", "pr-1"] : ["pr-1"], 5);
+      await setPolicy(meta, [...pulledToday, ruleOf("always", 0, { tags: "v*" })], { unit });
+      assert.equal((await runWithRace(meta, () => pull(meta)))?.deletedTags, 0);
+    }));
+}
 
 test("a child that was just pushed again outlives its old index", () =>
   withMeta({}, async (meta) => {
@@ -225,6 +251,26 @@ test("a schedule runs the policy, and only the newest executions keep their task
     await world.pass(5);
     assert.deepEqual([(await executionsOf(world)).length, (await tasks()).total], [20, 0]);
     assert.equal((await eventsOf(world)).length, 1);
+  }));
+
+test("a run deletes nothing in a new project that has taken its project's name", () =>
+  withMeta({}, async (meta) => {
+    const { env, calm } = meta;
+    await push(meta, old, ["v1"], 5);
+    await setPolicy(meta, pulledToday);
+    let isReplaced = false;
+    // The run has listed the repository, and is about to evaluate it.
+    const flushPulls = async () => {
+      if (isReplaced) return;
+      isReplaced = true;
+      const by = { actor: "ann", nowMs: env.clock.now() };
+      value(await deleteRepository(calm, { ...by, repository: app }));
+      value(await deleteProject(env, calm, { name: library, actor: "ann" }));
+      value(await createProject(calm, { ...by, name: library, public: false }));
+      await push(meta, old, ["v1"], 5);
+    };
+    await assert.rejects(runPolicy(env, { store: calm, flushPulls }), /project was deleted/);
+    assert.ok(await exists(calm, app, old));
   }));
 
 test("a policy is deleted after its project", () =>

@@ -9,7 +9,6 @@ import { listRepositoryNames } from "../../content/repositories.ts";
 import { listExecutions } from "../../jobs/executions.ts";
 import { FinalJobError, type JobContext } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { findProjectById } from "../projects/projects.store.ts";
 import { rulesFor } from "./evaluation.core.ts";
 import { deleteHistory, History } from "./history.job.ts";
 import type { Policy, Rule } from "./policy.core.ts";
@@ -73,10 +72,8 @@ export async function runExecution(
     for (let more = true; more; ) {
       const cursor = { project: policy.project, after, limit: repositoriesPage };
       const page = await withSnapshot(store, async (reader) => {
-        // A new project may have taken the name.
-        if ((await findProjectById(reader, policy.projectId)) === null) {
-          throw new FinalJobError("the project was deleted");
-        }
+        const reason = await whyToEnd(reader, given);
+        if (reason !== null) throw new FinalJobError(reason);
         return listRepositoryNames(reader, cursor);
       });
       for (const repository of page.names) {

@@ -91,7 +91,10 @@ async function pushRandomly(meta: MetaWorld): Promise<Set<Stored>> {
     const target = pick(meta, images);
     const tag = `${pick(meta, ["v", "pr-"])}${step}`;
     if (kind === "pull") {
-      target.pulledMs = nowMs;
+      // Harbor also sets the pull time of each index that lists it.
+      for (const each of all) {
+        if (each === target || each.children.includes(target)) each.pulledMs = nowMs;
+      }
       const pulledMs = new Map([[target.image.digest, nowMs]]);
       value(await addPulls(calm, [{ repository: name, count: 1, pulledMs }]));
       continue;

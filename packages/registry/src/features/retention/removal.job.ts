@@ -4,22 +4,22 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeTag, type ManifestOf } from "../../content/manifest-records.ts";
+import { decodeManifest, decodeTag, type ManifestOf } from "../../content/manifest-records.ts";
 import { deleteTagUnless } from "../../content/manifest-removal.ts";
 import { lastPushMs } from "../../content/repushes.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
-import { tagKey } from "../../meta/keys.ts";
+import { manifestKey, tagKey } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact, immutableIn } from "../artifacts/artifact-removal.store.ts";
 import { type IsChildKept, planDeletion } from "../artifacts/dependants.store.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { hasParent, manifestName } from "../gc/untagged.store.ts";
 import type { ImmutableTags } from "../immutability/immutable-tags.store.ts";
-import { manifestPullKey } from "../pulls/pull-keys.store.ts";
-import { readPullTimes } from "../pulls/pulls.store.ts";
+import { findProjectById } from "../projects/projects.store.ts";
 import { hasChanged } from "./candidates.store.ts";
 import type { Candidate, Item } from "./evaluation.core.ts";
 import { addBlobSizes } from "./freed-bytes.store.ts";
+import { lockPulls, readLastPulls } from "./pull-times.store.ts";
 import { findPolicy, type RunParameters } from "./records.store.ts";
 import type { Verdict } from "./task-log.core.ts";
 
@@ -51,6 +51,8 @@ export interface Removal extends RetentionDeps, RunParameters {
 export async function whyToEnd(reader: Reader, run: RunParameters): Promise<string | null> {
   const policy = await findPolicy(reader, run.policy);
   if (policy === null) return "the retention policy was deleted";
+  // A new project may have taken the name.
+  if ((await findProjectById(reader, policy.projectId)) === null) return "the project was deleted";
   if (policy.revision !== run.revision) return "the retention policy was changed; run it again";
   if (run.isDryRun || !(await readConfiguration(reader)).read_only) return null;
   return "cannot apply the retention policy: the registry is read-only";
@@ -119,11 +121,13 @@ export async function removeArtifact(removal: Removal, candidate: Candidate): Pr
     ...root,
     actor,
     nowMs: env.clock.now(),
-    // A push, a new tag and a pull each write or lock a key that the deletion writes, so whatever
-    // commits after this check makes the transaction run again.
-    isKept: async (transaction) =>
-      (await whyToEnd(transaction, removal)) !== null ||
-      hasChanged(transaction, root, { before: candidate, pullsCount }),
+    // A push, a new tag and a pull each write or lock a key that the deletion writes or locks, so
+    // whatever commits after this check makes the transaction run again.
+    async isKept(transaction) {
+      if ((await whyToEnd(transaction, removal)) !== null) return true;
+      if (pullsCount) await lockPulls(transaction, root);
+      return hasChanged(transaction, root, { before: candidate, pullsCount });
+    },
     isChildKept: childKeeper(removal, candidate),
     onDeleted: () => {
       isDeleted = true;
@@ -150,9 +154,12 @@ export async function removeTag(removal: Removal, item: Item): Promise<Verdict> 
     const record = await transaction.get(tagKey(repository, tag));
     if (record === null || decodeTag(record).pushedMs !== item.pushedMs) return true;
     if (!pullsCount) return false;
-    await transaction.lock([manifestPullKey(repository, digest)]);
-    const [lastPullMs] = await readPullTimes(transaction, repository, [digest]);
-    return (lastPullMs ?? 0) > pulledMs;
+    await lockPulls(transaction, { repository, digest });
+    const link = await transaction.get(manifestKey(repository, digest));
+    if (link === null) return true;
+    const manifest = { digest, ...decodeManifest(link) };
+    const [lastPullMs = 0] = await readLastPulls(transaction, repository, [manifest]);
+    return lastPullMs > pulledMs;
   };
   let isKept = false;
   const deletion = { repository, tag, digest, actor, nowMs: env.clock.now() };

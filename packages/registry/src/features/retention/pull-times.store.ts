@@ -1,0 +1,50 @@
+// The pull times that retention uses. As in Harbor, a pull of a manifest also counts for the indexes that
+// list it, because a client that pins one platform's digest never pulls the index. That is worked out
+// here, so that recording a pull stays cheap.
+
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import { type Digest, mediaTypes, type RepositoryName } from "@sampan/oci/model";
+import { decodeOutline } from "../../content/content.ts";
+import { hiddenChildrenMax } from "../../content/listed.ts";
+import type { ManifestOf, ManifestRecord } from "../../content/manifest-records.ts";
+import { outlineKey } from "../../meta/keys.ts";
+import { manifestPullKey } from "../pulls/pull-keys.store.ts";
+import { readPullTimes } from "../pulls/pulls.store.ts";
+
+export type PushedManifest = { readonly digest: Digest } & Pick<
+  ManifestRecord,
+  "mediaType" | "pushedMs"
+>;
+
+/** In the order of `manifests`; 0 for one that was never pulled. */
+export async function readLastPulls(
+  reader: Reader,
+  repository: RepositoryName,
+  manifests: readonly PushedManifest[],
+): Promise<number[]> {
+  const digests = manifests.map(({ digest }) => digest);
+  const times = (await readPullTimes(reader, repository, digests)).map((each) => each ?? 0);
+  for (const [index, { digest, mediaType, pushedMs }] of manifests.entries()) {
+    if (mediaType !== mediaTypes.ociIndex && mediaType !== mediaTypes.dockerManifestList) continue;
+    const children = await countedChildren(reader, digest);
+    const ofChildren = await readPullTimes(reader, repository, children);
+    const sincePush = ofChildren.flatMap((each) => (each !== null && each >= pushedMs ? each : []));
+    times[index] = Math.max(times[index] ?? 0, ...sincePush);
+  }
+  return times;
+}
+
+/** Makes the transaction conflict with any pull that would change the manifest's last pull. */
+export async function lockPulls(
+  transaction: Transaction,
+  { repository, digest }: ManifestOf,
+): Promise<void> {
+  const digests = [digest, ...(await countedChildren(transaction, digest))];
+  await transaction.lock(digests.map((each) => manifestPullKey(repository, each)));
+}
+
+/** The children of a larger index are listed as artifacts, so the rules retain them directly. */
+async function countedChildren(reader: Reader, digest: Digest): Promise<readonly Digest[]> {
+  const outline = await reader.get(outlineKey(digest));
+  return outline === null ? [] : decodeOutline(outline).children.slice(0, hiddenChildrenMax);
+}
