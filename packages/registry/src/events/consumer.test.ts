@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import type { Store, Transaction } from "@sampan/kv/txn";
+import { type Store, type Transaction, transactionBytesMax } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import { findSetting, putSetting } from "../meta/settings.ts";
 import { type MetaWorld, nowMs, repository, withMeta } from "../meta/testing/meta-world.ts";
@@ -132,6 +132,24 @@ test("a failing handler loses no event and does not delay other consumers", () =
     isBroken = false;
     await meta.env.clock.sleep(10_000);
     assert.deepEqual(await recorded(meta, "failing"), ["a", "b"]);
+    await stop();
+  }));
+
+test("a batch that exceeds a transaction is split without a backoff", () =>
+  withMeta({}, async (meta) => {
+    const large: EventConsumer = {
+      ...recorder("large"),
+      async handle(transaction, events) {
+        const piece = Buffer.alloc(transactionBytesMax / 64);
+        for (let n = 0; n < 40 * events.length; n += 1)
+          transaction.put(Buffer.from(`~${n}`), piece);
+        await recorder("large").handle(transaction, events);
+      },
+    };
+    const stop = await start(meta, [large]);
+    await emit(meta, "a", "b", "c");
+    await meta.env.clock.sleep(1_000);
+    assert.deepEqual(await recorded(meta, "large"), ["a", "b", "c"]);
     await stop();
   }));
 

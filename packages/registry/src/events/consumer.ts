@@ -5,7 +5,7 @@
 
 import type { Env } from "@sampan/env";
 import { errorMessage } from "@sampan/env";
-import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { type Reader, type Store, StoreError, type Transaction } from "@sampan/kv/txn";
 import { isStoreFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { createCursor, findCursor, putCursor } from "./cursors.ts";
@@ -193,10 +193,11 @@ class ConsumerLoop implements EventConsumers {
   /** A failure delays only this consumer. */
   private async advance(consumer: EventConsumer, progress: Progress, page: Span): Promise<void> {
     const nowMs = this.env.clock.monotonic();
+    let batchEvents = Math.min(progress.batchEvents, consumer.batchEventsMax ?? batchEventsMax);
     try {
       const wanted = page.events.filter((event) => consumer.wants(event));
-      const firstLeft =
-        wanted[Math.min(progress.batchEvents, consumer.batchEventsMax ?? batchEventsMax)];
+      batchEvents = Math.min(batchEvents, wanted.length);
+      const firstLeft = wanted[batchEvents];
       const span = firstLeft === undefined ? page : slice(page, page.after, firstLeft.seq - 1);
       if (wanted.length === 0 && !hasGap(span)) {
         progress.seq = span.last;
@@ -224,6 +225,12 @@ class ConsumerLoop implements EventConsumers {
       consumer.onCommitted?.();
       this.deps.onHandled?.();
     } catch (error) {
+      const isTooLarge = error instanceof StoreError && error.code === "too-large";
+      if (isTooLarge && batchEvents > 1) {
+        // Waiting would not help, and would delay all later events.
+        progress.batchEvents = batchEvents >> 1;
+        return;
+      }
       this.env.log.warn("an event consumer failed and will retry", {
         consumer: consumer.name,
         after: progress.seq,

@@ -13,7 +13,7 @@ import { findProject } from "../projects/projects.store.ts";
 import { cursorName, listPolicies } from "./policies.store.ts";
 import { enqueue } from "./queues.store.ts";
 
-/** With `projectTargetsMax` targets and three keys for each delivery, a batch fits a transaction. */
+/** With `projectTargetsMax` targets and three keys for each delivery, a batch has few enough keys. */
 const batchEventsMax = 20;
 
 export interface ConsumerDeps {
