@@ -25,3 +25,8 @@ test("a search for LDAP groups takes a name or a DN, but not both", async (conte
   equal((await sampan(["ldap", "groups", "dev", "-q"])).out, "cn=dev,dc=x\n");
   equal((await sampan(["ldap", "groups", "dev", "--dn", "cn=dev,dc=x"])).code, 2);
 });
+
+test("an empty LDAP search names the settings to check", async (context) => {
+  const sampan = await scriptedApi(context, { "GET /ldap/users/search?username=ann": [] });
+  match((await sampan(["ldap", "users", "ann"])).err, /no LDAP user matches; check ldap_uid/);
+});

@@ -42,6 +42,7 @@ const users = verb({
     const { body } = await call.server.demand("GET", path, undefined, slow);
     await printRows<ApiLdapUser>(call, [Array.isArray(body) ? body : []], {
       plural: "LDAP users",
+      whenEmpty: "no LDAP user matches; check ldap_uid, ldap_base_dn and ldap_filter",
       name: (user) => user.username,
       columns: {
         NAME: (user) => user.username,
@@ -68,6 +69,7 @@ const groups = verb<{ dn?: string }>({
     const { body } = await call.server.demand("GET", path, undefined, slow);
     await printRows<ApiLdapGroup>(call, [Array.isArray(body) ? body : []], {
       plural: "LDAP groups",
+      whenEmpty: "no LDAP group matches; check ldap_group_base_dn and ldap_group_search_filter",
       name: (group) => group.ldap_group_dn,
       columns: { NAME: (group) => group.group_name, DN: (group) => group.ldap_group_dn },
     });

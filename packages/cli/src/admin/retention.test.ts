@@ -1,8 +1,9 @@
 // `sampan retention` against a real server.
 
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { pushImage, startAdminSession } from "../testing/admin-session.ts";
+import { scriptedApi } from "../testing/scripted-api.ts";
 
 const usage = { code: 2 };
 const failure = { code: 1 };
@@ -53,4 +54,16 @@ test("retention rules are edited and previewed, and delete only after a confirma
   await retention("logs library 999", /has no execution 999/, failure);
   await retention("delete library --yes", /^deleted the retention policy/);
   await retention("run library --dry-run", /has no retention policy/, failure);
+});
+
+test("a repository pattern that starts with the project causes a warning", async (context) => {
+  const sampan = await scriptedApi(context, {
+    "GET /projects/team": { project_id: 2, name: "team", metadata: {} },
+    "POST /retentions": { status: 201, body: "" },
+  });
+  const add = (...options: string[]) =>
+    sampan(["retention", "add", "team", "--always", ...options]);
+  match((await add("--repositories", "team/app")).err, /^warning: repository patterns omit/);
+  match((await add("--except-repositories", "web,team/app")).err, /^warning: /);
+  equal((await add("--repositories", "team-tools/*")).err, "");
 });

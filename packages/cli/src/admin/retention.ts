@@ -58,7 +58,8 @@ const add = verb<RuleOptions>({
   quiet: "the rule's number",
   notes: `In each repository that a rule matches, an execution deletes everything that no
 rule retains, including tags that no rule matches. Other repositories are not
-changed. Counts apply to each repository.`,
+changed. Counts apply to each repository. Untagged artifacts are deleted unless
+a rule with --untagged retains them.`,
   examples: [
     "sampan retention add team-a --last-pushed 10",
     "sampan retention add team-a --always --tags 'v*'",
@@ -69,10 +70,23 @@ changed. Counts apply to each repository.`,
     const policy = await readPolicy(call, project);
     const rules = [...(policy.rules ?? []), rule];
     await savePolicy(call, { ...policy, rules });
+    warnOfProjectPrefix(call, project);
     const text = `added rule ${rules.length}: ${ruleText(rule)}\n${nextStep(policy, project)}`;
     printDone(call, { text, json: { project, rule: rules.length }, name: rules.length });
   },
 });
+
+/** Such a pattern is valid, because a repository's name may itself start with the project's. */
+function warnOfProjectPrefix({ options, terminal }: Call<RuleOptions>, project: string): void {
+  const patterns = [options.repositories, options.exceptRepositories].flatMap(
+    (pattern) => pattern?.split(/[{,]/) ?? [],
+  );
+  if (!patterns.some((pattern) => pattern.startsWith(`${project}/`))) return;
+  terminal.err(
+    `warning: repository patterns omit the project, so ${project}/NAME does not match ` +
+      "the repository NAME; remove this rule and add it without the prefix\n",
+  );
+}
 
 function nextStep({ trigger }: ApiRetentionPolicy, project: string): string {
   const when = trigger?.settings?.cron ? "the next scheduled execution" : "an execution";

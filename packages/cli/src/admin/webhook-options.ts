@@ -27,6 +27,12 @@ export function eventName(type: string): string {
   return Object.hasOwn(eventNames, type) ? eventNames[type as WebhookEventType] : type;
 }
 
+/** Lists the events for a table cell, in the form that `--event` accepts. */
+export function eventSummary(types: readonly string[]): string {
+  const hasAll = Object.keys(eventNames).every((type) => types.includes(type));
+  return hasAll ? "all" : types.map(eventName).join(",");
+}
+
 export const eventNotes = `Events: push, pull, delete, scan-completed, scan-failed, scan-stopped,
 quota-exceeded, quota-warning, replication, retention, or all. Harbor's names,
 such as PUSH_ARTIFACT, work too.`;

@@ -39,6 +39,8 @@ test("webhooks are edited, and their deliveries are listed, repeated and skipped
   await webhook(`${create} --secret-file ${secret} --auth-header-file ${header}`, /events: push\n/);
   await webhook("update library ci", /nothing to update/, usage);
   await webhook(`update library ci --address ${target.url}/x`, /pass --secret-file or/, usage);
+  await webhook("update library ci --event all");
+  await webhook("list library", /^ci +enabled +0 +all /m);
   await webhook("update library ci --format CloudEvents --event push,DELETE_ARTIFACT");
   await webhook(`target add library ci ${target.url}/down --format slack`, /^added target 2/);
   await webhook("update library ci --insecure", /has 2 targets; choose one/, usage);

@@ -13,6 +13,7 @@ import {
   eventName,
   eventNotes,
   eventOption,
+  eventSummary,
   formatOf,
   type TargetOptions,
   targetOf,
@@ -46,7 +47,7 @@ const list = verb({
         NAME: (row) => row.name,
         STATE: stateOf,
         WAITING: ({ targets = [] }) => targets.reduce((sum, each) => sum + (each.backlog ?? 0), 0),
-        EVENTS: (row) => row.event_types?.map(eventName).join(","),
+        EVENTS: (row) => eventSummary(row.event_types ?? []),
         // The path of a URL often holds a token, so only `show` prints it.
         TARGETS: (row) => row.targets?.map(({ address }) => URL.parse(address)?.host).join(","),
       },

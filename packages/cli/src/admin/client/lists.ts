@@ -20,6 +20,8 @@ export interface Rows<Row> {
   readonly name: (row: Partial<Row>) => unknown;
   /** The plural noun for the message about an empty list, such as `projects`. */
   readonly plural: string;
+  /** Replaces that message, if the list can be empty for reasons other than permissions. */
+  readonly whenEmpty?: string;
   /** The maximum number of rows to print. */
   readonly limit?: number;
 }
@@ -51,7 +53,8 @@ export async function printRows<Row>(
   if (count > 0 || options.json === true) return;
   // This goes to standard error, so that counting the lines of the output gives zero.
   const who = server.user ?? "anonymous";
-  terminal.err(`sampan: no ${rows.plural} at ${server.url} are visible to ${who}\n`);
+  const message = rows.whenEmpty ?? `no ${rows.plural} at ${server.url} are visible to ${who}`;
+  terminal.err(`sampan: ${message}\n`);
 }
 
 interface Printer<Item> {
