@@ -6,7 +6,7 @@ export const { useText: useOidcText } = defineMessages(
   "oidc",
   {
     signInWith: "Sign in with {{name}}",
-    provider: "single sign-on",
+    signInUnnamed: "Sign in with single sign-on",
     localAccount: "Sign in with a local account",
     state: "The sign-in has expired, or was started in another tab or browser. Try again.",
     denied: "The sign-in was cancelled, or the provider does not allow you to use this registry.",
@@ -30,7 +30,7 @@ export const { useText: useOidcText } = defineMessages(
   },
   {
     signInWith: "通过 {{name}} 登录",
-    provider: "单点登录",
+    signInUnnamed: "使用单点登录",
     localAccount: "使用本地账户登录",
     state: "登录已过期，或是在其他标签页或浏览器中发起的。请重试。",
     denied: "登录已取消，或身份提供方不允许你使用此镜像仓库。",

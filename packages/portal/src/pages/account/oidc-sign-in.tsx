@@ -19,13 +19,14 @@ const errors: readonly ApiOidcError[] = [
 export function OidcSignIn({ next }: { readonly next: string }): ReactNode {
   const t = useOidcText();
   const { info } = useSession();
+  const name = info.oidc_provider_name;
   const [parameters] = useSearchParams();
   const error = errors.find((code) => code === parameters.get("oidc_error"));
   return (
     <>
       {error !== undefined && <Alert color="red">{t(error)}</Alert>}
       <Button component="a" href={`/c/oidc/login?${new URLSearchParams({ redirect_url: next })}`}>
-        {t("signInWith", { name: info.oidc_provider_name || t("provider") })}
+        {name ? t("signInWith", { name }) : t("signInUnnamed")}
       </Button>
     </>
   );

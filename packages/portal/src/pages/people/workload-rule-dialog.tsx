@@ -55,7 +55,14 @@ export function WorkloadRuleDialog(props: WorkloadRuleDialogProps): ReactNode {
       submit={submit}
       onClose={onClose}
     >
-      {!rule && <TextInput label={common("name")} data-autofocus {...form.getInputProps("name")} />}
+      {!rule && (
+        <TextInput
+          label={common("name")}
+          description={t("nameHint")}
+          data-autofocus
+          {...form.getInputProps("name")}
+        />
+      )}
       <TextInput
         label={t("issuer")}
         description={t("issuerHint")}

@@ -51,7 +51,7 @@ export function WorkloadRulesDialog(props: { robot: ApiRobot; onClose: () => voi
       title: common("actions"),
       align: "right",
       cell: (rule) => (
-        <Group gap="xs" justify="flex-end">
+        <Group gap="xs" justify="flex-end" wrap="nowrap">
           <Button variant="default" size="xs" onClick={() => setStep({ type: "form", rule })}>
             {common("edit")}
           </Button>
