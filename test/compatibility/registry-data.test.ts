@@ -98,7 +98,11 @@ async function startRemote(context: TestContext, address: string): Promise<strin
 test("a registry of release 0.1.0 opens with all its data", async (context) => {
   const sandbox = await createSandbox(context);
   const fixture = await sandbox.unpack("registry-fixture");
-  const expected: Expected = JSON.parse(await readFile(join(fixture, "expected.json"), "utf8"));
+  const expected: Expected = JSON.parse(
+    await readFile(join(fixture, "expected.json"), "utf8"),
+    // Release 0.1.0 had no icons. They are not stored, but derived from an artifact's type.
+    (key, value) => (key === "icon" && value === "" ? undefined : value),
+  );
   const remoteLogins = await startRemote(context, expected.remote.at);
   const env = createEnvAt(Date.parse(expected.madeAt) + 60_000);
   const flags = { supernodeListen: "off", adminPassword: "not the stored one" };

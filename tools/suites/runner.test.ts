@@ -125,6 +125,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "crash-swarm-crowd",
       "crash-collect",
       "crash-jobs",
+      "crash-webhooks",
       "without-directory-fsync",
       "without-log-fsync",
       "without-hashes",

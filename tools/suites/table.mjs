@@ -143,6 +143,8 @@ const suites = [
   { name: "crash-registry-power-loss", command: `${crash} registry --power-loss`, ...rounds(2, 6) },
   { name: "crash-kv", command: `${crash} kv`, ...rounds(3, 8) },
   { name: "crash-kv-power-loss", command: `${crash} kv --power-loss`, ...rounds(2, 5) },
+  // A target is down during 1,000 pushes and two kills.
+  { name: "crash-webhooks", command: `${crash} webhooks`, ...soakRounds(2) },
   // Pushes race for the last bytes of a quota.
   { name: "crash-quota", command: `${crash} quota`, ...rounds(3, 10) },
 
