@@ -137,6 +137,7 @@ check("login settings are checked, and an expiring token cannot change them", as
     { ldap_uid: "uid)(cn" },
     { ldap_scope: 3 },
     { oidc_endpoint: "http://login.test" },
+    { oidc_endpoint: "https://login.test/.well-known/openid-configuration" },
     { oidc_group_filter: "(" },
     { oidc_extra_redirect_parms: '{"a":1}' },
     { self_registration: true, auth_mode: "ldap_auth" },

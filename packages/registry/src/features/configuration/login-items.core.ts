@@ -44,6 +44,7 @@ function issuerUrl(value: string): string | null {
   if (!isPlainUrl(value, ["https:", "http:"])) {
     return "must be the issuer's URL, such as https://login.example.com/realms/staff";
   }
+  if (value.includes("/.well-known/")) return "must be the issuer's URL, without /.well-known/…";
   const unsafe = unsafeUrlReason(value);
   return unsafe === null ? null : `is not safe: ${unsafe}`;
 }

@@ -114,7 +114,8 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
     if (tokens.value.refreshToken === null) {
       env.log.warn(
         "the OIDC provider issued no refresh token, so the user must sign in again when its " +
-          "access token expires; add offline_access to oidc_scope",
+          "access token expires; oidc_scope needs offline_access, and some providers also need " +
+          'oidc_extra_redirect_parms {"prompt":"consent"}',
         { user: profile.name },
       );
     }
