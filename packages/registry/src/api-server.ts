@@ -61,6 +61,8 @@ export function createManagement(
     requestIdHeader: "x-request-id",
     genReqId: () => env.random.uuid(),
     exposeHeadRoutes: false,
+    // Without this, Fastify loads fast-json-stringify, which no route uses.
+    schemaController: { compilersFactory: { buildSerializer: noSerializer } },
     schemaErrorFormatter: (errors, part) => new Error(validationText(errors, part)),
     // Called for a path that is rejected before routing.
     frameworkErrors: (_error, _request, reply) => {
@@ -96,6 +98,12 @@ export function createManagement(
     routing: (request, response) => app.routing(request, response),
     close: () => app.close(),
   };
+}
+
+function noSerializer(): never {
+  throw new Error(
+    "a route must not give Fastify a response schema, because `send` encodes the body",
+  );
 }
 
 /**
