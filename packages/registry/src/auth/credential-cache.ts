@@ -5,6 +5,7 @@
 import { createHmac } from "node:crypto";
 import type { Env } from "@sampan/env";
 import { LRUCache } from "lru-cache";
+import { atMost } from "../core/cache-limit.ts";
 
 /**
  * Beyond this size the least recently used entry is evicted, and is verified again on its next use.
@@ -25,9 +26,9 @@ export interface CredentialCache<Value extends object> {
 }
 
 export function createCredentialCache<Value extends object>(env: Env): CredentialCache<Value> {
-  const entries = new LRUCache<string, { readonly value: Value; readonly untilMs: number }>({
-    max: cachedMax,
-  });
+  const entries = new LRUCache<string, { readonly value: Value; readonly untilMs: number }>(
+    atMost(cachedMax),
+  );
   return {
     get(key) {
       const entry = entries.get(key);

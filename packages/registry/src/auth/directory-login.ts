@@ -4,6 +4,7 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { LRUCache } from "lru-cache";
+import { atMost } from "../core/cache-limit.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import {
@@ -47,7 +48,7 @@ export function createDirectoryLogin(
   env: Env,
   { store, external }: { readonly store: Store; readonly external: ExternalLogins },
 ): DirectoryLogin {
-  const accepted = new LRUCache<string, { identity: Identity; atMs: number }>({ max: usersMax });
+  const accepted = new LRUCache<string, { identity: Identity; atMs: number }>(atMost(usersMax));
   let running = 0;
 
   async function ask(

@@ -5,6 +5,7 @@
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { type Store, StoreError } from "@sampan/kv/txn";
 import { LRUCache } from "lru-cache";
+import { atMost } from "../core/cache-limit.ts";
 import { saveRecheck } from "../features/users/external-users.store.ts";
 import { type ExternalUser, findUserById, isExternal } from "../features/users/users.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
@@ -54,7 +55,7 @@ interface Unconfirmed {
 
 export function createRechecks(env: Env, deps: Deps, intervalMs: number): Rechecks {
   const inFlight = new Map<number, Promise<Status>>();
-  const unconfirmed = new LRUCache<number, Unconfirmed>({ max: usersMax });
+  const unconfirmed = new LRUCache<number, Unconfirmed>(atMost(usersMax));
 
   async function statusOf(current: ActiveProvider, user: ExternalUser): Promise<Status> {
     const { confirmedMs } = user.external;

@@ -6,6 +6,7 @@
 import type { Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import { LRUCache } from "lru-cache";
+import { atMost } from "../core/cache-limit.ts";
 
 /** A client's burst of wrong passwords. The budget refills by one every `guessRefillMs`. */
 export const clientGuessesMax = 20;
@@ -40,8 +41,8 @@ export interface LoginThrottle {
 
 export function createLoginThrottle(env: Env): LoginThrottle {
   // When the client's budget is full again, on the monotonic clock (a generic cell rate algorithm).
-  const fullAtMs = new LRUCache<string, number>({ max: trackedMax });
-  const wrongOf = new LRUCache<string, number>({ max: trackedMax });
+  const fullAtMs = new LRUCache<string, number>(atMost(trackedMax));
+  const wrongOf = new LRUCache<string, number>(atMost(trackedMax));
   let delayed = 0;
   const giveBack = (client: string) =>
     void fullAtMs.set(client, (fullAtMs.get(client) ?? 0) - guessRefillMs);

@@ -3,6 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import { LRUCache } from "lru-cache";
+import { atMost } from "../core/cache-limit.ts";
 import { createCredentialKeys } from "./credential-cache.ts";
 
 /** Beyond this many users, the least recently used entry is evicted. */
@@ -16,7 +17,7 @@ export interface TrustedPasswords {
 
 export function createTrustedPasswords(env: Env): TrustedPasswords {
   const keyOf = createCredentialKeys(env);
-  const keys = new LRUCache<string, string>({ max: usersMax });
+  const keys = new LRUCache<string, string>(atMost(usersMax));
   return {
     has(user, password) {
       const key = keys.get(user);

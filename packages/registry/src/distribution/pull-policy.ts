@@ -10,6 +10,7 @@ import type { Pull, PullCheck } from "../auth/pull-check.ts";
 import type { BlobStore } from "../blobs/blobs.ts";
 import { createManifestKinds } from "../content/manifest-kinds.ts";
 import type { ManifestStat } from "../content/manifests.ts";
+import { atMost } from "../core/cache-limit.ts";
 import { projectOf } from "../core/project-name.ts";
 import type { Project } from "../features/projects/projects.store.ts";
 import { createProjectCache } from "./project-cache.ts";
@@ -45,7 +46,7 @@ const logEveryMs = 60_000;
 export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
   const { auth } = deps;
   const kinds = createManifestKinds(deps);
-  const loggedMs = new LRUCache<string, number>({ max: loggedMax });
+  const loggedMs = new LRUCache<string, number>(atMost(loggedMax));
   const violations = env.metrics.counter("sampan_registry_pull_policy_violations_total", {
     help: "Manifest requests that violated a pull policy, by policy and action (denied or logged).",
     labels: ["policy", "action"],

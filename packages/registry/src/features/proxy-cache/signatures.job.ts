@@ -5,6 +5,7 @@ import { type Env, ok } from "@sampan/env";
 import type { Digest, Reference, Tag } from "@sampan/oci/model";
 import { referrersTag } from "@sampan/oci/remote";
 import { LRUCache } from "lru-cache";
+import { atMost } from "../../core/cache-limit.ts";
 import { keyOf, manifestTimeoutMs } from "./manifest-fills.job.ts";
 import type { Revalidation } from "./revalidation.job.ts";
 import { type CachedRepository, singleFlight, type Tasks } from "./upstream.job.ts";
@@ -28,7 +29,7 @@ export function createSignatures(
   env: Env,
   { tasks, revalidation }: { readonly tasks: Tasks; readonly revalidation: Revalidation },
 ): Signatures {
-  const refreshedMs = new LRUCache<string, number>({ max: subjectsMax });
+  const refreshedMs = new LRUCache<string, number>(atMost(subjectsMax));
   const flights = new Map<string, Promise<unknown>>();
 
   async function copy(repository: CachedRepository, reference: Reference) {
