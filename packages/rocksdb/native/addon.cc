@@ -6,6 +6,10 @@
 #include "process_databases.h"
 #include "rocksdb/c.h"
 
+#ifdef __GLIBC__
+#include <malloc.h>
+#endif
+
 namespace {
 
 void Export(napi_env env, napi_value exports, const std::vector<sampan::Call>& calls) {
@@ -14,6 +18,18 @@ void Export(napi_env env, napi_value exports, const std::vector<sampan::Call>& c
     napi_create_function(env, call.name, NAPI_AUTO_LENGTH, call.function, nullptr, &function);
     napi_set_named_property(env, exports, call.name, function);
   }
+}
+
+// trimAllocator(): boolean. Returns whether any memory went back to the operating system. glibc
+// otherwise keeps every free page that lies below an allocated one.
+napi_value TrimAllocator(napi_env env, napi_callback_info) {
+  bool released = false;
+#ifdef __GLIBC__
+  released = malloc_trim(0) == 1;
+#endif
+  napi_value result = nullptr;
+  napi_get_boolean(env, released, &result);
+  return result;
 }
 
 napi_value OnExit(napi_env env, napi_callback_info) {
@@ -42,6 +58,7 @@ NAPI_MODULE_INIT() {
   Export(env, exports, sampan::database_calls);
   Export(env, exports, sampan::read_calls);
   Export(env, exports, sampan::cursor_calls);
+  Export(env, exports, {{"trimAllocator", TrimAllocator}});
   ListenForExit(env);
   return exports;
 }

@@ -40,6 +40,7 @@ export interface Native {
   familyIds(database: DatabaseHandle): number[];
   commits(database: DatabaseHandle): [number, number, number];
   version(): string;
+  trimAllocator(): boolean;
 
   getCached(
     ...args: [...ReadTarget, scratch: Buffer, keyBytes: number]
@@ -117,4 +118,12 @@ export function loadNative(): Promise<Native> {
       throw new RocksError("invalid", error.message);
     });
   return loading;
+}
+
+/**
+ * Returns the C allocator's free pages to the operating system, and reports whether there were any.
+ * Does nothing unless the addon is already loaded.
+ */
+export async function trimAllocator(): Promise<boolean> {
+  return loading !== null && (await loading).trimAllocator();
 }

@@ -10,5 +10,6 @@ export {
   open,
 } from "./database.ts";
 export { type CreateError, RocksError, type RocksErrorCode } from "./error.ts";
+export { trimAllocator } from "./native.ts";
 export type { Compression, LogLevel, OpenOptions } from "./options.ts";
 export type { Snapshot } from "./snapshot.ts";
