@@ -1,8 +1,7 @@
 // Builds and runs the command line, `sampan <noun> <verb>`. Each noun has its own file, and
 // commands load their heavy dependencies lazily.
 
-import { errorCode, errorMessage } from "@sampan/env";
-import { Command, CommanderError, Help, InvalidArgumentError } from "commander";
+import type { Command } from "commander";
 import { advisoriesNoun } from "./admin/advisories.ts";
 import { allowlistNoun } from "./admin/allowlist.ts";
 import { artifactNoun } from "./admin/artifact.ts";
@@ -42,7 +41,6 @@ import { addKeygen } from "./artifact/keygen.ts";
 import { addSignAndVerify } from "./artifact/signing-options.ts";
 import { addBackup } from "./backup/backup.ts";
 import { addCompletion } from "./completion.ts";
-import { CommandFailure } from "./failure.ts";
 import { addGet, defineGet } from "./get/get.ts";
 import { addKv } from "./host/kv.ts";
 import { addPreheat } from "./host/preheat.ts";
@@ -53,9 +51,9 @@ import { addUp } from "./host/up.ts";
 import { addAgent } from "./node/agent.ts";
 import { addSwarm } from "./node/swarm.ts";
 import { escapingTerminal } from "./output.ts";
-import { asCalledHere } from "./program-name.ts";
+import { createRoot, exitCodeOf } from "./root-command.ts";
 import type { Terminal } from "./terminal.ts";
-import { addVersion, readVersion } from "./version.ts";
+import { addVersion } from "./version.ts";
 
 export type { Terminal } from "./terminal.ts";
 
@@ -97,33 +95,6 @@ export function createProgram(unescaped: Terminal): Command {
     .addHelpText("after", examples);
   addCommands(program, terminal);
   return program;
-}
-
-function createRoot(name: string, terminal: Terminal): Command {
-  return new Command(name)
-    .version(readVersion(), "-V, --version", "print the version")
-    .helpOption("-h, --help", "show help")
-    .configureHelp({
-      subcommandTerm: (command) => command.name(),
-      showGlobalOptions: false,
-      formatItem,
-    })
-    .configureOutput({
-      writeOut: (text) => terminal.out(text),
-      writeErr: (text) => terminal.err(text),
-      outputError: (text, write) => write(`${name}: ${oneLine(text)}\n`),
-    })
-    .exitOverride();
-}
-
-const termColumnsMax = 30;
-
-/** Puts a long flag on its own line, so that it does not narrow every description in the list. */
-function formatItem(term: string, termWidth: number, description: string, help: Help): string {
-  const width = Math.min(termWidth, termColumnsMax);
-  const format = (shown: string) =>
-    Help.prototype.formatItem.call(help, shown, width, description, help);
-  return term.length <= width ? format(term) : `  ${term}\n${format("")}`;
 }
 
 function addCommands(program: Command, terminal: Terminal): void {
@@ -177,33 +148,3 @@ Examples:
 
 Run any command with --help for details, or see docs/reference/commands.md.
 Settings are described in docs/reference/configuration.md.`;
-
-function exitCodeOf(error: unknown, terminal: Terminal, name: string): number {
-  // Commander prints its own errors, but not those that an action throws while parsing a value.
-  if (error instanceof InvalidArgumentError) terminal.err(`${name}: ${error.message}\n`);
-  if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-  if (error instanceof CommandFailure) {
-    const message = asCalledHere(error.message, terminal);
-    for (const line of message.split("\n")) terminal.err(`${name}: ${line}\n`);
-    return error.exitCode;
-  }
-  // An error with a code is an IO failure that its message explains. Any other is a bug, so print
-  // the stack.
-  const explained = errorCode(error) !== null || !hasStack(error);
-  const told = explained ? asCalledHere(errorMessage(error), terminal) : error.stack;
-  terminal.err(`${name}: ${told}\n`);
-  return 1;
-}
-
-function hasStack(error: unknown): error is { readonly stack: string } {
-  return typeof error === "object" && error !== null && "stack" in error;
-}
-
-/** Rewrites commander's error as one line, without its "error:" prefix and "command-argument". */
-function oneLine(text: string): string {
-  return text
-    .replace(/^error: /, "")
-    .replace(/^command-argument value ('.*') is invalid for argument '(\S+)'\. /, "invalid $2 $1: ")
-    .trim()
-    .replace(/\s*\n\s*/g, " ");
-}

@@ -7,10 +7,11 @@ import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { decodeText } from "@sampan/env/parse";
 import { cloneDirectory } from "./clone.ts";
+import { runSampan } from "./entry-point.ts";
 import { CommandFailure } from "./failure.ts";
 import { readAll } from "./input.ts";
-import { dfgetMain, main } from "./main.ts";
 import { detectProgram } from "./program-name.ts";
+import { releaseMemory } from "./release-memory.ts";
 import { inputBytesMax, type Terminal } from "./terminal.ts";
 
 /** Under npm, Ctrl-C arrives twice: from the terminal and from the parent. Both count as one. */
@@ -36,7 +37,8 @@ const isDfget = basename(process.argv[1] ?? "") === "dfget.cjs";
 // A download's URL, headers and storage keys may all be secret.
 if (isDfget || words[0] === "get") process.title = isDfget ? "dfget" : "sampan get";
 
-const code = await (isDfget ? dfgetMain : main)(words, createTerminal());
+const run = isDfget ? (await import("./main.ts")).dfgetMain : runSampan;
+const code = await run(words, createTerminal());
 // Flush before exiting: a pipe buffers only 64 KiB until its reader catches up.
 await Promise.all([process.stdout, process.stderr].map(written));
 // Do not wait for idle workers and keepalive connections.
@@ -66,6 +68,7 @@ function createTerminal(): Terminal {
     logIsRead: process.stderr.isTTY,
     errorColumns: () => (process.stderr.isTTY ? process.stderr.columns : null),
     stopSignal,
+    releaseMemory,
     onCrash(report) {
       process.on("uncaughtException", (error) => {
         report(error);

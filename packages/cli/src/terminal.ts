@@ -36,6 +36,8 @@ export interface Terminal {
   stopSignal(onHangUp?: (() => void) | null): AbortSignal;
   /** Calls `report` before an uncaught error ends the process with exit code 1. */
   onCrash(report: (error: unknown) => void): void;
+  /** Returns unused memory to the operating system. Absent if the command shares its process. */
+  releaseMemory?(): Promise<void>;
 }
 
 export const inputBytesMax = 64 * 1024;

@@ -44,7 +44,7 @@ export async function runRegistryProcess(
         "ignoring SIGHUP: there is no tlsCertificate to reload; send SIGTERM to stop the server",
       );
   };
-  const { runRegistry } = await import("@sampan/server/roles/registry");
+  const { runRegistry, trimAllocator } = await import("@sampan/server/roles/registry");
   const ended = await runRegistry(
     env,
     {
@@ -53,7 +53,15 @@ export async function runRegistryProcess(
       version: readVersion(),
       withSupernode: hooks.withSupernode,
       showPassword: (password) => hooks.showPassword(password, config.data),
-      showReady: (ready) => hooks.showReady(ready, config),
+      showReady: (ready) => {
+        hooks.showReady(ready, config);
+        terminal
+          .releaseMemory?.()
+          .then(trimAllocator)
+          .catch((error: unknown) => {
+            env.log.debug("cannot release the memory used during startup", { error });
+          });
+      },
       onReload: (listener) => {
         reload = listener;
       },

@@ -18,6 +18,8 @@ import {
 import { type ReclaimOptions, SpaceReclaimer } from "./space-reclaimer.ts";
 import { familyIds } from "./write-batch.ts";
 
+export { trimAllocator } from "@sampan/rocksdb";
+
 export interface RocksEngineOptions {
   /** Created if it is missing. Only one engine, in one process, can have it open. */
   readonly directory: string;

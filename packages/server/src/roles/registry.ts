@@ -54,6 +54,8 @@ import { describeRegistry } from "./registry-debug.ts";
 import { createRegistryLife } from "./registry-life.ts";
 import { prepareRecords } from "./registry-preparation.ts";
 
+export { trimAllocator } from "@sampan/kv/engine/rocksdb";
+
 export interface RegistryRole {
   readonly config: Config;
   readonly data: Pick<DataDirectoryOptions, "path" | "create">;
