@@ -63,7 +63,11 @@ export async function spawnRegistry(t: TestContext, data: string, variables: Var
       },
       ...(body && { method: "POST", body: JSON.stringify(body) }),
     });
+  const { pid } = daemon.process;
+  if (pid === undefined) throw new Error("the registry did not start");
   return {
+    pid,
+    listen,
     log,
     probe,
     api,

@@ -86,6 +86,7 @@ export type { KvReport, KvSource, P2pSource } from "./features/infrastructure/in
 export type { PreheatOrder, PreheatProgress, PreheatSwarm } from "./features/preheat/index.ts";
 export { type AccessLog, createAccessLog } from "./http/access-log.ts";
 export { Connections } from "./http/connections.ts";
+export { clientAddressOf } from "./http/forwarding.ts";
 export type { Network } from "./http/networks.ts";
 export {
   createHttpServer,
@@ -138,6 +139,8 @@ export interface Registry extends HttpHandler {
   ready(): Promise<void>;
   /** Runs the background tasks until the signal is aborted. */
   run(signal: AbortSignal): Promise<void>;
+  /** Replaces `ready` and `run` in a process that serves only pulls, beside one that runs the rest. */
+  runForPulls(signal: AbortSignal): Promise<void>;
   /** Ends streaming responses. Call it before waiting for the last requests to finish. */
   endStreams(): void;
   /** Call it after the last request has finished. */
@@ -341,6 +344,9 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
         ...features.flatMap((feature) => feature.loops ?? []),
       ];
       await Promise.all(loops.map((loop) => loop.run(signal)));
+    },
+    async runForPulls(signal: AbortSignal): Promise<void> {
+      await Promise.all([pulls.counter.run(signal), auth.failedLogins.run(signal)]);
     },
     async close(): Promise<void> {
       pool.close();

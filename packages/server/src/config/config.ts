@@ -144,6 +144,13 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
     const remedy = "set --store postgres://… or tikv://…";
     return `${originOf(origins, given)}: has no effect with the embedded store; ${remedy}`;
   },
+  ({ store, workers }, origins) => {
+    if (workers === 1 || store !== null) return null;
+    return (
+      `${originOf(origins, "workers")}: ${workers} processes cannot share the embedded store; ` +
+      "use one worker, or set --store postgres://… or tikv://…"
+    );
+  },
   ({ store }, origins) => {
     const given = origins.get("storePassword") ?? origins.get("storePasswordFile");
     if (given === undefined) return null;

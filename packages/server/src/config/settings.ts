@@ -104,6 +104,13 @@ export const settings = {
     absent: "plain HTTP",
     description: "Private key of the server certificate. An unencrypted PEM file.",
   }),
+  workers: setting(count({ min: 1, max: 64 }), {
+    default: "1",
+    description:
+      "Number of processes that serve pulls. More than one needs a `store` that is not " +
+      "embedded. The first process also handles all other requests and the background work. " +
+      "The connection limits apply to each process.",
+  }),
   connectionsMax: setting(count({ min: 1, max: 65_536 }), {
     default: "4096",
     description:

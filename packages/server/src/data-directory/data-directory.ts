@@ -61,6 +61,8 @@ export interface DataDirectoryOptions {
   readonly holds?: keyof typeof subdirectories;
   /** Set if the metadata is in a cluster, so kv/ may be missing. */
   readonly store?: "elsewhere";
+  /** Set in a worker, whose main process has validated and locked the directory. */
+  readonly isHeldByParent?: boolean;
 }
 
 /** The subdirectories that each kind of data directory is created with and must have. */
@@ -77,6 +79,9 @@ export async function openDataDirectory(
   options: DataDirectoryOptions,
 ): Promise<Result<DataDirectory, string>> {
   const path = resolve(options.path);
+  if (options.isHeldByParent === true) {
+    return ok({ ...pathsIn(path), created: false, release: async () => undefined });
+  }
   try {
     if (options.create === "nothing") await access(join(path, "FORMAT"));
     else await makeDirectory(path, options.create === "parents");
@@ -138,8 +143,6 @@ async function openOrRelease(log: Log, held: Held): Promise<Result<DataDirectory
 
 async function openHeld(log: Log, held: Held): Promise<Result<DataDirectory, string>> {
   const { holds, lock, needed, path } = held;
-  const kv = join(path, "kv");
-  const blobs = join(path, "blobs");
   const format = await readFormat(path, holds);
   if (!format.ok) return format;
 
@@ -158,9 +161,17 @@ async function openHeld(log: Log, held: Held): Promise<Result<DataDirectory, str
       host: lock.tookOver.host,
     });
   }
-  const cluster = join(path, "cluster");
-  const pieces = join(path, "pieces");
-  return ok({ path, kv, blobs, cluster, pieces, created, release: () => lock.release() });
+  return ok({ ...pathsIn(path), created, release: () => lock.release() });
+}
+
+function pathsIn(path: string): Omit<DataDirectory, "created" | "release"> {
+  return {
+    path,
+    kv: join(path, "kv"),
+    blobs: join(path, "blobs"),
+    cluster: join(path, "cluster"),
+    pieces: join(path, "pieces"),
+  };
 }
 
 async function create(held: Held): Promise<void> {

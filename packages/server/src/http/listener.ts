@@ -1,7 +1,7 @@
 // Starts an HTTP server with readable errors, and shuts it down gracefully within a timeout.
 
 import type { Server } from "node:http";
-import { isIP } from "node:net";
+import { isIP, type Server as NetServer } from "node:net";
 import { type Env, err, errorCode, errorMessage, ok, type Result } from "@sampan/env";
 import { Connections } from "@sampan/registry/http/connections";
 import { type Address, formatAddress } from "../config/config.ts";
@@ -44,6 +44,13 @@ export async function listen(
     address: { host, port: actual },
     drain: (timeoutMs) => drain(env, { server, connections }, timeoutMs),
   });
+}
+
+/** Takes over a listening socket that another process has sent. Returns the `drain` function. */
+export function listenOn(env: Env, server: Server, socket: NetServer): Listener["drain"] {
+  const connections = new Connections(server);
+  server.listen(socket);
+  return (timeoutMs) => drain(env, { server, connections }, timeoutMs);
 }
 
 /** How often a drain checks for idle connections, which keep-alive would hold for 75 s. */

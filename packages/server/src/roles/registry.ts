@@ -10,22 +10,9 @@
 // reverse. Acknowledged writes are already durable and do not depend on a clean shutdown.
 
 import type { Server, ServerResponse } from "node:http";
-import type { Server as TlsServer } from "node:https";
-import { join } from "node:path";
 import { err, ok, type Result } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
-import { portalDirectory } from "@sampan/portal/files";
-import {
-  createAccessLog,
-  createHttpServer,
-  createHttpsServer,
-  createRegistry,
-  type HttpHandler,
-  type HttpServerOptions,
-  type Registry,
-  type RegistryOptions,
-  replaceKeyPair,
-} from "@sampan/registry";
+import { createAccessLog, createRegistry, type HttpHandler, type Registry } from "@sampan/registry";
 import { createAdminServer } from "../admin/admin-server.ts";
 import { answerHealth } from "../admin/health.ts";
 import { createStateGauges } from "../admin/state-gauges.ts";
@@ -37,9 +24,9 @@ import { type Address, type Config, isLoopback, localUrl, schemeOf } from "../co
 import { unusedByRegistry } from "../config/unused.ts";
 import { readBackupFiles } from "../data-directory/backup-files.ts";
 import type { DataDirectoryOptions } from "../data-directory/data-directory.ts";
-import { type CertificateReload, createCertificateReload } from "../http/certificate-reload.ts";
-import { type KeyPairFiles, readKeyPair, warningOf } from "../http/key-pair.ts";
+import type { CertificateReload } from "../http/certificate-reload.ts";
 import { listen } from "../http/listener.ts";
+import { createRegistryServer } from "../http/registry-server.ts";
 import { readRootCertificate } from "../http/root-certificate.ts";
 import { openBlobStore } from "../storage/blob-store.ts";
 import { createKvSource } from "../storage/kv-source.ts";
@@ -49,9 +36,11 @@ import type { ColocatedDeps } from "../supernode/colocated.ts";
 import type { RunningSupernode } from "../supernode/open-supernode.ts";
 import { createP2pSource } from "../supernode/p2p-source.ts";
 import { type ColocatedPreheater, createPreheatSwarm } from "../supernode/preheat-swarm.ts";
+import type { Workers } from "../workers/workers.ts";
 import { createBackground, type Life, untilAborted } from "./life.ts";
 import { describeRegistry } from "./registry-debug.ts";
 import { createRegistryLife } from "./registry-life.ts";
+import { registryOptions } from "./registry-options.ts";
 import { prepareRecords } from "./registry-preparation.ts";
 
 export { trimAllocator } from "@sampan/kv/engine/rocksdb";
@@ -129,7 +118,14 @@ export async function runRegistry(
     const life = createRegistryLife(env, store, blobs);
     const background = createBackground(env, life);
     closers.add("background tasks", () => background.stop());
-    const parts: PortDeps = { role, life, registry, local: local.value, supernode: null };
+    const parts: PortDeps = {
+      role,
+      life,
+      registry,
+      local: local.value,
+      supernode: null,
+      workers: null,
+    };
     const ports = await openPorts(env, parts, closers);
     if (!ports.ok) return ports;
     // The ports open first, because a generated password is shown only once and must not be lost in
@@ -142,10 +138,17 @@ export async function runRegistry(
     background.start("registry background jobs", (until) => registry.run(until));
     if (watch !== null) background.start("blob store claim check", watch);
     if (backups.value !== null) background.start("backup schedule", backups.value.run);
-    const { certificate } = ports.value;
+    const { certificate, server } = ports.value;
     if (certificate !== null) {
       background.start("TLS certificate reload", (until) => certificate.run(until));
-      role.onReload(() => void certificate.reload());
+      role.onReload(() => {
+        void certificate.reload();
+        parts.workers?.reload();
+      });
+    }
+    if (role.config.workers > 1) {
+      const started = await startWorkers(env, parts, server, signal);
+      if (!started.ok || signal.aborted) return started;
     }
     life.state = "ready";
     // The supernode starts last, so that the registry does not wait for its keys and cache.
@@ -193,26 +196,18 @@ async function startSupernode(
   return await openColocatedSupernode(env, parts, closers);
 }
 
-function registryOptions(
-  { config, version }: RegistryRole,
-  { instance, directory }: Records,
-): RegistryOptions {
-  return {
-    version,
-    portalDirectory,
-    externalUrl: config.externalUrl,
-    auth: config.auth,
-    loginRecheckMs: config.loginRecheck,
-    uploadExpiryMs: config.uploadExpiry,
-    graceMs: config.gcGrace,
-    sparseIndexes: config.sparseIndexes,
-    webhookAllow: config.webhookAllow,
-    advisoryFeed: config.advisoryFeed,
-    advisoryUpdateIntervalMs: config.advisoryUpdateInterval,
-    advisoryOptIn: config.advisoryOptIn,
-    spoolDirectory: join(directory.path, "tmp"),
-    instance,
-  };
+/** Loads the code on demand, so that a registry with one process does not pay for it. */
+async function startWorkers(
+  env: NodeEnv,
+  parts: PortDeps,
+  server: Server,
+  signal: AbortSignal,
+): Promise<Result<null, string>> {
+  const { createWorkers } = await import("../workers/workers.ts");
+  const { config, version } = parts.role;
+  const options = { config, version, dataDirectory: parts.local.directory.path };
+  parts.workers = createWorkers(env, { server, handler: withHealth(env, parts) }, options, signal);
+  return await parts.workers.start();
 }
 
 interface PortDeps {
@@ -222,9 +217,12 @@ interface PortDeps {
   readonly local: Records;
   /** Set after the ports are open. */
   supernode: RunningSupernode | null;
+  /** Set after the records are prepared, if there is more than one worker. */
+  workers: Workers | null;
 }
 
 interface Ports extends Pick<RegistryReady, "listen" | "adminListen"> {
+  readonly server: Server;
   /** Null if TLS is off. */
   readonly certificate: CertificateReload | null;
 }
@@ -244,54 +242,15 @@ async function openPorts(
     closers.add("admin port", () => admin.value.drain(adminDrainMs));
     adminListen = admin.value.address;
   }
-  const front = await registryServer(env, parts);
+  const front = await createRegistryServer(env, withHealth(env, parts), config);
   if (!front.ok) return front;
   const { server, certificate } = front.value;
   const main = await listen(env, server, { address: config.listen, flag: "--listen" });
   if (!main.ok) return main;
-  closers.add("registry port", () => main.value.drain(config.drainTimeout));
-  return ok({ listen: main.value.address, adminListen, certificate });
-}
-
-type Front = Pick<Ports, "certificate"> & { readonly server: Server };
-
-async function registryServer(env: NodeEnv, parts: PortDeps): Promise<Result<Front, string>> {
-  const { config } = parts.role;
-  const options: HttpServerOptions = {
-    stallMs: config.stallTimeout,
-    connectionsMax: config.connectionsMax,
-    connectionsPerAddressMax: config.connectionsPerClient,
-    trustedProxies: config.trustedProxies,
-  };
-  const handler = withHealth(env, parts);
-  const { tlsCertificate: certificate, tlsKey: key } = config;
-  if (certificate === null || key === null) {
-    return ok({ server: createHttpServer(env, handler, options), certificate: null });
-  }
-  return await secureServer(env, { handler, options, files: { certificate, key } });
-}
-
-async function secureServer(
-  env: NodeEnv,
-  what: {
-    readonly handler: HttpHandler;
-    readonly options: HttpServerOptions;
-    readonly files: KeyPairFiles;
-  },
-): Promise<Result<Front, string>> {
-  const { files } = what;
-  const pair = await readKeyPair(files);
-  if (!pair.ok) return pair;
-  const warning = warningOf(pair.value, env.clock.now());
-  if (warning !== null) env.log.warn(warning);
-  const options = { ...what.options, tls: pair.value };
-  const server: TlsServer = createHttpsServer(env, what.handler, options);
-  const certificate = createCertificateReload(env, {
-    files,
-    pair: pair.value,
-    replace: (next) => replaceKeyPair(server, next),
+  closers.add("registry port", async () => {
+    await Promise.all([main.value.drain(config.drainTimeout), parts.workers?.stop()]);
   });
-  return ok({ server, certificate });
+  return ok({ listen: main.value.address, adminListen, server, certificate });
 }
 
 /** Requests to this port are short. */
@@ -308,8 +267,9 @@ function adminServer(env: NodeEnv, parts: PortDeps, address: Address): Server {
     "/swarms": () => parts.supernode?.status() ?? null,
     "/nodes": () => parts.supernode?.nodes() ?? null,
   };
+  const renderMetrics = () => (parts.workers ?? env).renderMetrics();
   return createAdminServer(
-    env,
+    { ...env, renderMetrics },
     { health: life, debug, pages, refresh: () => gauges.refresh() },
     { title: "sampan registry", loopbackOnly: isLoopback(address.host) },
   );

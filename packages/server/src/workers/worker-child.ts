@@ -1,0 +1,105 @@
+// One worker process, as the main process sees it.
+
+import { fork } from "node:child_process";
+import type { Server } from "node:net";
+import { fileURLToPath } from "node:url";
+import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
+import type { FromWorker, ToWorker, WorkerStart } from "./messages.ts";
+
+const program = fileURLToPath(new URL("./worker-process.js", import.meta.url));
+/** A scrape leaves out a worker that takes longer. */
+const metricsWaitMs = 3_000;
+/** After the drain timeout, a worker has this long to close its stores before it is killed. */
+const closeWaitMs = 5_000;
+
+export interface WorkerChild {
+  /** Resolves when the worker accepts connections, or with the reason why it ended before that. */
+  readonly started: Promise<Result<null, string>>;
+  /** Resolves with the reason when the process has ended. */
+  readonly ended: Promise<string>;
+  readonly isServing: boolean;
+  /** Returns null if the worker does not respond in time. */
+  renderMetrics(): Promise<string | null>;
+  reload(): void;
+  /** Lets the worker finish its requests and exit. */
+  stop(): void;
+}
+
+/** Starts a worker, which shares the listening socket of `server`. */
+export function spawnWorker(env: Env, server: Server, start: WorkerStart): WorkerChild {
+  const child = fork(program, [], {
+    stdio: ["ignore", "ignore", "inherit", "ipc"],
+    serialization: "advanced",
+  });
+  let isServing = false;
+  let failure: string | null = null;
+  /** Concurrent scrapes share one request. */
+  let scrape: Promise<string | null> | null = null;
+  let onMetrics = (_text: string | null): void => undefined;
+
+  function send(message: ToWorker, socket?: Server): void {
+    // Sending fails only if the process has ended, which `ended` reports.
+    if (child.connected) child.send(message, socket, () => undefined);
+  }
+
+  const ended = new Promise<string>((resolve) => {
+    child.on("error", (error) => {
+      if (child.pid === undefined) resolve(errorMessage(error));
+    });
+    child.once("close", (code, signal) => {
+      isServing = false;
+      onMetrics(null);
+      resolve(failure ?? (signal === null ? `exited with status ${code}` : `killed by ${signal}`));
+    });
+  });
+  const started = new Promise<Result<null, string>>((resolve) => {
+    void ended.then((reason) => resolve(err(reason)));
+    child.on("message", (message: FromWorker) => {
+      switch (message.type) {
+        case "opened":
+          // Otherwise the registry is stopping.
+          if (server.listening) send({ type: "listen" }, server);
+          return;
+        case "listening":
+          isServing = true;
+          env.log.info("worker started", { worker: start.worker, pid: child.pid ?? 0 });
+          return resolve(ok(null));
+        case "metrics":
+          return onMetrics(message.text);
+        case "failed":
+          failure = message.error;
+      }
+    });
+  });
+  send(start);
+
+  return {
+    started,
+    ended,
+    get isServing() {
+      return isServing;
+    },
+    renderMetrics() {
+      scrape ??= new Promise((resolve) => {
+        const late = env.clock.timer(metricsWaitMs, () => onMetrics(null));
+        onMetrics = (text) => {
+          late.cancel();
+          scrape = null;
+          resolve(text);
+        };
+        send({ type: "render-metrics" });
+      });
+      return scrape;
+    },
+    reload: () => send({ type: "reload" }),
+    stop() {
+      send({ type: "stop" });
+      const waitMs = start.config.drainTimeout + closeWaitMs;
+      const late = env.clock.timer(waitMs, () => {
+        env.log.warn("killing a worker that did not stop", { worker: start.worker, waitMs });
+        child.kill("SIGKILL");
+      });
+      void ended.then(() => late.cancel());
+    },
+  };
+}

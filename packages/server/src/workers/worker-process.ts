@@ -1,0 +1,79 @@
+// The program of a worker process: its messages, signals and exit. worker-child.ts starts it.
+
+import { setMaxListeners } from "node:events";
+import type { Server } from "node:net";
+import { setFlagsFromString } from "node:v8";
+import { createNodeEnv, type NodeEnv } from "@sampan/env/node";
+import type { FromWorker, ToWorker, WorkerStart } from "./messages.ts";
+import { runWorker } from "./worker.ts";
+
+const stopping = new AbortController();
+setMaxListeners(0, stopping.signal);
+let env: NodeEnv | null = null;
+let reload = (): void => undefined;
+let onSocket = (_socket: Server): void => undefined;
+
+// Without the main process, nothing holds the data directory. Exit at once, as in a crash of the
+// whole registry, so that the next start finds the port free.
+process.once("disconnect", () => process.exit(1));
+if (!process.connected) process.exit(1);
+// A terminal sends its signals to every process of the group.
+process.on("SIGINT", () => stopping.abort());
+process.on("SIGTERM", () => stopping.abort());
+process.on("SIGHUP", () => reload());
+process.on("message", (message: ToWorker, socket) => {
+  switch (message.type) {
+    case "start":
+      return void run(message);
+    case "listen":
+      return onSocket(socket as Server);
+    case "render-metrics":
+      return void env?.renderMetrics().then((text) => send({ type: "metrics", text }));
+    case "reload":
+      return reload();
+    case "stop":
+      return stopping.abort();
+  }
+});
+
+function send(message: FromWorker): Promise<void> {
+  return new Promise((resolve) => process.send?.(message, () => resolve()));
+}
+
+async function run(start: WorkerStart): Promise<void> {
+  // The main process has the same limit.
+  setFlagsFromString("--heap-growing-percent=100");
+  const { logFormat, logLevel: level } = start.config;
+  const color = process.stderr.isTTY === true;
+  const format = logFormat === "auto" ? (color ? "pretty" : "json") : logFormat;
+  const plain = createNodeEnv({
+    service: "registry",
+    processMetrics: { lagLookMs: 10 },
+    log: { level, format, color },
+  });
+  const log = plain.log.with({ worker: start.worker });
+  env = { ...plain, log };
+  process.on("uncaughtException", (error) => {
+    log.error("exiting because of an uncaught error", { error });
+    plain.flush();
+    process.exit(1);
+  });
+  const ended = await runWorker(
+    env,
+    {
+      ...start,
+      requestSocket(use) {
+        onSocket = use;
+        void send({ type: "opened" });
+      },
+      showReady: () => void send({ type: "listening" }),
+      onReload(listener) {
+        reload = listener;
+      },
+    },
+    stopping.signal,
+  );
+  if (!ended.ok) await send({ type: "failed", error: ended.error });
+  plain.flush();
+  process.exit(ended.ok ? 0 : 1);
+}
