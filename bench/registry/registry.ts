@@ -13,6 +13,7 @@ import { loadProgramsMissing } from "./load.ts";
 import { manyGetsWork, memoryWork, prepareManyGets } from "./pulls.ts";
 import { skopeoMissing, skopeoPushWork } from "./skopeo.ts";
 import { storeWorks, withRegistryOnEachStore } from "./stores.ts";
+import { withEachWorkerCount } from "./workers.ts";
 import { firstGetWork, getWork, manifestWork, prepare, putWork, type Work } from "./works.ts";
 
 const peersKnown: Record<string, Contender> = { distribution, zot };
@@ -35,19 +36,28 @@ export async function benchRegistry(options: BenchOptions): Promise<Row[]> {
   if (complaints.length > 0) throw new BenchRefusal(complaints.join("\n"));
   const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
   try {
+    if (options.only.includes("workers")) {
+      return await compareSetups("by workers", withEachWorkerCount, directory, options);
+    }
     // No other workload has this word in its name.
     const isStoresOnly = options.only.includes("store");
     const rows = isStoresOnly ? [] : await comparePeers(contenders, directory, options);
-    return [...rows, ...(await compareStores(directory, options))];
+    const stores = await compareSetups("by store", withRegistryOnEachStore, directory, options);
+    return [...rows, ...stores];
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
 }
 
-async function compareStores(directory: string, options: BenchOptions): Promise<Row[]> {
-  const works = storeWorks(directory).filter(({ name }) => name.includes(options.only));
+async function compareSetups(
+  prefix: string,
+  withRegistries: typeof withRegistryOnEachStore,
+  directory: string,
+  options: BenchOptions,
+): Promise<Row[]> {
+  const works = storeWorks(directory, prefix).filter(({ name }) => name.includes(options.only));
   if (works.length === 0) return [];
-  return await withRegistryOnEachStore(directory, async (registries) => {
+  return await withRegistries(directory, async (registries) => {
     const rows: Row[] = [];
     for (const work of works) rows.push(...(await compare(work, registries, options)));
     return rows;

@@ -14,7 +14,7 @@ import { type Client, createClient, eachAtOnce } from "./requests.ts";
 import { pushSmallImage, smallImage } from "./small-images.ts";
 import type { Work } from "./works.ts";
 
-const repository = "library/bench";
+export const repository = "library/bench";
 const pushersCount = 16;
 const warmUpSeconds = 1;
 const measuredSeconds = 3;
@@ -52,12 +52,13 @@ export async function withRegistryOnEachStore<Value>(
   }
 }
 
-export function storeWorks(directory: string): Work[] {
+/** `prefix` begins the name of each workload. */
+export function storeWorks(directory: string, prefix: string): Work[] {
   const base = smallImage("base");
   const parsed = JSON.parse(base.manifest.toString()) as object;
   return [
     {
-      name: "by store: manifest GET by tag, 64 connections",
+      name: `${prefix}: manifest GET by tag, 64 connections`,
       figures,
       round: async (server) => {
         const url = `${server.url}/v2/${repository}/manifests/v1`;
@@ -67,11 +68,11 @@ export function storeWorks(directory: string): Work[] {
         return { "/s": seen.perSecond, "ms, p50": seen.p50Ms, "ms, p99": seen.p99Ms };
       },
     },
-    pushWork("manifest PUT with a new tag", async (client, name, mark, isFirst) => {
+    pushWork(`${prefix}: manifest PUT with a new tag`, async (client, name, mark, isFirst) => {
       const manifest = Buffer.from(JSON.stringify({ ...parsed, annotations: { mark } }));
       await pushSmallImage(client, name, [mark], { blobs: isFirst ? base.blobs : [], manifest });
     }),
-    pushWork("push of two small blobs and a manifest", (client, name, mark) =>
+    pushWork(`${prefix}: push of two small blobs and a manifest`, (client, name, mark) =>
       pushSmallImage(client, name, [mark], smallImage(`${name} ${mark}`)),
     ),
   ];
@@ -83,7 +84,7 @@ type Push = (client: Client, repository: string, mark: string, isFirst: boolean)
 /** Each client pushes to its own repository of one project, as fast as the registry responds. */
 function pushWork(name: string, push: Push): Work {
   return {
-    name: `by store: ${name}, ${pushersCount} clients`,
+    name: `${name}, ${pushersCount} clients`,
     figures,
     round: async (server) => {
       const client = createClient(server.url, pushersCount);
