@@ -1,8 +1,8 @@
-// Caches recent verification results, so that a request costs one HMAC instead of a scrypt or
-// signature check. Cache keys are HMACs under a per-process key, so the cache holds no credentials.
-// Hot path.
+// Caches recent verification results, so that a request costs one hash instead of a scrypt or
+// signature check. Cache keys are hashes with a per-process secret, so the cache holds no
+// credentials. Hot path.
 
-import { createHmac } from "node:crypto";
+import { hash } from "node:crypto";
 import type { Env } from "@sampan/env";
 import { LRUCache } from "lru-cache";
 import { atMost } from "../core/cache-limit.ts";
@@ -12,10 +12,13 @@ import { atMost } from "../core/cache-limit.ts";
  */
 const cachedMax = 10_000;
 
-/** The keys under which credentials are cached. */
+/**
+ * The keys under which credentials are cached. They never leave the process and no client supplies
+ * one, so a secret prefix is enough. An HMAC would allocate a native object for each request.
+ */
 export function createCredentialKeys(env: Env): (credential: string) => string {
-  const secret = env.random.bytes(32);
-  return (credential) => createHmac("sha256", secret).update(credential).digest("base64");
+  const secret = Buffer.from(env.random.bytes(32)).toString("hex");
+  return (credential) => hash("sha256", secret + credential, "base64");
 }
 
 export interface CredentialCache<Value extends object> {

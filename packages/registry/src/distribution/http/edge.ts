@@ -23,6 +23,10 @@ const textBytesMax = 32 * 1024;
 const lingerMs = 2_000;
 const lingerBytesMax = 256 * 1024;
 
+/** A property, because a `WeakMap` entry per request slows down every garbage collection. */
+const ownExchange = Symbol("exchange");
+type ServedRequest = IncomingMessage & { [ownExchange]?: Exchange };
+
 export interface HttpEdge {
   /** Serves one request on /v2/. `expectsContinue`: it came with `Expect: 100-continue`. */
   handle(request: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void;
@@ -40,7 +44,6 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
   const { distribution, pool, originOf } = deps;
   const metrics = createRequestMetrics(env.metrics);
   const chunks = createChunkRelease();
-  const exchanges = new WeakMap<IncomingMessage, Exchange>();
 
   async function serve(
     request: IncomingMessage,
@@ -96,18 +99,18 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
   }
 
   return {
-    handle(request: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void {
+    handle(request: ServedRequest, response: ServerResponse, expectsContinue: boolean): void {
       const exchange = new Exchange(request, response, {
         clock: env.clock,
         originOf,
         chunks,
         expectsContinue,
       });
-      exchanges.set(request, exchange);
+      request[ownExchange] = exchange;
       void serve(request, response, exchange);
     },
-    isWorking(request: IncomingMessage): boolean | null {
-      const exchange = exchanges.get(request);
+    isWorking(request: ServedRequest): boolean | null {
+      const exchange = request[ownExchange];
       if (exchange === undefined) return null;
       if (exchange.done) return false;
       if (exchange.waitsForClient) exchange.stalled = true;
