@@ -34,7 +34,9 @@ function begin(answers: { readonly direct: Answer; readonly cached?: Answer }) {
       seen.open -= 1;
     },
   });
+  const commits: { bytes: number; synced: number }[] = [];
   const upload = new FileUpload({
+    onCommitted: (bytes) => commits.push({ bytes, synced: seen.synced }),
     location: "00/test" as BlobLocation,
     file: file("cached", answers.cached ?? all),
     async openDirect() {
@@ -51,7 +53,7 @@ function begin(answers: { readonly direct: Answer; readonly cached?: Answer }) {
     inspect: async () => ({ bytes: seen.direct + seen.cached, isSealed: false }),
     seal: async () => undefined,
   });
-  return { upload, stored, seen };
+  return { upload, stored, seen, commits };
 }
 
 function chunk(value: number, bytes = chunkBytes): Buffer {
@@ -133,6 +135,13 @@ for (const [name, answers] of [
     assert.equal(seen.open, 0, "both files are closed");
   });
 }
+
+test("a commit is announced with the blob's length after both syncs", async () => {
+  const { upload, commits } = begin({ direct: all });
+  await upload.append(chunk(1));
+  await upload.commit();
+  assert.deepEqual(commits, [{ bytes: chunkBytes, synced: 2 }]);
+});
 
 test("a direct write of nothing ends the upload", async () => {
   const { upload } = begin({ direct: () => 0 });

@@ -63,6 +63,8 @@ export interface FileUploadDeps {
   readonly inspect: () => Promise<{ readonly bytes: number; readonly isSealed: boolean }>;
   /** Marks the file as committed, so that no writer appends to it any more. */
   readonly seal: () => Promise<void>;
+  /** Called with the blob's length once it is durable. */
+  readonly onCommitted?: (bytes: number) => void;
 }
 
 export class FileUpload implements BlobUpload {
@@ -117,6 +119,7 @@ export class FileUpload implements BlobUpload {
         // extents are not durable yet.
         await this.#file.datasync();
         await this.#deps.syncNames(this.location);
+        this.#deps.onCommitted?.(this.bytes);
       } finally {
         await this.#letGo();
       }

@@ -192,9 +192,9 @@ export const settings = {
   blobPageCache: setting(size({ min: "0B", max: "1TiB" }), {
     default: "16MiB",
     description:
-      "How much of each pushed blob stays in the page cache for later pulls. The rest is " +
-      "written directly to disk, which is much cheaper. Raise it if the disk is slow and memory " +
-      "is plentiful.",
+      "How much of each pushed blob is written through the page cache. The rest is written " +
+      "directly to disk, which is much cheaper, and read into the cache after the push; `0B` " +
+      "turns off both kinds of caching. Raise it if the disk is slow and memory is plentiful.",
   }),
   store: setting(storeLocation, {
     default: "embedded",
