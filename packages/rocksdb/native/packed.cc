@@ -26,6 +26,16 @@ bool UnpackKeys(const uint8_t* packed, size_t length, size_t count, std::vector<
   return true;
 }
 
+bool PackedWriter::Add(const char* value, size_t length) {
+  const size_t item_bytes = kLengthBytes + Aligned(length);
+  if (item_bytes > capacity_ - bytes_) return false;
+  const uint32_t written = static_cast<uint32_t>(length);
+  std::memcpy(packed_ + bytes_, &written, kLengthBytes);
+  if (length > 0) std::memcpy(packed_ + bytes_ + kLengthBytes, value, length);
+  bytes_ += item_bytes;
+  return true;
+}
+
 size_t PackedBytes(const PinnedValues& values) {
   size_t bytes = 0;
   for (size_t index = 0; index < values.Count(); index++) {

@@ -18,6 +18,21 @@ inline size_t Aligned(size_t bytes) { return (bytes + 3) & ~static_cast<size_t>(
 // Returns false if the buffer does not contain `count` items.
 bool UnpackKeys(const uint8_t* packed, size_t length, size_t count, std::vector<Key>* keys);
 
+// Packs values one at a time into a buffer that it does not own.
+class PackedWriter {
+ public:
+  PackedWriter(uint8_t* packed, size_t capacity) : packed_(packed), capacity_(capacity) {}
+
+  // Returns false, and adds nothing, if the value does not fit.
+  bool Add(const char* value, size_t length);
+  size_t Bytes() const { return bytes_; }
+
+ private:
+  uint8_t* const packed_;
+  const size_t capacity_;
+  size_t bytes_ = 0;
+};
+
 size_t PackedBytes(const PinnedValues& values);
 
 // `packed` must have at least PackedBytes bytes.

@@ -2,6 +2,7 @@
 // scratch buffer that carries keys in and values out. Other reads run on a read thread.
 
 #include <cstring>
+#include <string_view>
 #include <utility>
 
 #include "javascript.h"
@@ -44,16 +45,18 @@ Failure Get(const ReadTarget& place, ReadTier tier, Key key, rocksdb_pinnablesli
   return length > 0 ? Failure() : Failure(Code::kIncomplete, "the value may be on the disk");
 }
 
-// A cache-only iterator for a single seek, destroyed with this object.
+// A cache-only iterator for a single call, destroyed with this object. It becomes invalid once a
+// move has skipped `skipped_max` deleted or overwritten rows; 0 means no limit.
 class Search {
  public:
-  Search(const ReadTarget& place, Key upper)
+  Search(const ReadTarget& place, Key upper, uint64_t skipped_max = 0)
       : options_(CreateReadOptions(ReadTier::kCached, place.snapshot == nullptr
                                                           ? ReadView()
                                                           : place.snapshot->View())) {
     Store& store = place.database->Rocks();
     rocksdb_readoptions_set_background_purge_on_iterator_cleanup(options_, 1);
     rocksdb_readoptions_set_ignore_range_deletions(options_, 1);
+    rocksdb_readoptions_set_max_skippable_internal_keys(options_, skipped_max);
     rocksdb_readoptions_set_iterate_upper_bound(options_, upper.data, upper.length);
     iterator_ = rocksdb_create_iterator_cf(store.Handle(), options_,
                                            store.FamilyHandle(place.family));
@@ -71,6 +74,61 @@ class Search {
   rocksdb_readoptions_t* const options_;
   rocksdb_iterator_t* iterator_;
 };
+
+// With fewer keys, creating an iterator costs more than it saves.
+constexpr size_t kNeighboursMin = 8;
+// How many other rows may lie between two keys before the iterator seeks.
+constexpr int kRowsBetweenMax = 8;
+// Bounds the time that one move of the iterator spends on deleted rows.
+constexpr uint64_t kRowsSkippedMax = 64;
+
+std::string_view ViewOf(Key key) { return {key.data, key.length}; }
+
+// Compares the row of a valid iterator with `key`.
+int CompareRow(rocksdb_iterator_t* iterator, Key key) {
+  Key row = {};
+  row.data = rocksdb_iter_key(iterator, &row.length);
+  return ViewOf(row).compare(ViewOf(key));
+}
+
+// Steps towards `key`. Returns false if it is still ahead after kRowsBetweenMax other rows.
+bool StepTo(rocksdb_iterator_t* iterator, Key key) {
+  for (int passed = 0; passed <= kRowsBetweenMax; passed++) {
+    rocksdb_iter_next(iterator);
+    if (!rocksdb_iter_valid(iterator) || CompareRow(iterator, key) >= 0) return true;
+  }
+  return false;
+}
+
+// Reads keys that follow each other in the column family, such as the long values of a scan, with
+// one iterator: a step costs a fraction of a lookup. Packs the values into `packed` and returns
+// their number. It stops at the first key that it does not find, or whose value does not fit, and
+// when the keys prove to be far apart. Lookups decide about the remaining keys and report errors.
+size_t ReadNeighbours(const ReadTarget& place, const std::vector<Key>& keys, PackedWriter* packed) {
+  if (keys.size() < kNeighboursMin) return 0;
+  for (size_t index = 1; index < keys.size(); index++) {
+    if (ViewOf(keys[index - 1]) >= ViewOf(keys[index])) return 0;
+  }
+  // A cache-only iterator would have to ignore the range tombstones; see Cursor::range_deleted_.
+  if (place.database->Rocks().IsRangeDeleted(place.family)) return 0;
+
+  const std::string upper = std::string(ViewOf(keys.back())) + '\0';
+  const Search search(place, {upper.data(), upper.size()}, kRowsSkippedMax);
+  rocksdb_iterator_t* iterator = search.Iterator();
+  size_t seeks = 0;
+  for (size_t index = 0; index < keys.size(); index++) {
+    const Key key = keys[index];
+    if (index == 0 || !StepTo(iterator, key)) {
+      if (seeks++ > 1 + index / kNeighboursMin) return index;
+      rocksdb_iter_seek(iterator, key.data, key.length);
+    }
+    if (!rocksdb_iter_valid(iterator) || CompareRow(iterator, key) != 0) return index;
+    size_t length = 0;
+    const char* value = rocksdb_iter_value(iterator, &length);
+    if (!packed->Add(value, length)) return index;
+  }
+  return keys.size();
+}
 
 // Results hold copies, because the database may be closed and freed before they are settled.
 class Got : public Answer {
@@ -221,30 +279,34 @@ napi_value GetManyCached(napi_env env, napi_callback_info info) {
   arguments.Bytes(3, &scratch, &scratch_bytes);
   const size_t packed_bytes = arguments.Number(4);
   const size_t count = arguments.Number(5);
+  if (!arguments.Ok() || packed_bytes > scratch_bytes) return nullptr;
+  // The values overwrite the keys in `scratch`.
+  const std::vector<uint8_t> packed_keys(scratch, scratch + packed_bytes);
   std::vector<Key> keys;
-  if (!arguments.Ok() || packed_bytes > scratch_bytes ||
-      !UnpackKeys(scratch, packed_bytes, count, &keys)) {
-    return nullptr;
-  }
+  if (!UnpackKeys(packed_keys.data(), packed_bytes, count, &keys)) return nullptr;
   if (const Failure closed = place.database->Usable()) return Throw(env, *place.database, closed);
 
   if (place.snapshot == nullptr) place.snapshot = std::make_shared<Snapshot>(place.database);
-  PinnedValues values(count);
-  for (size_t index = 0; index < count; index++) {
-    const Failure failure = Get(place, ReadTier::kCached, keys[index], values.Slices() + index);
+  PackedWriter neighbours(scratch, scratch_bytes);
+  const size_t done = ReadNeighbours(place, keys, &neighbours);
+  PinnedValues values(count - done);
+  for (size_t index = 0; index < values.Count(); index++) {
+    const Failure failure =
+        Get(place, ReadTier::kCached, keys[done + index], values.Slices() + index);
     if (failure.code == Code::kIncomplete) return nullptr;
     if (failure) return Throw(env, *place.database, failure);
   }
-  const size_t bytes = PackedBytes(values);
+  const size_t bytes = neighbours.Bytes() + PackedBytes(values);
   if (bytes <= scratch_bytes) {
-    PackValues(values, scratch);
+    PackValues(values, scratch + neighbours.Bytes());
     return NumberValue(env, static_cast<double>(bytes));
   }
   uint8_t* data = nullptr;
   napi_value packed = nullptr;
   const Failure unmade = NewBuffer(env, bytes, &data, &packed);
   if (unmade) return Throw(env, *place.database, unmade);
-  PackValues(values, data);
+  std::memcpy(data, scratch, neighbours.Bytes());
+  PackValues(values, data + neighbours.Bytes());
   return packed;
 }
 

@@ -14,6 +14,7 @@ const wantedKey = 1;
 const markKey = 2;
 /** The flag in a value's length that marks a long value (native/cursor.h). */
 const longValue = 0x8000_0000;
+const rowsAheadMin = 64;
 
 /** Rows as Latin-1 strings, in three parallel arrays. */
 export interface Latin1Rows {
@@ -106,6 +107,8 @@ export class Cursor {
   /** The index in `fillings` of the next fill. */
   #filling: number;
   #rowsWanted: number;
+  /** The number of rows returned since the last seek. */
+  #rowsRead = 0;
   #state: "open" | "waiting" | "ended" | "closed" = "open";
 
   /** @internal Use `Database.iterate`. */
@@ -210,6 +213,7 @@ export class Cursor {
     this.#filled = 0;
     this.#next = 0;
     this.#filling = 0;
+    this.#rowsRead = 0;
   }
 
   get key(): Buffer {
@@ -257,6 +261,7 @@ export class Cursor {
 
   #step(): true {
     this.#rowsWanted -= 1;
+    this.#rowsRead += 1;
     const { words } = this.#page;
     const word = this.#next >>> 2;
     this.#keyStart = this.#next + rowHeaderBytes;
@@ -319,11 +324,22 @@ export class Cursor {
 
   #fill(): boolean | Promise<boolean> {
     const { rowsMax: most, pageBytes } = fillings[this.#filling] ?? fillings[0];
-    const rowsMax = Math.max(1, Math.min(most, this.#rowsWanted));
+    const rowsMax = Math.max(1, Math.min(most, this.#rowsAhead()));
     this.#reserve(pageBytes);
     if (this.#hasCounted) return this.#fillFromDisk(rowsMax);
     const filled = this.#deps.native.fillCached(this.#handle, this.#page.buffer, rowsMax);
     return filled === undefined ? this.#fillFromDisk(rowsMax) : this.#accept(filled);
+  }
+
+  /** A scan of unknown length reads ahead as far as it has come, so at most half is wasted. */
+  #rowsAhead(): number {
+    const isUnknown = this.#rowsWanted === Number.POSITIVE_INFINITY && !this.#isPaged();
+    return isUnknown ? Math.max(rowsAheadMin, this.#rowsRead) : this.#rowsWanted;
+  }
+
+  /** True if the caller takes whole pages instead of rows. */
+  #isPaged(): boolean {
+    return this.#joining !== null || this.#isCounting;
   }
 
   async #fillFromDisk(rowsMax: number): Promise<boolean> {
@@ -355,7 +371,7 @@ export class Cursor {
       return false;
     }
     if (this.#filling < fillings.length - 1) this.#filling += 1;
-    return this.#joining !== null || this.#isCounting || this.#step();
+    return this.#isPaged() || this.#step();
   }
 
   #reserve(bytes: number): void {

@@ -57,6 +57,51 @@ test("getMany returns values in request order, and null for missing keys", () =>
     assert.deepEqual(database.getMany("default", [], null), []);
   }));
 
+test("getMany of ascending keys agrees with get, whatever lies between them", () =>
+  withDatabase(async (database) => {
+    const all = Array.from({ length: 400 }, (_, index) => numbered(index));
+    await write(database, ...all.map((key) => put(key, `old ${key}`)));
+    const old = database.snapshot();
+    const check = async () => {
+      for (const snapshot of [null, old]) {
+        for (const stride of [1, 2, 9, 10, 40]) {
+          for (const from of [0, 95, 190, 290]) {
+            const keys = all.filter((_, at) => at >= from && at % stride === 0).map(bytes);
+            const expected: (Buffer | null)[] = [];
+            for (const key of keys) expected.push(await database.get("default", key, snapshot));
+            assert.deepEqual(await database.getMany("default", keys, snapshot), expected);
+          }
+        }
+      }
+    };
+    await check();
+    // An empty value, a missing key, a long run of deleted rows, and more than the scratch buffer.
+    await write(database, put(numbered(5), ""), remove(numbered(20)));
+    await write(database, ...all.slice(101, 180).map((key) => remove(key)));
+    await write(database, ...all.slice(200, 280).map((key) => put(key, key.repeat(200))));
+    await check();
+    await database.flush();
+    await check();
+    await write(database, removeRange(numbered(300), numbered(310)));
+    await check();
+    old.release();
+  }));
+
+test("getMany of adjacent keys that are not cached reads them from the disk", () => {
+  const keys = Array.from({ length: 50 }, (_, index) => numbered(index));
+  const values = keys.map((key) => key.repeat(200));
+  return withColdDatabase(
+    keys.map((key) => put(key, key.repeat(200))),
+    async (database) => {
+      // Caches the first block only.
+      await value(database, numbered(0));
+      const found = database.getMany("default", keys.map(bytes), null);
+      assert.ok(found instanceof Promise);
+      assert.deepEqual((await found).map(String), values);
+    },
+  );
+});
+
 test("values are complete if there are more files than may be open", () =>
   withDirectory(async (directory) => {
     const keys = Array.from({ length: 60 }, (_, at) => `key ${at}`);
