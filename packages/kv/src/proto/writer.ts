@@ -4,11 +4,21 @@
 
 const bytesFirst = 256;
 
+/**
+ * A message that outgrows this size is written in a reused buffer and copied out once. Doubling
+ * would allocate up to four times its size, and large allocations trigger garbage collections.
+ */
+const ownBytesMax = 16 * 1024;
+/** Holds the largest frame of batched responses. Its pages take memory only once they are used. */
+const reusedBytes = 4 * 1024 * 1024;
+/** Null before its first use and while a writer has it. */
+let reused: Buffer | null = null;
+
 /** Shared by all writers, because creating a DataView costs as much as writing a small message. */
 const scratch = new DataView(new ArrayBuffer(8));
 
 export class WireWriter {
-  #bytes = Buffer.allocUnsafe(bytesFirst);
+  #bytes: Buffer = Buffer.allocUnsafe(bytesFirst);
   #start = bytesFirst;
 
   /** The number of bytes written so far. */
@@ -16,8 +26,12 @@ export class WireWriter {
     return this.#bytes.length - this.#start;
   }
 
+  /** Returns the message, which the caller owns. The writer must not be used afterwards. */
   finish(): Buffer {
-    return this.#bytes.subarray(this.#start);
+    const written = this.#bytes.subarray(this.#start);
+    if (this.#bytes.length !== reusedBytes) return written;
+    reused = this.#bytes;
+    return Buffer.from(written);
   }
 
   varint32(value: number): void {
@@ -72,14 +86,22 @@ export class WireWriter {
     if (this.#start >= count) return;
     const written = this.length;
     // Leave space for the lengths and tags that precede a long value.
-    const grown = Buffer.allocUnsafe(
-      Math.max(this.#bytes.length * 2, written + count + bytesFirst),
-    );
+    const grown = allocate(Math.max(this.#bytes.length * 2, written + count + bytesFirst), written);
     const start = grown.length - written;
     this.#bytes.copy(grown, start, this.#start);
+    if (this.#bytes.length === reusedBytes) reused = this.#bytes;
     this.#bytes = grown;
     this.#start = start;
   }
+}
+
+function allocate(bytes: number, written: number): Buffer {
+  // A message that is mostly one long value gets its final size at once, and needs no second copy.
+  const isOneValue = written < bytesFirst;
+  if (bytes <= ownBytesMax || bytes > reusedBytes || isOneValue) return Buffer.allocUnsafe(bytes);
+  const buffer = reused ?? Buffer.allocUnsafeSlow(reusedBytes);
+  reused = null;
+  return buffer;
 }
 
 function varintBytes(low: number, high: number): number {
