@@ -4,6 +4,7 @@ import { type Change, encodeBatch } from "./batch.ts";
 import type { Cursor } from "./cursor.ts";
 import type { Database } from "./database.ts";
 import { RocksError } from "./error.ts";
+import { loadNative } from "./native.ts";
 import {
   bytes,
   numbered,
@@ -272,6 +273,18 @@ test("an MVCC scan returns each visible user key once, with its value", async ()
     assert.throws(() => database.iterate("write", backwards), { code: "invalid" });
   });
 });
+
+test("a scan that stops early has fetched at most twice its rows", (context) =>
+  withDatabase(async (database) => {
+    await write(database, ...Array.from({ length: 2000 }, (_, at) => put(numbered(at), "")));
+    const fills = context.mock.method(await loadNative(), "fillCached");
+    const range = { lower: bytes(""), upper: null, reverse: false, snapshot: null };
+    const cursor = database.iterate("default", range);
+    for (let count = 0; count < 300; count++) assert.ok(await cursor.next());
+    cursor.close();
+    const asked = fills.mock.calls.map((call) => call.arguments[2]);
+    assert.ok(asked.length > 0 && asked.every((rows) => rows <= 300), `asked for ${asked}`);
+  }));
 
 const aimed = { upper: bytes("{"), keysOnly: true, rowsWanted: 9 };
 const at = (ts: number) => Buffer.of(0, 0, 0, 0, 0, 0, 0, ts);
