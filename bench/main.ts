@@ -28,6 +28,7 @@ import { benchSmall } from "./p2p/small.ts";
 import { benchSwarm } from "./p2p/swarm.ts";
 import { benchBackup } from "./registry/backup.ts";
 import { benchCollection } from "./registry/collection.ts";
+import { benchDeletion } from "./registry/deletion.ts";
 import { benchManagement } from "./registry/management.ts";
 import { benchPortal } from "./registry/portal.ts";
 import { benchProfile } from "./registry/profile.ts";
@@ -41,6 +42,7 @@ import { benchScan } from "./scan/scan.ts";
 const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   backup: benchBackup,
   collection: benchCollection,
+  deletion: benchDeletion,
   kv: benchKv,
   "kv-cluster": benchKvCluster,
   "kv-profile": benchKvProfile,
@@ -74,6 +76,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   backup         time and memory of backups and a restore (SAMPAN_BENCH_DATA=DIR reuses the data)
   registry-size  reads of one repository, alone and among 10,000 others
   collection     garbage collection speed and its effect on concurrent pushes
+  deletion       deleting a repository with 5,000 artifacts (SAMPAN_BENCH_DATA=DIR reuses the data)
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
   kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd
   kv-cluster     three replicated stores, 16 to 1,000 concurrent requests; peers: etcd
@@ -98,7 +101,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
 
   --peers a,b  also measure these programs, in the same rounds
   --rounds N   number of rounds; the results are medians (3)
-  --only TEXT  run only workloads whose names contain TEXT; for registry, kv, kv-cluster,
+  --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,
                kv-ycsb, management, p2p-files, p2p-simulated, p2p-small, portal, replication and scan
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50)

@@ -373,23 +373,32 @@ export async function condemnBlobLinks(
   let start = range.start;
   for (;;) {
     const from = { ...range, start };
-    const page = await runTransaction<Key | null, never>(store, async (transaction) => {
-      const entries = await transaction.scan(from, { limit: linksPage });
-      const items: WorkItem[] = [];
-      for (const { key, value } of entries) {
-        const segments = readKey(key);
-        const of = { repository: segments.text() as RepositoryName, digest: segments.digest() };
-        const link = decodeBlobLink(value);
-        if (link.state.type === "condemned") continue;
-        condemnLink(transaction, of, link);
-        items.push({ kind: "link", ...of });
-      }
-      addWork(transaction, "freed", { atMs: nowMs, items });
-      const last = entries.length < linksPage ? undefined : entries.at(-1);
-      return ok(last === undefined ? null : keyAfter(last.key));
-    });
+    const page = await runTransaction<Key | null, never>(store, async (transaction) =>
+      ok(await condemnLinksPage(transaction, from, nowMs)),
+    );
     if (!page.ok) return page;
     if (page.value === null) return ok(null);
     start = page.value;
   }
+}
+
+/** Condemns the first links of the range. Returns where the next page starts, or null at the end. */
+export async function condemnLinksPage(
+  transaction: Transaction,
+  range: Range,
+  nowMs: number,
+): Promise<Key | null> {
+  const entries = await transaction.scan(range, { limit: linksPage });
+  const items: WorkItem[] = [];
+  for (const { key, value } of entries) {
+    const segments = readKey(key);
+    const of = { repository: segments.text() as RepositoryName, digest: segments.digest() };
+    const link = decodeBlobLink(value);
+    if (link.state.type === "condemned") continue;
+    condemnLink(transaction, of, link);
+    items.push({ kind: "link", ...of });
+  }
+  addWork(transaction, "freed", { atMs: nowMs, items });
+  const last = entries.length < linksPage ? undefined : entries.at(-1);
+  return last === undefined ? null : keyAfter(last.key);
 }

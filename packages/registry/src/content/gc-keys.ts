@@ -11,9 +11,12 @@
 //   5     repository digest subject:digest           (empty) the same, by manifest
 //   6     repository bucket:u8                       never stored, only locked (manifest-push.ts)
 //   7     repository digest                          (empty) queued for upgrade-optional-blobs.ts
+//   8     repository                                 the repository is deleted, but not yet empty
+//                                                    (repository-removal.ts)
 
 import type { Key, Range } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { ProjectName } from "../core/project-name.ts";
 import { digestSegment, textSegment, u8Segment } from "../meta/key-segments.ts";
 import { bytes, featurePrefix, under } from "../meta/keys.ts";
 
@@ -24,6 +27,7 @@ const formerAccessory = featurePrefix("gc", 4);
 const formerSubject = featurePrefix("gc", 5);
 const childBucket = featurePrefix("gc", 6);
 const migrationQueue = featurePrefix("gc", 7);
+const repositoryDeletion = featurePrefix("gc", 8);
 
 export function awaitedBlobKey(blob: Digest, repository: RepositoryName, manifest: Digest): Key {
   return bytes(
@@ -81,6 +85,15 @@ export function migrationQueueKey(repository: RepositoryName, digest: Digest): K
 
 export function migrationQueueRange(): Range {
   return under(migrationQueue);
+}
+
+export function repositoryDeletionKey(repository: RepositoryName): Key {
+  return bytes(repositoryDeletion + textSegment(repository));
+}
+
+/** The deletions of one project, or of all projects if `project` is null. */
+export function repositoryDeletionsRange(project: ProjectName | null): Range {
+  return under(project === null ? repositoryDeletion : `${repositoryDeletion}${project}/`);
 }
 
 /** The bucket is the last byte of the digest. */

@@ -67,6 +67,7 @@ import { immutableAmong, isPushSuperseded, moveTags, type TagChanges } from "./p
 import { putPushTime } from "./push-times.ts";
 import { encodeReferrer, referrerBytesMax } from "./referrers.ts";
 import { decodeRepository, encodeRepository } from "./repositories.ts";
+import { finishDeletion, isBeingDeleted, withReleasedQuota } from "./repository-removal.ts";
 import { recordRepush } from "./repushes.ts";
 import { type TagSuperseded, tombstoneKey } from "./tag-versions.ts";
 
@@ -148,14 +149,31 @@ export async function putManifest(
     referrer,
     met: { linked: false, limited: false },
   };
-  const pushed = await runTransaction(store, async (transaction, attempt) =>
-    unlessDone(await runPush(transaction, plan, attempt), attempt),
-  );
+  const pushed = await withReleasedQuota(store, push.repository, () => commitPush(store, plan));
   if (!pushed.ok && pushed.error.code === "quota-exceeded") {
     await noteRefusal(store, push);
   }
   return pushed;
 }
+
+/** A deleted repository is emptied before a push revives it. */
+async function commitPush(
+  store: Store,
+  plan: Plan,
+): Promise<Result<PushedManifest, ManifestPushFailure | CommitFailure>> {
+  for (;;) {
+    const pushed = await runTransaction(store, async (transaction, attempt) =>
+      unlessDone(await runPush(transaction, plan, attempt), attempt),
+    );
+    if (pushed.ok) return pushed;
+    if (pushed.error.code !== "being-deleted") return err(pushed.error);
+    const finished = await finishDeletion(store, plan.push.repository);
+    if (!finished.ok) return err({ code: "contended" });
+  }
+}
+
+/** The outcomes of one attempt that `commitPush` handles or passes on. */
+type AttemptFailure = { readonly code: "undetermined" } | { readonly code: "being-deleted" };
 
 interface Plan {
   readonly push: ManifestPush;
@@ -182,12 +200,17 @@ async function runPush(
   transaction: Transaction,
   planned: Plan,
   attempt: Attempt,
-): Promise<Result<PushedManifest, ManifestPushFailure | { readonly code: "undetermined" }>> {
+): Promise<Result<PushedManifest, ManifestPushFailure | AttemptFailure>> {
   if (attempt.isRetry) await transaction.lock(contestedKeys(planned), { hot: true });
   const plan = await withOptionalBlobs(transaction, planned);
   const { push, outline } = plan;
   const seen = await readPush(transaction, plan);
   if (seen.project[0] === null) return err({ code: "project-unknown" });
+  const [repository = null] = seen.repository;
+  const isCondemned = repository !== null && decodeRepository(repository).state.type !== "live";
+  if (isCondemned && (await isBeingDeleted(transaction, push.repository))) {
+    return err({ code: "being-deleted" });
+  }
   if (isPushSuperseded(push, seen)) return err({ code: "tag-superseded" });
   const kept = immutableAmong(push, seen.tags, seen.rules[0] ?? null);
   if (kept !== null) return err(kept);
@@ -214,7 +237,7 @@ async function runPush(
     if (push.tags.length === 0) await recordRepush(transaction, push, push.nowMs);
     await trackOptionalBlobs(transaction, push, planned.outline.optionalBlobs ?? []);
   } else {
-    await createRepository(transaction, plan, seen.repository[0] ?? null);
+    await createRepository(transaction, plan, repository);
     await lockChildren(transaction, plan);
     linkManifest(transaction, plan, children);
   }

@@ -30,7 +30,7 @@ import type { Attempt, CommitFailure } from "../meta/outcome.ts";
 import { runTransaction } from "../meta/outcome.ts";
 import { forgetFormerSubjects, recordTagLoss } from "./accessory-tags.ts";
 import { manifestCleanups } from "./cleanup.ts";
-import { addWork } from "./collection-records.ts";
+import { addWork, type WorkItem } from "./collection-records.ts";
 import { decodeOutline, type Outline } from "./content.ts";
 import { awaitedBlobKey, childBucketKey, repushKey } from "./gc-keys.ts";
 import { heldBlobs } from "./held-blobs.ts";
@@ -106,13 +106,35 @@ interface Met {
   contested: Key[];
 }
 
+/** `more` means that only a page of the manifest's tags was deleted. */
+type StepResult = Result<"done" | "more" | "needed", ManifestDeletionFailure>;
+
 async function deleteStep(
   transaction: Transaction,
   what: ManifestDeletion & { readonly met: Met; readonly isNeeded: IsNeeded },
   attempt: Attempt,
-): Promise<Result<"done" | "more" | "needed", ManifestDeletionFailure>> {
-  const { repository, digest, met } = what;
-  if (attempt.isRetry) await transaction.lock(met.contested, { hot: true });
+): Promise<StepResult> {
+  if (attempt.isRetry) await transaction.lock(what.met.contested, { hot: true });
+  const freed: WorkItem[] = [];
+  const step = await deleteManifestIn(transaction, { ...what, freed });
+  addWork(transaction, "freed", { atMs: what.nowMs, items: freed });
+  const isGone = !step.ok && step.error.code === "manifest-unknown";
+  return isGone && attempt.mayBeDone ? ok("done") : step;
+}
+
+/**
+ * Deletes a manifest in the caller's transaction, which may delete several. Appends to `freed` what the
+ * caller must queue for garbage collection.
+ */
+export async function deleteManifestIn(
+  transaction: Transaction,
+  what: ManifestDeletion & {
+    readonly isNeeded: IsNeeded;
+    readonly freed: WorkItem[];
+    readonly met?: Met;
+  },
+): Promise<StepResult> {
+  const { repository, digest, met = { contested: [] } } = what;
   const project = projectOf(repository);
   if (project === null) return err({ code: "manifest-unknown" });
   const [link = null, outline = null, quota = null, rules = null] = await transaction.getMany([
@@ -127,7 +149,7 @@ async function deleteStep(
     ...(quota === null ? [] : [quotaKey(project)]),
     ...(child === undefined ? [] : [manifestKey(repository, child)]),
   ];
-  if (link === null) return attempt.mayBeDone ? ok("done") : err({ code: "manifest-unknown" });
+  if (link === null) return err({ code: "manifest-unknown" });
   if (await what.isNeeded(transaction)) return ok("needed");
   const immutable = immutableTagsIn(repository, what.evenImmutable === true ? null : rules);
   const immutableTag = await findImmutable(transaction, what, immutable);
@@ -147,6 +169,8 @@ async function deleteStep(
   await what.onUnlink?.(transaction, references);
   const held = await heldBlobs(transaction, what, references);
   await unlinkManifest(transaction, what, { outline: references, held });
+  what.freed.push({ kind: "content", digest });
+  for (const blob of held) what.freed.push({ kind: "link", repository, digest: blob });
   await relistChildren(transaction, repository, references.children);
   await forgetFormerSubjects(transaction, what);
   for (const cleanup of manifestCleanups) await cleanup(transaction, what);
@@ -168,14 +192,11 @@ async function deleteStep(
 
 async function unlinkManifest(
   transaction: Transaction,
-  { repository, digest, nowMs }: ManifestDeletion,
+  { repository, digest }: ManifestDeletion,
   { outline, held }: { readonly outline: Outline; readonly held: readonly Digest[] },
 ): Promise<void> {
   const { subject, children, optionalBlobs = [] } = outline;
   const by = { repository, manifest: digest };
-  const links = held.map((blob) => ({ kind: "link", repository, digest: blob }) as const);
-  const items = [{ kind: "content", digest } as const, ...links];
-  addWork(transaction, "freed", { atMs: nowMs, items });
   for (const blob of held) transaction.delete(referenceKey(blob, "blob", by));
   // Only the keys that exist are deleted, or an index of many blobs would exceed a transaction.
   const keys = [

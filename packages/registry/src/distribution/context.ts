@@ -7,6 +7,7 @@ import type { BlobStore } from "../blobs/blobs.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import type { BufferPool } from "./buffer-pool.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
+import type { DeletionGate } from "./deletion-gate.ts";
 import type { FindMissHandler } from "./miss-handler.ts";
 import type { PullPolicy } from "./pull-policy.ts";
 import type { HashPool } from "./uploads/hash-pool.ts";
@@ -26,6 +27,7 @@ export interface DistributionContext {
   readonly auth: DistributionAuth | null;
   readonly pulls: Pick<PullCounter, "note">;
   readonly pullPolicy: PullPolicy;
+  readonly deletions: DeletionGate;
   /** If absent, a miss is a 404 in every project. */
   readonly findMissHandler?: FindMissHandler | undefined;
   /** If true, an index may reference manifests that the repository lacks. */

@@ -12,6 +12,7 @@ import type { OriginOf } from "../http/origin.ts";
 import { BufferPool } from "./buffer-pool.ts";
 import { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
 import type { DistributionContext } from "./context.ts";
+import { createDeletionGate } from "./deletion-gate.ts";
 import { createDistribution, type Distribution } from "./distribution.ts";
 import { createHttpEdge, type HttpEdge } from "./http/edge.ts";
 import { createLocalRepositories } from "./local/repository.ts";
@@ -84,6 +85,7 @@ export function createDistributionServices(
     auth: deps.auth,
     pulls: deps.pulls,
     pullPolicy: deps.pullPolicy ?? { check: () => null },
+    deletions: createDeletionGate(env, deps.store),
     findMissHandler: deps.findMissHandler,
     sparseIndexes: options.sparseIndexes,
     pool,

@@ -5,7 +5,7 @@
 import { projectOf } from "../core/project-name.ts";
 import type { DistributionContext } from "./context.ts";
 import type { ProjectCache } from "./project-cache.ts";
-import type { Reply } from "./reply.ts";
+import { failureReply, type Reply, tryAgainReply } from "./reply.ts";
 import type { Call } from "./request.ts";
 import type { RepositoryRoute } from "./routes.ts";
 
@@ -20,6 +20,32 @@ export type MissHandler = (
 export type FindMissHandler = ProjectCache<MissHandler>;
 
 export function dispatch(
+  context: DistributionContext,
+  route: RepositoryRoute,
+  call: Call,
+): Reply | Promise<Reply> {
+  const checking = context.deletions.isBeingDeleted(call.repository);
+  if (checking === false) return handle(context, route, call);
+  return checking.then((isDeleted) => (isDeleted ? handleDeleted : handle)(context, route, call));
+}
+
+/** A pull through a miss handler stores what it fetches, so it waits like a push. */
+async function handleDeleted(
+  context: DistributionContext,
+  route: RepositoryRoute,
+  call: Call,
+): Promise<Reply> {
+  const { repository } = call;
+  const project = projectOf(repository);
+  if (route.needs === "pull" && project !== null && !(await context.findMissHandler?.(project))) {
+    return failureReply("name-unknown", { detail: { name: repository } });
+  }
+  const finished = await context.deletions.finish(repository);
+  if (finished.ok) return handle(context, route, call);
+  return tryAgainReply("the repository is still being deleted; try again");
+}
+
+function handle(
   context: DistributionContext,
   route: RepositoryRoute,
   call: Call,

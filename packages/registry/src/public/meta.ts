@@ -57,6 +57,7 @@ export type { Referrer, ReferrerPage } from "../content/referrers.ts";
 export { listReferrers, referrerBytesMax } from "../content/referrers.ts";
 export type { Repository, RepositoryPage } from "../content/repositories.ts";
 export { findRepository, listRepositories, listRepositoryNames } from "../content/repositories.ts";
+export type { RepositoryDeletion } from "../content/repository-removal.ts";
 export type { TagPage } from "../content/tags.ts";
 export { listTags, listTagsOf } from "../content/tags.ts";
 export type { Upload, UploadPage } from "../content/uploads.ts";
@@ -91,7 +92,6 @@ export {
 export type {
   ProjectDeletion,
   ProjectDeletionFailure,
-  RepositoryDeletion,
 } from "../features/projects/project-removal.store.ts";
 export { deleteProject, deleteRepository } from "../features/projects/project-removal.store.ts";
 export type {

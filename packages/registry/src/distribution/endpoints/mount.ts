@@ -10,6 +10,7 @@ import {
 } from "@sampan/oci/model";
 import type { Identity } from "../../auth/auth.ts";
 import { listBlobRepositories, mountBlob } from "../../content/blob-links.ts";
+import { withReleasedQuota } from "../../content/repository-removal.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
@@ -40,7 +41,9 @@ export async function mount(
   };
   // A missing or damaged blob is not mounted: the upload that follows repairs it.
   if (!(await isBlobWhole(context, { repository: from, digest: digest.value }))) return null;
-  const mounted = await mountBlob(context.store, what);
+  const mounted = await withReleasedQuota(context.store, call.repository, () =>
+    mountBlob(context.store, what),
+  );
   if (mounted.ok) return ok(digest.value);
   return mounted.error.code === "quota-exceeded" ? err(mounted.error) : null;
 }

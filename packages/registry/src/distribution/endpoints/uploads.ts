@@ -15,6 +15,7 @@ import {
 import { actorOf } from "../../auth/auth.ts";
 import { type BlobUpload, uploadConflict } from "../../blobs/blobs.ts";
 import { commitBlob } from "../../content/blob-links.ts";
+import { withReleasedQuota } from "../../content/repository-removal.ts";
 import { createUpload, findUpload, type Upload } from "../../content/uploads.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
@@ -449,7 +450,9 @@ async function commit(
   const isStored = await verifyExistingBlob(context, digest, location);
   const nowMs = context.env.clock.now();
   const record = { repository, digest, location, bytes, uploadId, isStored, nowMs };
-  const committed = await commitBlob(context.store, record);
+  const committed = await withReleasedQuota(context.store, repository, () =>
+    commitBlob(context.store, record),
+  );
   if (committed.ok) {
     session.verified = null;
     const { surplus } = committed.value;

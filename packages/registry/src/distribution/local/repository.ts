@@ -42,6 +42,7 @@ function distributionFor(context: DistributionContext, actor: string): Distribut
     sessions: context.sessions,
     uploadBodies: context.uploadBodies,
     manifestBodies: context.manifestBodies,
+    deletions: context.deletions,
     auth: authFor(context.auth, actor),
     pulls: { note: () => {} },
     pullPolicy: { check: () => null },

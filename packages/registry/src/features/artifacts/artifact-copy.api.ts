@@ -14,6 +14,11 @@ import type { ManifestPushFailure } from "../../content/manifest-push.ts";
 import { pushTagsMax, putManifest } from "../../content/manifest-push.ts";
 import type { ListedManifest, ManifestContent } from "../../content/manifests.ts";
 import { findListedManifest, statManifest } from "../../content/manifests.ts";
+import {
+  finishDeletion,
+  isBeingDeleted,
+  withReleasedQuota,
+} from "../../content/repository-removal.ts";
 import { outlineKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -48,6 +53,11 @@ export async function copyArtifact(
   deps: CopyDeps,
   copy: ArtifactCopy,
 ): Promise<Result<null, CopyFailure>> {
+  // An unfinished deletion of the target would remove the blob links that the copy creates.
+  if (await readerOf(deps.store)((reader) => isBeingDeleted(reader, copy.to))) {
+    const emptied = await finishDeletion(deps.store, copy.to);
+    if (!emptied.ok) return emptied;
+  }
   const progress: Progress = { plan: await planCopy(deps.store, copy), copied: new Set() };
   const others = [...progress.plan.keys()].filter((digest) => digest !== copy.digest);
   for (const digest of [...others, copy.digest]) {
@@ -164,7 +174,9 @@ async function mountBlobs(
   digests: readonly Digest[],
 ): Promise<Result<null, CopyFailure>> {
   for (const digest of digests) {
-    const mounted = await mountBlob(store, { from, repository: to, digest, nowMs });
+    const mounted = await withReleasedQuota(store, to, () =>
+      mountBlob(store, { from, repository: to, digest, nowMs }),
+    );
     if (!mounted.ok) return mounted;
   }
   return ok(null);

@@ -5,6 +5,7 @@ import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import type { Artifact } from "../../content/push-times.ts";
+import { finishProjectDeletions } from "../../content/repository-removal.ts";
 import { commitFailed, failed, tagImmutable, unauthorized } from "../../management/failure.ts";
 import { parseFilter } from "../../management/filter.ts";
 import { jsonList } from "../../management/json-list.ts";
@@ -108,6 +109,9 @@ async function listOfProject(
   if (identity.type === "anonymous") return unauthorized("authentication required");
   const isLatest = query.latest_in_repository === true;
   const { id, name } = projectIn(request);
+  // The project's index holds the artifacts of a deleted repository until they are removed.
+  const emptied = await finishProjectDeletions(context.store, name);
+  if (!emptied.ok) return commitFailed(emptied.error);
   return read(context, async (reader) => {
     const listing = artifactsOf(reader, { project: name }, id);
     const page = await (isLatest ? listLatest(listing, query) : listed(listing, query));

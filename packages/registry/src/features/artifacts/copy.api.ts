@@ -7,6 +7,7 @@ import { parseReference, parseRepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { statManifest } from "../../content/manifests.ts";
+import { isBeingDeleted } from "../../content/repository-removal.ts";
 import type { ProjectPermission } from "../../core/permission.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { authorize } from "../../management/authorization.ts";
@@ -84,7 +85,9 @@ async function sourceOf(
     if (!allowed.ok) return allowed;
   }
   const { repository: from, reference, shown } = named;
-  const found = await read(context, (reader) => statManifest(reader, from, reference));
+  const found = await read(context, async (reader) =>
+    (await isBeingDeleted(reader, from)) ? null : statManifest(reader, from, reference),
+  );
   if (found === null) return err(failed("not-found", `artifact ${query.from} not found`));
   return ok({ from, digest: found.digest, shown });
 }

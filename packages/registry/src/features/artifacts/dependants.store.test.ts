@@ -278,10 +278,12 @@ check("an interrupted deletion of a repository leaves no index without its child
   assert.ok(children.some(({ digest }) => digest < all.digest));
   for (const manifest of [...children, all]) await pushImage(meta.calm, app, manifest);
   const deletion = { repository: app, ...by };
-  // The first transaction marks the repository, and one follows for each manifest in digest order.
-  const before = children.filter(({ digest }) => digest < all.digest).length;
-  await assert.rejects(deleteRepository(crashingAfter(meta.store, 1 + before), deletion));
-  await assertLeft(meta, [...children, all]);
+  // The first transaction marks the repository, and the second deletes manifests in digest order.
+  await assert.rejects(deleteRepository(crashingAfter(meta.store, 2), deletion));
+  await assertLeft(
+    meta,
+    children.filter(({ digest }) => digest < all.digest),
+  );
   value(await deleteRepository(meta.store, deletion));
   await assertLeft(meta, []);
 });

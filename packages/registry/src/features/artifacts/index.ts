@@ -5,6 +5,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
+import { createDeletionLoop } from "../projects/repository-deletions.job.ts";
 import type { Verdicts } from "../signing/verdicts.job.ts";
 import { additionRoutes } from "./additions.api.ts";
 import { createArtifactContent } from "./artifact-content.store.ts";
@@ -36,5 +37,6 @@ export function createArtifactsFeature(
       ...iconRoutes,
       ...withDeps({ artifactContent, charts: createChartReader() }, additionRoutes),
     ],
+    loops: [createDeletionLoop(env, deps.store)],
   };
 }

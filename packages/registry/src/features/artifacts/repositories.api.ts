@@ -15,9 +15,9 @@ import { projectIn, projectParams, read, reply } from "../../management/route.ts
 import { isoTime } from "../../management/time.ts";
 import type { ApiRepository, ApiRepositoryUpdate } from "../../schema/index.ts";
 import { arrayOf, repositorySchema, repositoryUpdateSchema } from "../../schema/index.ts";
-import { deleteRepository } from "../projects/project-removal.store.ts";
 import { seenProjects } from "../projects/projects.api.ts";
 import type { Project } from "../projects/projects.store.ts";
+import { startRepositoryDeletion } from "../projects/repository-deletions.job.ts";
 import type { RepositoryParams } from "./path-params.api.ts";
 import {
   repositoriesPath,
@@ -172,7 +172,7 @@ async function update(
 async function remove(context: Context, request: ApiRequest<RepositoryParams>): Promise<ApiReply> {
   const resolved = await read(context, (reader) => resolveRepository(reader, request));
   if (!resolved.ok) return resolved.error;
-  const deleted = await deleteRepository(context.store, {
+  const deleted = await startRepositoryDeletion(context.env, context.store, {
     repository: resolved.value.repository.name,
     actor: actorOf(request.identity),
     nowMs: context.env.clock.now(),

@@ -8,14 +8,18 @@
 // condemned for the same reason (content/blob-links.ts); garbage collection removes them.
 
 import type { Env, Result } from "@sampan/env";
-import { assert, err, ok } from "@sampan/env";
+import { err, ok } from "@sampan/env";
 import type { Store, Timestamp, Transaction } from "@sampan/kv/txn";
-import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { RepositoryName } from "@sampan/oci/model";
 import { condemnBlobLinks } from "../../content/blob-links.ts";
 import { projectCleanups } from "../../content/cleanup.ts";
-import { isChild } from "../../content/listed.ts";
-import { deleteManifestUnless } from "../../content/manifest-removal.ts";
 import { decodeRepository, encodeRepository, findRepository } from "../../content/repositories.ts";
+import {
+  finishDeletion,
+  finishProjectDeletions,
+  queueDeletion,
+  type RepositoryDeletion,
+} from "../../content/repository-removal.ts";
 import { removeProjectTombstones } from "../../content/tag-versions.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { endProjectLog } from "../../events/event-index.ts";
@@ -46,32 +50,28 @@ import { removeProjectRobots } from "../robots/robots.store.ts";
 import { projectIdKey, projectKey, publicProjectKey } from "./project-keys.store.ts";
 import { findProject } from "./projects.store.ts";
 
-export interface RepositoryDeletion {
-  readonly repository: RepositoryName;
-  readonly actor: string;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly nowMs: number;
-}
-
 export type RepositoryDeletionFailure = { readonly code: "repository-unknown" } | TagImmutable;
 
-/**
- * Deletes the repository with its manifests, tags and blob links; readers no longer see it when
- * this resolves. Fails if it has an immutable tag at the start; an immutable tag that is pushed
- * later is deleted with the rest. Each manifest has its own transaction, so call it again after a
- * failure.
- */
+/** Like `condemnRepository`, but also removes the manifests, tags and blob links before it resolves. */
 export async function deleteRepository(
   store: Store,
   what: RepositoryDeletion,
 ): Promise<Result<null, RepositoryDeletionFailure | CommitFailure>> {
+  const condemned = await condemnRepository(store, what);
+  return condemned.ok ? finishDeletion(store, what.repository) : condemned;
+}
+
+/**
+ * Removes the repository from the lists and queues the deletion of its content
+ * (content/repository-removal.ts). Fails if it has an immutable tag at the start; an immutable tag
+ * that is pushed concurrently is deleted with the rest.
+ */
+export async function condemnRepository(
+  store: Store,
+  what: RepositoryDeletion,
+): Promise<Result<null, RepositoryDeletionFailure | CommitFailure>> {
   const immutableTag = await findImmutableTag(store, what.repository);
-  if (immutableTag !== null) return err(immutableTag);
-  const condemned = await condemn(store, what);
-  if (!condemned.ok) return condemned;
-  const emptied = await deleteManifests(store, what);
-  if (!emptied.ok) return emptied;
-  return condemnBlobLinks(store, blobLinksRange({ repository: what.repository }), what.nowMs);
+  return immutableTag === null ? condemn(store, what) : err(immutableTag);
 }
 
 /** Skips a condemned repository, which an earlier call has already checked. */
@@ -94,8 +94,12 @@ function condemn(
     const value = await transaction.get(repositoryKey(repository));
     if (value === null) return err({ code: "repository-unknown" as const });
     const record = decodeRepository(value);
-    // An earlier call condemned the repository but did not finish, so this call resumes its work.
-    if (record.state.type === "condemned") return ok(null);
+    queueDeletion(transaction, { repository, actor, nowMs });
+    if (record.state.type === "condemned") {
+      // The deletion starts over. The lock conflicts with a push that revives the repository.
+      await transaction.lock([repositoryKey(repository)]);
+      return ok(null);
+    }
     const state = { type: "condemned", atTs: transaction.startTs } as const;
     transaction.put(repositoryKey(repository), encodeRepository({ ...record, state }));
     transaction.delete(repositoryDescriptionKey(repository));
@@ -103,50 +107,6 @@ function condemn(
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     outbox.add({ type: "repository.deleted", repository });
     return ok(null);
-  });
-}
-
-const manifestsPage = 100;
-
-/** Deletes indexes before their children, so an interrupted deletion leaves no incomplete image. */
-async function deleteManifests(
-  store: Store,
-  what: RepositoryDeletion,
-): Promise<Result<null, CommitFailure>> {
-  let after: Digest | null = null;
-  let hasSkipped = false;
-  for (;;) {
-    const digests = await readManifests(store, what.repository, after);
-    for (const digest of digests) {
-      const deletion = { ...what, digest, evenImmutable: true };
-      const deleted = await deleteManifestUnless(store, deletion, (reader) =>
-        isChild(reader, deletion),
-      );
-      if (deleted.ok && !deleted.value) hasSkipped = true;
-      if (deleted.ok || deleted.error.code === "manifest-unknown") continue;
-      assert(deleted.error.code !== "tag-immutable", "immutable tags go with their repository");
-      return err(deleted.error);
-    }
-    after = digests[manifestsPage - 1] ?? null;
-    if (after !== null) continue;
-    if (!hasSkipped) return ok(null);
-    hasSkipped = false;
-  }
-}
-
-async function readManifests(
-  store: Store,
-  repository: RepositoryName,
-  after: Digest | null,
-): Promise<Digest[]> {
-  return withSnapshot(store, async (snapshot) => {
-    const range = manifestsRange(repository, after);
-    const entries = await snapshot.scan(range, { limit: manifestsPage, keysOnly: true });
-    return entries.map(({ key }) => {
-      const segments = readKey(key);
-      segments.text();
-      return segments.digest();
-    });
   });
 }
 
@@ -165,8 +125,9 @@ export type ProjectDeletionFailure =
   | { readonly code: "project-not-empty" };
 
 /**
- * Fails if the project has repositories. If it has condemned ones, waits for the transactions in
- * flight to end, so that no push into them can still commit. A retry after a failure starts over.
+ * Fails if the project has repositories. If it has condemned ones, empties them and waits for the
+ * transactions in flight to end, so that no push into them can still commit. A retry after a failure
+ * starts over.
  */
 export async function deleteProject(
   env: Env,
@@ -177,6 +138,8 @@ export async function deleteProject(
     readCondemned(transaction, what.name),
   );
   if (!condemned.ok) return condemned;
+  const emptied = await finishProjectDeletions(store, what.name);
+  if (!emptied.ok) return emptied;
   if (condemned.value.size > 0) await store.outlive();
   for (;;) {
     const swept = await runTransaction(store, (transaction) =>

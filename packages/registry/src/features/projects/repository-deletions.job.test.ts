@@ -1,0 +1,172 @@
+// Tests the deletion of a repository that outlasts its request.
+
+import assert from "node:assert/strict";
+import test from "node:test";
+import type { Store } from "@sampan/kv/txn";
+import { strictStorm } from "@sampan/kv/txn/strict";
+import { findBlob } from "../../content/blob-links.ts";
+import { listManifests } from "../../content/manifests.ts";
+import { advanceDeletion, isBeingDeleted } from "../../content/repository-removal.ts";
+import { createDeletionGate } from "../../distribution/deletion-gate.ts";
+import { worldTest } from "../../distribution/testing/registry-world.ts";
+import { decodeEvent } from "../../events/outbox.ts";
+import { check } from "../../management/testing/api-world.ts";
+import { outboxRange } from "../../meta/keys.ts";
+import { app, by, createTeam, team, usedBytes } from "../../meta/testing/deletion-world.ts";
+import {
+  digestOf,
+  type MetaWorld,
+  pushImage,
+  pushManifest,
+  repository,
+  testImage,
+  testIndex,
+  uploadBlobs,
+  value,
+  withMeta,
+} from "../../meta/testing/meta-world.ts";
+import { setQuota } from "../quotas/quotas.store.ts";
+import { condemnRepository, deleteProject } from "./project-removal.store.ts";
+import { createDeletionLoop, startRepositoryDeletion } from "./repository-deletions.job.ts";
+
+const deletion = { repository: app, ...by };
+const image = (n: number) => testImage(`image ${n}`, { layers: ["shared"] });
+
+async function fill(meta: MetaWorld, count: number): Promise<void> {
+  await createTeam(meta);
+  for (let n = 0; n < count; n += 1) await pushImage(meta.calm, app, image(n), [`v${n}`]);
+}
+
+async function digestsLeft({ read }: MetaWorld): Promise<string[]> {
+  const page = await read((reader) => listManifests(reader, app, { after: null, limit: 1_000 }));
+  return page.manifests.map(({ digest }) => digest);
+}
+
+/** Runs the loops of two registries until the deletion has finished. */
+async function runLoops({ env, store, read }: MetaWorld): Promise<void> {
+  const stop = new AbortController();
+  const loops = [1, 2].map(() => createDeletionLoop(env, store).run(stop.signal));
+  while (await read((reader) => isBeingDeleted(reader, app))) await env.clock.sleep(100);
+  stop.abort();
+  await Promise.all(loops);
+}
+
+test("two registries resume an interrupted deletion, with one event for each artifact", () =>
+  withMeta({ rates: strictStorm }, async (meta) => {
+    await fill(meta, 70);
+    await pushImage(meta.calm, app, testIndex([image(1), image(2), image(3)]));
+    value(await condemnRepository(meta.calm, deletion));
+    assert.equal(value(await advanceDeletion(meta.calm, app)), "more");
+    await runLoops(meta);
+    assert.deepEqual(await digestsLeft(meta), []);
+    assert.equal(await usedBytes(meta), 0);
+    assert.equal(await meta.read((reader) => findBlob(reader, app, digestOf("shared"))), null);
+    const rows = await meta.read((reader) => reader.scan(outboxRange(0n), { limit: 1_000 }));
+    const events = rows.map((row) => decodeEvent(row.value));
+    const deleted = events.filter(({ type }) => type.endsWith(".deleted"));
+    assert.deepEqual(
+      deleted.map(({ type, actor }) => `${type} ${actor}`),
+      ["repository.deleted tester", ...Array(71).fill("artifact.deleted tester")],
+    );
+  }));
+
+test("another registry knows of an unfinished deletion when its request is answered", () =>
+  withMeta({}, async (meta) => {
+    await fill(meta, 1);
+    const gate = createDeletionGate(meta.env, meta.calm);
+    assert.equal(await gate.isBeingDeleted(app), false);
+    assert.equal(gate.isBeingDeleted(app), false, "the second request needs no read");
+    // Only the first transaction commits, so the request cannot finish the deletion.
+    let transactions = 0;
+    const busy: Store = {
+      snapshot: (at) => meta.calm.snapshot(at),
+      outlive: () => meta.calm.outlive(),
+      close: () => meta.calm.close(),
+      async transact(fn) {
+        transactions += 1;
+        if (transactions === 1) return meta.calm.transact(fn);
+        await meta.env.clock.sleep(1);
+        return { type: "contended" };
+      },
+    };
+    value(await startRepositoryDeletion(meta.env, busy, deletion));
+    assert.equal(await gate.isBeingDeleted(app), true);
+    assert.equal(await gate.isBeingDeleted(repository("team/other")), false);
+  }));
+
+test("a manifest that is pushed again during the deletion is all that remains", () =>
+  withMeta({}, async (meta) => {
+    await fill(meta, 2);
+    const empty = testIndex([]);
+    await pushImage(meta.calm, app, empty);
+    value(await condemnRepository(meta.calm, deletion));
+    value(await pushManifest(meta.calm, app, empty, ["new"]));
+    await runLoops(meta);
+    assert.deepEqual(await digestsLeft(meta), [empty.digest]);
+    assert.equal(await usedBytes(meta), empty.bytes.length);
+  }));
+
+test("a push to another repository gets the quota of the deleted one", () =>
+  withMeta({}, async (meta) => {
+    await fill(meta, 2);
+    const other = repository("team/other");
+    await uploadBlobs(meta.calm, other, image(3).blobs);
+    const hardBytes = (await usedBytes(meta)) ?? 0;
+    value(await setQuota(meta.calm, { project: team, hardBytes, estimateBytes: 0, ...by }));
+    value(await condemnRepository(meta.calm, deletion));
+    value(await pushManifest(meta.calm, other, image(3)));
+  }));
+
+test("the project can be deleted before its repository is empty", () =>
+  withMeta({}, async (meta) => {
+    await fill(meta, 2);
+    value(await condemnRepository(meta.calm, deletion));
+    value(await deleteProject(meta.env, meta.store, { name: team, ...by }));
+    assert.deepEqual(await digestsLeft(meta), []);
+    assert.equal(await usedBytes(meta), undefined);
+  }));
+
+test("manifests that exceed one transaction together are deleted one by one", () =>
+  withMeta({}, async (meta) => {
+    await createTeam(meta);
+    for (let n = 0; n < 8; n += 1) {
+      for (let page = 0; page < 4; page += 1) {
+        const tags = Array.from({ length: 60 }, (_, at) => `v${n}-${page}-${at}`);
+        await pushImage(meta.calm, app, image(n), tags);
+      }
+    }
+    value(await condemnRepository(meta.calm, deletion));
+    value(await advanceDeletion(meta.calm, app));
+    assert.equal((await digestsLeft(meta)).length, 7);
+  }));
+
+const library = repository("library/app");
+
+worldTest(
+  "/v2/ serves nothing of a deleted repository, and a push starts it anew",
+  {},
+  async (w) => {
+    const old = await w.pushImage(library, "old", "same");
+    await w.pushImage(library, "other", "other");
+    value(await condemnRepository(w.store, { ...deletion, repository: library }));
+    await w.restart();
+    for (const path of ["manifests/old", `manifests/${old.digest}`, "tags/list"]) {
+      await w.expect(404, "GET", `/v2/${library}/${path}`);
+    }
+    await w.expect(404, "HEAD", `/v2/${library}/blobs/${digestOf("layer of same")}`);
+    await w.pushImage(library, "new", "same");
+    assert.equal(value(await advanceDeletion(w.store, library)), "done");
+    const listed = await w.expect(200, "GET", `/v2/${library}/tags/list`);
+    assert.deepEqual(JSON.parse(listed.body.toString()).tags, ["new"]);
+    await w.expect(200, "GET", `/v2/${library}/blobs/${digestOf("layer of same")}`);
+    await w.check();
+  },
+);
+
+check("the API neither copies nor lists the artifacts of a deleted repository", async (api) => {
+  await pushImage(api.store, library, image(1), ["v1"]);
+  value(await condemnRepository(api.store, { ...deletion, repository: library }));
+  const copy = `POST /api/v2.0/projects/library/repositories/copy/artifacts?from=${library}:v1`;
+  assert.equal((await api.call(copy)).status, 404);
+  assert.deepEqual((await api.call("GET /api/v2.0/projects/library/artifacts")).json, []);
+});
