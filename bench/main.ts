@@ -106,7 +106,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50)
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
-  --artifacts N  for backup and retention: number of artifacts (100000)
+  --artifacts N  for backup, retention and deletion: number of artifacts (100000; deletion: 5000)
   --json FILE  write the results as JSON
   --plot FILE  plot the ratios as SVG`;
 
@@ -123,7 +123,7 @@ function readArguments() {
         rate: { type: "string", default: "50" },
         images: { type: "string", default: "1000" },
         "image-size": { type: "string", default: "1024" },
-        artifacts: { type: "string", default: "100000" },
+        artifacts: { type: "string" },
         json: { type: "string" },
         plot: { type: "string" },
         help: { type: "boolean", default: false },
@@ -148,7 +148,7 @@ const replication = {
   smallImages: Number(values.images),
   largeImageMiB: Number(values["image-size"]),
 };
-const artifacts = Number(values.artifacts);
+const artifacts = Number(values.artifacts ?? (name === "deletion" ? 5_000 : 100_000));
 const counts = [rounds, artifacts, ...Object.values(swarm), ...Object.values(replication)];
 const isSound = counts.every((each) => Number.isInteger(each) && each >= 1);
 if (values.help || bench === undefined || !isSound) {

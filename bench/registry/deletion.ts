@@ -11,14 +11,13 @@ import { largeRepository } from "./management-seed.ts";
 import type { Client } from "./requests.ts";
 import { contender, seedOnce, withClient } from "./seeded-registry.ts";
 
-const artifacts = 5_000;
 const answerSecondsTarget = 1;
 const pollMs = 200;
 const [project, repository] = largeRepository.split("/");
 
 const workloads = [
-  { work: "5,000 artifacts, no quota", quotaBytes: null },
-  { work: "5,000 artifacts, with a quota", quotaBytes: 2 ** 40 },
+  { name: "no quota", quotaBytes: null },
+  { name: "with a quota", quotaBytes: 2 ** 40 },
 ];
 
 interface Figures {
@@ -27,10 +26,10 @@ interface Figures {
   readonly cpu: number;
 }
 
-export async function benchDeletion({ rounds, only }: BenchOptions): Promise<Row[]> {
+export async function benchDeletion({ rounds, only, artifacts }: BenchOptions): Promise<Row[]> {
   const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
   try {
-    const seeded = join(process.env["SAMPAN_BENCH_DATA"] ?? directory, "deletion");
+    const seeded = join(process.env["SAMPAN_BENCH_DATA"] ?? directory, `deletion-${artifacts}`);
     await seedOnce(seeded, {
       projects: 1,
       repositoriesOfProject: 0,
@@ -40,19 +39,22 @@ export async function benchDeletion({ rounds, only }: BenchOptions): Promise<Row
       hasOwnConfigs: true,
     });
     const rows: Row[] = [];
-    for (const { work, quotaBytes } of workloads.filter(({ work }) => work.includes(only))) {
+    for (const { name, quotaBytes } of workloads.filter(({ name }) => name.includes(only))) {
+      const work = `${artifacts.toLocaleString("en")} artifacts, ${name}`;
       const measured: Figures[] = [];
       for (let round = 0; round < rounds; round += 1) {
         console.error(`${work}, round ${round + 1}`);
         const copy = join(directory, "round");
         cpSync(seeded, copy, { recursive: true });
         const server = await contender.start(copy);
-        const measuring = withClient(server, (client) => measure(client, server, quotaBytes));
+        const measuring = withClient(server, (client) =>
+          measure(client, server, { artifacts, quotaBytes }),
+        );
         measured.push(await measuring.finally(server.stop));
         rmSync(copy, { recursive: true });
       }
       const what = { work, better: "less", rounds } as const;
-      const all = (name: keyof Figures) => measured.map((figures) => figures[name]);
+      const all = (key: keyof Figures) => measured.map((figures) => figures[key]);
       const target = { name: "target", figures: [answerSecondsTarget] };
       rows.push(
         row({ ...what, unit: "s until the answer", bar: 1 }, all("answered"), target),
@@ -69,7 +71,7 @@ export async function benchDeletion({ rounds, only }: BenchOptions): Promise<Row
 async function measure(
   client: Client,
   server: Running,
-  quotaBytes: number | null,
+  { artifacts, quotaBytes }: { readonly artifacts: number; readonly quotaBytes: number | null },
 ): Promise<Figures> {
   const get = async (path: string) =>
     JSON.parse((await client.send("GET", `/api/v2.0/${path}`)).body.toString());
