@@ -143,7 +143,7 @@ test("manifests that exceed one transaction together are deleted one by one", ()
 const library = repository("library/app");
 
 worldTest(
-  "/v2/ serves nothing of a deleted repository, and a push starts it anew",
+  "/v2/ serves nothing of a deleted repository, and a push creates it again",
   {},
   async (w) => {
     const old = await w.pushImage(library, "old", "same");
