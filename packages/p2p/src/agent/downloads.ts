@@ -250,18 +250,19 @@ export class Downloads {
     void download.membership.complete.then((isWhole) => {
       if (isWhole || this.#all.get(digest) !== download) return;
       this.#remove(download);
-      if (!isFileId(digest)) this.#denySources(download);
+      // A download also ends if the agent stops or its disk fails, with no digest to check yet.
+      if (blob.held.have.isFull && !isFileId(digest)) this.#denySources(download);
     });
     return download;
   }
 
   /** The registries can be blamed only if no other node supplied a piece. */
   #denySources({ membership, readFrom }: Download): void {
-    const { digest, have } = membership.held;
+    const { digest } = membership.held;
     const { peer, supernode } = membership.traffic;
     const registries = [...readFrom].join(" ");
     this.#env.log.warn("digest mismatch in a downloaded blob", { digest, registries });
-    if (have.isFull && peer + supernode === 0) this.#denylist.add(readFrom, digest);
+    if (peer + supernode === 0) this.#denylist.add(readFrom, digest);
   }
 
   #remove(download: Download): void {

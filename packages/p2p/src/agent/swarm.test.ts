@@ -231,6 +231,27 @@ test("a download stops when its last reader disconnects", async () => {
   });
 });
 
+test("an agent that stops during a download reports no digest mismatch", async () => {
+  await play(async (cluster, clock) => {
+    cluster.source.putBlob(path, content);
+    const { read } = cluster.source;
+    cluster.source.read = async (wanted, range, signal) => {
+      if (range.start > 0) await clock.sleep(60_000, signal);
+      return await read(wanted, { start: range.start, end: MiB }, signal);
+    };
+    const one = cluster.agent("a");
+    const leaving = new AbortController();
+    const getting = one.get(digest, { signal: leaving.signal });
+    while (received(one) === 0) await clock.sleep(10);
+    leaving.abort();
+    await rejects(getting);
+    await one.stop();
+    await clock.sleep(10);
+    const mismatches = cluster.world.lines.filter(({ message }) => /mismatch/.test(message));
+    deepEqual(mismatches, []);
+  });
+});
+
 test("an interrupted or stalled source read resumes", async () => {
   await play(async (cluster, clock) => {
     const { source } = cluster;
