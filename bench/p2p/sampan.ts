@@ -37,6 +37,13 @@ export const sampan: Way = {
   },
 };
 
+/** Agents that have fetched nothing yet, as on the new nodes of a cluster that scales up. */
+export const justStarted: Way = {
+  ...sampan,
+  name: "sampan-just-started",
+  prepare: (scene) => sampan.prepare({ ...scene, warmUps: [] }),
+};
+
 async function joinToken({ star, directory }: Scene, registry: string): Promise<string> {
   const settings = { SAMPAN_DATA: join(directory, "origin"), SAMPAN_LISTEN: registry };
   const args = [sampanProgram, "supernode", "token", "--json"];

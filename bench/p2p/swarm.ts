@@ -10,7 +10,7 @@ import { goodput, swarmBound } from "./bound.ts";
 import { direct } from "./direct.ts";
 import { randomBlob } from "./random-blob.ts";
 import { type Round, runRound } from "./round.ts";
-import { sampan } from "./sampan.ts";
+import { justStarted, sampan } from "./sampan.ts";
 import { starMissing } from "./star.ts";
 import type { Way } from "./way.ts";
 
@@ -36,19 +36,25 @@ const figures: readonly Figure[] = [
   { of: "half", work: "time until half of the nodes finish", unit: "s", better: "less" },
   { of: "copies", work: "sent by the origin", unit: "copies", better: "less" },
   { of: "originCpu", work: "CPU, origin", unit: "s", better: "less" },
-  { of: "nodesCpu", work: "CPU, all nodes", unit: "s", better: "less" },
+  {
+    of: "nodesCpu",
+    work: "CPU, all nodes",
+    unit: "s",
+    better: "less",
+    targets: { aria2: 1 / 1.4 },
+  },
   { of: "originMemory", work: "memory peak, origin", unit: "MB", better: "less" },
   { of: "nodeMemory", work: "memory peak, a node", unit: "MB", better: "less" },
 ];
 
 /** The target for the last node, as a multiple of the bound including header overhead. */
-const overBoundMax = 1.25;
+const overBoundMax = 1.15;
 /** V8 is still compiling during an agent's first few hundred MB, so warm the agents up. */
 const warmUp = { blobs: 3, bytes: 100e6 };
 const copiesMax = 1.1;
 
 export async function benchSwarm(options: BenchOptions): Promise<Row[]> {
-  const ways = [sampan, ...options.peers.map(peerNamed)];
+  const ways = [sampan, justStarted, ...options.peers.map(peerNamed)];
   const missing = [starMissing(), ...ways.map((way) => way.missing())];
   const complaints = missing.filter((text) => text !== null);
   if (complaints.length > 0) throw new BenchRefusal(complaints.join("\n"));
@@ -83,8 +89,8 @@ function describe(round: Round): string {
 }
 
 function rowsOf(rounds: ReadonlyMap<Way, readonly Round[]>, options: BenchOptions): Row[] {
-  const [ours = [], ...peers] = [...rounds.values()];
-  const names = [...rounds.keys()].map((way) => way.name).slice(1);
+  const [ours = [], fresh = [], ...peers] = [...rounds.values()];
+  const names = [...rounds.keys()].map((way) => way.name).slice(2);
   const bound = swarmBound(options.swarm.bytes, options.swarm) / goodput;
   const held = (of: keyof Round, name: string, limit: number, bar: number): Row => {
     const what = { ...figureOf(of), rounds: options.rounds, bar };
@@ -108,7 +114,15 @@ function rowsOf(rounds: ReadonlyMap<Way, readonly Round[]>, options: BenchOption
     held("last", "bound", bound, 1 / overBoundMax),
     held("copies", "limit", copiesMax, 1),
   ];
-  return [...limits, ...beside];
+  const afterStart = (["last", "nodesCpu"] as const).map((of) => {
+    const figure = figureOf(of);
+    return row(
+      { ...figure, work: `agents just started: ${figure.work}`, rounds: options.rounds },
+      fresh.map((round) => round[of]),
+      of === "last" ? { name: "bound", figures: [bound] } : null,
+    );
+  });
+  return [...limits, ...beside, ...afterStart];
 }
 
 function figureOf(of: keyof Round): Figure {
