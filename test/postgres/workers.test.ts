@@ -97,7 +97,7 @@ test("two workers act as one registry, until a stop or a crash", { skip }, async
   let metrics = "";
   await until("the metrics of both processes", async () => {
     metrics = (await registry.probe("/metrics")).text;
-    return metrics.includes('sampan_workers_running{worker="1"} 2');
+    return metrics.includes('process_start_time_seconds{worker="2"}');
   });
   match(metrics, /^sampan_registry_requests_total\{worker="2",.*status="200".* 1$/m);
   deepEqual(metrics.match(/^sampan_auth_login_failures_total.*/gm), [

@@ -53,12 +53,6 @@ export function createWorkers(
   signal: AbortSignal,
 ): Workers {
   const { config } = options;
-  const running = env.metrics.gauge("sampan_workers_running", {
-    help: "Number of processes that serve requests. Only with more than one worker.",
-  });
-  const restarts = env.metrics.counter("sampan_worker_restarts_total", {
-    help: "Worker processes that were started in place of one that ended.",
-  });
   const children = new Map<number, WorkerChild>();
   const supervisions: Promise<void>[] = [];
   const stopping = new AbortController();
@@ -88,7 +82,6 @@ export function createWorkers(
       await sleepUnlessAborted(env.clock, pauseMs, stopping.signal);
       if (stopping.signal.aborted) return;
       pauseMs = Math.min(2 * pauseMs, restartPauseMsMax);
-      restarts.add(1);
     }
   }
 
@@ -123,7 +116,6 @@ export function createWorkers(
         serving.map(async ([worker, child]) => [worker, await child.renderMetrics()] as const),
       );
       const answered = pages.filter((page): page is [number, string] => page[1] !== null);
-      running.set(1 + answered.length);
       return mergeMetrics(new Map([[1, await env.renderMetrics()], ...answered]));
     },
     reload() {
