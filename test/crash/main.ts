@@ -1,7 +1,6 @@
 // `npm run crash`: runs kill -9 and power-loss rounds against real servers. On a failure it prints
 // the replay command and exits with 1.
 
-import { runWebhookSeries } from "./registry/webhooks.ts";
 import { spawnSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -26,6 +25,7 @@ import { type JobSeriesOptions, runJobSeries } from "./registry/jobs.ts";
 import { runRegistryPostgresSeries } from "./registry/postgres-series.ts";
 import { runRaces } from "./registry/quota-race.ts";
 import { type RoundReport, runSeries } from "./registry/series.ts";
+import { runWebhookSeries } from "./registry/webhooks.ts";
 import { runSwarmRounds } from "./swarm/series.ts";
 
 // Exit explicitly, because processes that a failed round left running would keep this one alive.
