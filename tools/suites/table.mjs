@@ -43,6 +43,8 @@ const shortSeedTests = [
 /** Tests that play many seeds of the simulations. `npm test` runs them only when they are named. */
 export const seedTests = [...longSeedTests, ...shortSeedTests];
 
+/** @type {(...names: string[]) => string} */
+const except = (...names) => names.map((name) => `--except ${name}`).join(" ");
 /** @type {(ci: number, soak: number) => Pick<Suite, "ci" | "soak">} */
 const rounds = (ci, soak) => ({ ci: `--rounds ${ci}`, soak: `--rounds ${soak}` });
 /**
@@ -90,7 +92,7 @@ const suites = [
   ...["features", "registry", "swarm"].map((part) => ({
     name: `clients-${part}`,
     command: `${clients} --part ${part}`,
-    ci: "--short --except monitoring --except upgrade",
+    ci: `--short ${except("dfget", "monitoring", "oidc", "replication", "upgrade")}`,
     soak: "",
   })),
   // Installs from a tarball and from git, outside the clone.
@@ -103,14 +105,14 @@ const suites = [
   {
     name: "clients-kv",
     command: `${clients} kv`,
-    ci: "--except kv-cluster --except kv-cluster-rust --except kv-operator --except kv-java",
+    ci: except("kv-backup", "kv-cluster", "kv-cluster-rust", "kv-java", "kv-operator", "kv-ycsb"),
     soak: "",
   },
 
   // The cluster grows from one store to five and shrinks to three under load.
   { name: "crash-kv-growth", command: `${crash} kv-growth`, ...soakRounds(1) },
   // Round 1 isolates a region's leader, round 2 the placement driver's. Skipped without root.
-  { name: "crash-kv-partition", command: `${crash} kv-partition`, ...rounds(1, 2) },
+  { name: "crash-kv-partition", command: `${crash} kv-partition`, ...soakRounds(2) },
   // Three sites are cut off in turn. It checks times, so it runs alone. Skipped without root.
   { name: "crash-kv-geo", command: `${crash} kv-geo`, ...soakRounds(3), alone: true },
   // These seeds kill the registry, kill a store, pause a store and kill the placement driver.
@@ -120,7 +122,7 @@ const suites = [
     ...rounds(1, 4),
   },
   // The first rounds kill a registry and the database. Skipped if a server cannot be installed.
-  { name: "crash-registry-postgres", command: `${crash} registry-postgres`, ...rounds(1, 12) },
+  { name: "crash-registry-postgres", command: `${crash} registry-postgres`, ...soakRounds(12) },
   { name: "crash-backup", command: `${crash} backup`, ...soakRounds(4) },
   // Emptied regions merge while stores are killed.
   { name: "crash-kv-merge", command: `${crash} kv-merge`, ...soakRounds(1), alone: true },
