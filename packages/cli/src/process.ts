@@ -5,6 +5,7 @@ import { setMaxListeners } from "node:events";
 import { basename } from "node:path";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
+import { keepNextTickFast } from "@sampan/env/next-tick";
 import { decodeText } from "@sampan/env/parse";
 import { cloneDirectory } from "./clone.ts";
 import { runSampan } from "./entry-point.ts";
@@ -37,6 +38,7 @@ const isDfget = basename(process.argv[1] ?? "") === "dfget.cjs";
 // A download's URL, headers and storage keys may all be secret.
 if (isDfget || words[0] === "get") process.title = isDfget ? "dfget" : "sampan get";
 
+keepNextTickFast();
 const run = isDfget ? (await import("./main.ts")).dfgetMain : runSampan;
 const code = await run(words, createTerminal());
 // Flush before exiting: a pipe buffers only 64 KiB until its reader catches up.

@@ -3,6 +3,7 @@
 import { setMaxListeners } from "node:events";
 import type { Server } from "node:net";
 import { setFlagsFromString } from "node:v8";
+import { keepNextTickFast } from "@sampan/env/next-tick";
 import { createNodeEnv, type NodeEnv } from "@sampan/env/node";
 import type { FromWorker, ToWorker, WorkerStart } from "./messages.ts";
 import { runWorker } from "./worker.ts";
@@ -43,6 +44,7 @@ function send(message: FromWorker): Promise<void> {
 async function run(start: WorkerStart): Promise<void> {
   // The main process has the same limit.
   setFlagsFromString("--heap-growing-percent=100");
+  keepNextTickFast();
   const { logFormat, logLevel: level } = start.config;
   const color = process.stderr.isTTY === true;
   const format = logFormat === "auto" ? (color ? "pretty" : "json") : logFormat;
