@@ -13,6 +13,7 @@ import { failureReply } from "../reply.ts";
 import { openBodyFile, sendFile, sendStream } from "./body-sender.ts";
 import { createChunkRelease } from "./chunk-release.ts";
 import { Exchange } from "./exchange.ts";
+import { createRequestBatches } from "./request-batch.ts";
 import { createRequestMetrics } from "./request-metrics.ts";
 
 /** The status recorded for a client that disconnected before its response, as in nginx. */
@@ -44,6 +45,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
   const { distribution, pool, originOf } = deps;
   const metrics = createRequestMetrics(env.metrics);
   const chunks = createChunkRelease();
+  const joinBatch = createRequestBatches();
 
   async function serve(
     request: IncomingMessage,
@@ -51,6 +53,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
     exchange: Exchange,
   ): Promise<void> {
     const startMs = env.clock.monotonic();
+    await joinBatch();
     const match = distribution.match(exchange.method, exchange.path);
     const path = match.type === "route" ? match.route.path : "other";
     let status = statusGone;
