@@ -15,16 +15,30 @@ test("buffers are large for few streams and small for many", () => {
   assert.equal(bufferBytes(4, 10 * MiB), 4 * MiB);
   assert.equal(bufferBytes(5, 10 * MiB), MiB);
   assert.equal(bufferBytes(16, 10 * MiB), MiB);
-  assert.equal(bufferBytes(17, 10 * MiB), MiB / 4);
+  assert.equal(bufferBytes(17, 10 * MiB), MiB / 2);
+  assert.equal(bufferBytes(33, 10 * MiB), MiB / 4);
   assert.equal(bufferBytes(128, 10 * MiB), MiB / 4);
   assert.equal(bufferBytes(129, 10 * MiB), MiB / 16);
+});
+
+test("a stream of a busy pool gets one larger buffer, within a bounded total", () => {
+  const pool = new BufferPool();
+  for (let streams = 1; streams <= 300; streams += 1) {
+    pool.enter();
+    const isLarger = (streams > 16 && streams <= 64) || (streams > 128 && streams <= 256);
+    assert.equal(pool.isSingleLarger(MiB), isLarger, `${streams} streams`);
+    if (!isLarger) continue;
+    const { byteLength } = pool.takeSingle(MiB).bytes;
+    assert.ok(streams * byteLength <= 64 * MiB, `${streams} streams`);
+    assert.ok(byteLength >= 2 * pool.take(MiB).bytes.byteLength, `${streams} streams`);
+  }
 });
 
 test("a buffer is no larger than what is left to move needs", () => {
   assert.equal(bufferBytes(1, 1), MiB / 16);
   assert.equal(bufferBytes(1, MiB / 16), MiB / 16);
   assert.equal(bufferBytes(1, MiB / 16 + 1), MiB / 4);
-  assert.equal(bufferBytes(1, MiB / 4 + 1), MiB);
+  assert.equal(bufferBytes(1, MiB / 4 + 1), MiB / 2);
   assert.equal(bufferBytes(1, MiB), MiB);
   assert.equal(bufferBytes(1, MiB + 1), 4 * MiB);
 });

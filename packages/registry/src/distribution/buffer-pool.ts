@@ -13,12 +13,13 @@ const KiB = 1024;
 const MiB = 1024 * KiB;
 
 /**
- * A stream holds at most four buffers, so the tiers total 64 MiB, 64 MiB, 128 MiB, and 1 GiB at
- * 4,096 connections.
+ * A stream holds at most four buffers, so the first three tiers total 64 MiB each, the fourth
+ * 128 MiB, and the last 1 GiB at 4,096 connections.
  */
 const tiers = [
   { streamsMax: 4, bytes: 4 * MiB },
   { streamsMax: 16, bytes: MiB },
+  { streamsMax: 32, bytes: 512 * KiB },
   { streamsMax: 128, bytes: 256 * KiB },
   { streamsMax: Number.POSITIVE_INFINITY, bytes: 64 * KiB },
 ] as const;
@@ -83,7 +84,20 @@ export class BufferPool {
 
   /** Returns a buffer sized for the current load and for a stream with `wanted` bytes left. */
   take(wanted: number): PooledBuffer {
-    const bytes = this.#bufferBytes(wanted);
+    return this.#take(this.#bufferBytes(wanted, this.#streams));
+  }
+
+  /** Like `take`, for a stream that holds no other buffer and can therefore afford a larger one. */
+  takeSingle(wanted: number): PooledBuffer {
+    return this.#take(this.#bufferBytes(wanted, this.#streams / 2));
+  }
+
+  /** True if `takeSingle` would return a larger buffer than `take`. */
+  isSingleLarger(wanted: number): boolean {
+    return this.#bufferBytes(wanted, this.#streams / 2) > this.#bufferBytes(wanted, this.#streams);
+  }
+
+  #take(bytes: number): PooledBuffer {
     const buffer = this.#free.get(bytes)?.pop();
     if (buffer !== undefined) {
       this.#freeBytes -= bytes;
@@ -127,8 +141,8 @@ export class BufferPool {
     }
   }
 
-  #bufferBytes(wanted: number): number {
-    const index = tiers.findIndex((tier) => this.#streams <= tier.streamsMax);
+  #bufferBytes(wanted: number, streams: number): number {
+    const index = tiers.findIndex((tier) => streams <= tier.streamsMax);
     const smaller = tiers.findLastIndex((tier) => tier.bytes >= wanted);
     return tiers[Math.max(index, smaller)]?.bytes ?? bufferBytesMax;
   }

@@ -1,5 +1,6 @@
 // Sends a reply's body to the client. A file goes through two pooled buffers: one is filled while
-// the other is sent, and a slow client applies backpressure to the reads. Hot path.
+// the other is sent, and a slow client applies backpressure to the reads. On a busy server the other
+// streams fill that gap, so each uses a single buffer if it can then have a larger one. Hot path.
 
 import { type FileHandle, open } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
@@ -34,7 +35,10 @@ export async function sendFile(
   try {
     for (let position = body.start; position < body.end; ) {
       const left = body.end - position;
-      const buffer = pool.take(Math.min(left, sentBytesMax));
+      const wanted = Math.min(left, sentBytesMax);
+      const isSingle = pool.isSingleLarger(wanted);
+      if (isSingle) await sending;
+      const buffer = isSingle ? pool.takeSingle(wanted) : pool.take(wanted);
       const count = await readInto(file, buffer, { position, left });
       const goesOn = (await sending) && count > 0;
       if (!goesOn) pool.give(buffer);
