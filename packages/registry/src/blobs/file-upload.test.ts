@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { BlobLocation } from "./blobs.ts";
-import { directAlignment, FileUpload, type WrittenFile } from "./file-upload.ts";
+import { directAlignment, FileUpload, type WrittenFile, writeBackBytes } from "./file-upload.ts";
 
 const chunkBytes = 64 * directAlignment;
 
@@ -34,9 +34,7 @@ function begin(answers: { readonly direct: Answer; readonly cached?: Answer }) {
       seen.open -= 1;
     },
   });
-  const commits: { bytes: number; synced: number }[] = [];
   const upload = new FileUpload({
-    onCommitted: (bytes) => commits.push({ bytes, synced: seen.synced }),
     location: "00/test" as BlobLocation,
     file: file("cached", answers.cached ?? all),
     async openDirect() {
@@ -53,7 +51,7 @@ function begin(answers: { readonly direct: Answer; readonly cached?: Answer }) {
     inspect: async () => ({ bytes: seen.direct + seen.cached, isSealed: false }),
     seal: async () => undefined,
   });
-  return { upload, stored, seen, commits };
+  return { upload, stored, seen };
 }
 
 function chunk(value: number, bytes = chunkBytes): Buffer {
@@ -136,13 +134,6 @@ for (const [name, answers] of [
   });
 }
 
-test("a commit is announced with the blob's length after both syncs", async () => {
-  const { upload, commits } = begin({ direct: all });
-  await upload.append(chunk(1));
-  await upload.commit();
-  assert.deepEqual(commits, [{ bytes: chunkBytes, synced: 2 }]);
-});
-
 test("a direct write of nothing ends the upload", async () => {
   const { upload } = begin({ direct: () => 0 });
   await assert.rejects(upload.append(chunk(1)), { code: "io" });
@@ -169,4 +160,34 @@ test("after a failure the places of direct writes are free again", async () => {
   });
   await assert.rejects(upload.append(chunk(1)), { code: "disk-full" });
   assert.equal(directWrites.running, 0);
+});
+
+test("a small chunk of a resumed upload starts a write-back when it crosses the interval", async () => {
+  for (const [bytes, expected] of [
+    [2 * writeBackBytes - 1, 1],
+    [2 * writeBackBytes, 0],
+  ] as const) {
+    let synced = 0;
+    const file: WrittenFile = {
+      write: async (_from, _offset, bytesWritten) => ({ bytesWritten }),
+      datasync: async () => {
+        synced += 1;
+      },
+      close: async () => undefined,
+    };
+    const upload = new FileUpload({
+      location: "00/test" as BlobLocation,
+      file,
+      openDirect: async () => file,
+      bytes,
+      pageCacheBytes: Number.POSITIVE_INFINITY,
+      writeBacks: { running: 0 },
+      directWrites: { running: 0 },
+      syncNames: async () => undefined,
+      inspect: async () => ({ bytes, isSealed: false }),
+      seal: async () => undefined,
+    });
+    await upload.append(chunk(1));
+    assert.equal(synced, expected);
+  }
 });

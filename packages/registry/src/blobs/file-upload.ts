@@ -1,7 +1,6 @@
-// One upload to a file. The first bytes go through the page cache, where the pulls that follow a
-// push find them. The rest is written with `O_DIRECT`, so a large blob needs no copy and no page
-// allocations. In a virtual machine whose host reclaims free memory, those are most of the cost of
-// a push. Hot path.
+// One upload to a file. The first `pageCacheBytes` go through the page cache, where the pulls that
+// follow a push find them. The rest is written with `O_DIRECT`, so that one huge blob does not evict
+// all others. Hot path.
 
 import { assert, errorCode, IoError } from "@sampan/env";
 import { type BlobLocation, type BlobUpload, uploadConflict } from "./blobs.ts";
@@ -13,12 +12,6 @@ export const writeBackBytes = 64 * 1024 * 1024;
  * Concurrent write-backs across all uploads. Each occupies a libuv thread, which reads also need.
  */
 const writeBacksMax = 2;
-
-/**
- * The size of one write through the page cache, which allocates memory in blocks of that size. In a
- * virtual machine, megabyte blocks are often ones that the host has reclaimed.
- */
-const cachedWriteBytesMax = 128 * 1024;
 
 /**
  * `O_DIRECT` requires the position, length and buffer to be aligned to the device's block size: 512
@@ -63,8 +56,6 @@ export interface FileUploadDeps {
   readonly inspect: () => Promise<{ readonly bytes: number; readonly isSealed: boolean }>;
   /** Marks the file as committed, so that no writer appends to it any more. */
   readonly seal: () => Promise<void>;
-  /** Called with the blob's length once it is durable. */
-  readonly onCommitted?: (bytes: number) => void;
 }
 
 export class FileUpload implements BlobUpload {
@@ -77,7 +68,7 @@ export class FileUpload implements BlobUpload {
    */
   #direct: WrittenFile | null | false = null;
   /** Bytes written through the page cache since the last write-back started. */
-  #cachedBytes = 0;
+  #cachedBytes: number;
   #writeBack: Promise<void> | null = null;
   /** Linux reports a failed write-back only once, so the error is stored for the commit. */
   #failure: IoError | null = null;
@@ -89,6 +80,8 @@ export class FileUpload implements BlobUpload {
   constructor(deps: FileUploadDeps) {
     this.location = deps.location;
     this.bytes = deps.bytes;
+    // A resumed upload goes on counting, so that small chunks also start write-backs.
+    this.#cachedBytes = deps.bytes % writeBackBytes;
     this.#deps = deps;
     this.#file = deps.file;
   }
@@ -119,7 +112,6 @@ export class FileUpload implements BlobUpload {
         // extents are not durable yet.
         await this.#file.datasync();
         await this.#deps.syncNames(this.location);
-        this.#deps.onCommitted?.(this.bytes);
       } finally {
         await this.#letGo();
       }
@@ -219,7 +211,7 @@ export class FileUpload implements BlobUpload {
 
   async #writeCached(chunk: Uint8Array, from: number): Promise<void> {
     for (let written = from; written < chunk.byteLength; ) {
-      const length = Math.min(chunk.byteLength - written, cachedWriteBytesMax);
+      const length = chunk.byteLength - written;
       const result = await this.#file.write(chunk, written, length, this.bytes + written);
       written += atLeastOne(result.bytesWritten);
     }

@@ -22,7 +22,6 @@ import { absentAsNull, explained } from "./file-errors.ts";
 import { FileRemoval } from "./file-removal.ts";
 import { FileUpload } from "./file-upload.ts";
 import { blobShard, checkBlobLocation, newBlobLocation, parseBlobLocation } from "./location.ts";
-import { createPrefetch, type PrefetchOptions } from "./prefetch.ts";
 
 const appendFlags = constants.O_WRONLY | constants.O_APPEND;
 const writeFlags = appendFlags | constants.O_CREAT | constants.O_EXCL;
@@ -38,8 +37,6 @@ export interface FilesystemBlobsOptions {
    * written with `O_DIRECT` if the filesystem supports it.
    */
   readonly pageCacheBytes: number;
-  /** If present, that rest is read into the page cache in the background after the commit. */
-  readonly prefetch?: PrefetchOptions;
 }
 
 export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions): BlobStore {
@@ -48,7 +45,6 @@ export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions)
   const writeBacks = { running: 0 };
   const directWrites = { running: 0 };
   const removal = new FileRemoval(env);
-  const prefetch = options.prefetch && createPrefetch(env, { open }, options.prefetch);
 
   /** Only a well-formed location becomes a path. Any other comes from a corrupt record. */
   function pathOf(location: BlobLocation): string {
@@ -80,7 +76,6 @@ export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions)
         return { bytes: size, isSealed: (mode & sealBit) !== 0 };
       },
       seal: () => seal(file),
-      onCommitted: (end) => void prefetch?.(path, pageCacheBytes, end),
     });
   }
 

@@ -190,11 +190,11 @@ export const settings = {
     description: "Size of the embedded store's block cache. Memory is allocated on demand.",
   }),
   blobPageCache: setting(size({ min: "0B", max: "1TiB" }), {
-    default: "16MiB",
+    default: "2GiB",
     description:
-      "How much of each pushed blob is written through the page cache. The rest is written " +
-      "directly to disk, which is much cheaper, and read into the cache after the push; `0B` " +
-      "turns off both kinds of caching. Raise it if the disk is slow and memory is plentiful.",
+      "How much of each pushed blob is written through the page cache, for later pulls. The " +
+      "rest goes directly to disk, which takes less CPU time and evicts nothing. Lower it if " +
+      "memory is scarce, or if most pushed images are not pulled soon.",
   }),
   store: setting(storeLocation, {
     default: "embedded",

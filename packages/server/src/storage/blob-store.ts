@@ -9,7 +9,6 @@
 // attempt with the wrong bucket, the location can still be changed.
 
 import { lstat, readFile, stat } from "node:fs/promises";
-import { totalmem } from "node:os";
 import { join } from "node:path";
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import type { BlobStore } from "@sampan/registry/blobs";
@@ -76,9 +75,7 @@ async function openFilesystem(
   options: BlobStoreOptions,
 ): Promise<Result<OpenBlobs, string>> {
   const { directory, store, sharedBy } = options.records;
-  const closed = new AbortController();
-  const close = (): void => closed.abort();
-  const blobs = filesystemBlobs(env, options, closed.signal);
+  const blobs = filesystemBlobs(env, options);
   const claims = directoryClaims(directory.blobs);
   const occupied = await checkEmpty(blobs, directory.blobs, options);
   if (occupied !== null) return err(occupied);
@@ -88,12 +85,12 @@ async function openFilesystem(
   if (sharedBy === null && !(await hasExternalBlobs(directory))) {
     // A copy of the directory has its own blobs, so the embedded store needs no claim.
     const refused = await previewClaim(deps, { ...claimant, takeOverCode: null });
-    if (refused === null) return ok({ blobs, watch: null, close });
+    if (refused === null) return ok({ blobs, watch: null, close: () => undefined });
   }
   const claim = await claimBlobs(env, deps, claimant);
   if (!claim.ok) return claim;
   const watch = claim.value.run;
-  return ok({ blobs: guardDeletions(blobs, claim.value), watch, close });
+  return ok({ blobs: guardDeletions(blobs, claim.value), watch, close: () => undefined });
 }
 
 /** A symbolic link or a mount point can lead a copy of the directory to the original's blobs. */
@@ -156,19 +153,9 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
   }
 }
 
-/** The share of the machine's or container's memory that queued prefetches may cover. */
-const prefetchShareMax = 1 / 4;
-
-function filesystemBlobs(env: Env, options: BlobStoreOptions, signal?: AbortSignal): BlobStore {
-  const pageCacheBytes = options.config.blobPageCache;
-  const files = { directory: options.records.directory.blobs, pageCacheBytes };
-  // An empty store is filled by a restore, whose blobs are not about to be pulled.
-  if (signal === undefined || pageCacheBytes === 0 || options.mustBeEmpty === true) {
-    return createFilesystemBlobs(env, files);
-  }
-  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || totalmem());
-  const bytesMax = Math.floor(memoryBytes * prefetchShareMax);
-  return createFilesystemBlobs(env, { ...files, prefetch: { bytesMax, signal } });
+function filesystemBlobs(env: Env, { records, config }: BlobStoreOptions): BlobStore {
+  const pageCacheBytes = config.blobPageCache;
+  return createFilesystemBlobs(env, { directory: records.directory.blobs, pageCacheBytes });
 }
 
 async function checkEmpty(
