@@ -27,8 +27,12 @@ export class Connections {
     const isSecure = server instanceof TlsServer;
     server.on(isSecure ? "secureConnection" : "connection", (socket: Socket) => {
       if (isSecure) this.#handshaking.delete(otherEnd(socket));
-      this.#queues.set(socket, { isFresh: true, exchanges: [] });
-      socket.once("close", () => this.#queues.delete(socket));
+      const queue: Queue = { isFresh: true, exchanges: [] };
+      this.#queues.set(socket, queue);
+      socket.once("close", () => {
+        this.#queues.delete(socket);
+        for (const { response } of queue.exchanges) closeIfWaiting(response);
+      });
     });
     if (isSecure) server.on("connection", (socket: Socket) => this.#shakeHands(socket));
     const enter = (request: IncomingMessage, response: ServerResponse): void => {
@@ -88,6 +92,16 @@ export class Connections {
 /** The key is the same for a TCP socket and the TLS socket on top of it. */
 function otherEnd({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
+}
+
+/**
+ * When a connection closes, Node closes only the response that it was writing. The handlers of those
+ * that wait behind it would never learn of it, and would hold their files and buffers forever.
+ */
+function closeIfWaiting(response: ServerResponse): void {
+  if (response.socket !== null || response.destroyed) return;
+  response.destroy();
+  response.emit("close");
 }
 
 /** Exchanges finish in the order in which they started. */
