@@ -390,6 +390,8 @@ export async function condemnLinksPage(
 ): Promise<Key | null> {
   const entries = await transaction.scan(range, { limit: linksPage });
   const items: WorkItem[] = [];
+  // Garbage collection skips a link that is newer than its work item, and no later item would follow.
+  let atMs = nowMs;
   for (const { key, value } of entries) {
     const segments = readKey(key);
     const of = { repository: segments.text() as RepositoryName, digest: segments.digest() };
@@ -397,8 +399,9 @@ export async function condemnLinksPage(
     if (link.state.type === "condemned") continue;
     condemnLink(transaction, of, link);
     items.push({ kind: "link", ...of });
+    atMs = Math.max(atMs, link.linkedMs);
   }
-  addWork(transaction, "freed", { atMs: nowMs, items });
+  addWork(transaction, "freed", { atMs, items });
   const last = entries.length < linksPage ? undefined : entries.at(-1);
   return last === undefined ? null : keyAfter(last.key);
 }

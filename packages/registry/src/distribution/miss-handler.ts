@@ -2,10 +2,12 @@
 // gets every authorized request, because it may also have to revalidate a hit or refuse a push. Other
 // projects pay one lookup in memory. Hot path.
 
+import { mediaTypes, type RepositoryName } from "@sampan/oci/model";
 import { projectOf } from "../core/project-name.ts";
 import type { DistributionContext } from "./context.ts";
+import { getReferrers, indexOf } from "./endpoints/referrers.ts";
 import type { ProjectCache } from "./project-cache.ts";
-import { failureReply, type Reply, tryAgainReply } from "./reply.ts";
+import { failureReply, jsonReply, type Reply, tryAgainReply } from "./reply.ts";
 import type { Call } from "./request.ts";
 import type { RepositoryRoute } from "./routes.ts";
 
@@ -38,10 +40,23 @@ async function handleDeleted(
   const { repository } = call;
   const project = projectOf(repository);
   if (route.needs === "pull" && project !== null && !(await context.findMissHandler?.(project))) {
-    return failureReply("name-unknown", { detail: { name: repository } });
+    // To a client, a 404 for referrers means that the registry lacks that API.
+    return route.handle === getReferrers
+      ? jsonReply(200, JSON.stringify(indexOf([])), [], mediaTypes.ociIndex)
+      : failureReply("name-unknown", { detail: { name: repository } });
   }
+  return afterDeletion(context, repository, () => handle(context, route, call));
+}
+
+/** Finishes the repository's deletion, if it has one, and then calls `respond`. */
+export async function afterDeletion(
+  context: DistributionContext,
+  repository: RepositoryName,
+  respond: () => Reply | Promise<Reply>,
+): Promise<Reply> {
+  if (!(await context.deletions.isBeingDeleted(repository))) return respond();
   const finished = await context.deletions.finish(repository);
-  if (finished.ok) return handle(context, route, call);
+  if (finished.ok) return respond();
   return tryAgainReply("the repository is still being deleted; try again");
 }
 

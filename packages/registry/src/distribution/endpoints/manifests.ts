@@ -52,10 +52,8 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
     reader.release();
   }
   if (found === null) return await missing(context, call);
-  context.pulls.note(call.repository, found.digest, {
-    ...pullerOf(call, reference.value),
-    isCounted,
-  });
+  const { actor, tag } = pullerOf(call, reference.value);
+  context.pulls.note(call.repository, found.digest, { actor, tag, isCounted });
   const { content } = found;
   const body =
     content.type === "inline"

@@ -58,10 +58,10 @@ async function findSource(
   call: Call,
   wanted: { readonly digest: Digest; readonly from: string | null },
 ): Promise<RepositoryName | null> {
-  const candidates = await candidatesOf(context, wanted);
-  if (context.auth === null) return candidates[0] ?? null;
   let person: Identity | null = null;
-  for (const candidate of candidates) {
+  for (const candidate of await candidatesOf(context, wanted)) {
+    if (await context.deletions.isBeingDeleted(candidate)) continue;
+    if (context.auth === null) return candidate;
     if (await context.auth.may(call.identity, candidate, "pull")) return candidate;
     person ??= await context.auth.personOf(call.identity);
     if (await context.auth.may(person, candidate, "pull")) return candidate;

@@ -2,17 +2,30 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
+import { createNodeEnv } from "@sampan/env/node";
 import type { Store } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import { findBlob } from "../../content/blob-links.ts";
 import { listManifests } from "../../content/manifests.ts";
-import { advanceDeletion, isBeingDeleted } from "../../content/repository-removal.ts";
+import {
+  advanceDeletion,
+  finishDeletion,
+  isBeingDeleted,
+} from "../../content/repository-removal.ts";
 import { createDeletionGate } from "../../distribution/deletion-gate.ts";
 import { worldTest } from "../../distribution/testing/registry-world.ts";
 import { decodeEvent } from "../../events/outbox.ts";
 import { check } from "../../management/testing/api-world.ts";
-import { outboxRange } from "../../meta/keys.ts";
-import { app, by, createTeam, team, usedBytes } from "../../meta/testing/deletion-world.ts";
+import { blobKey, outboxRange } from "../../meta/keys.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import {
+  app,
+  by,
+  collect,
+  createTeam,
+  team,
+  usedBytes,
+} from "../../meta/testing/deletion-world.ts";
 import {
   digestOf,
   type MetaWorld,
@@ -25,7 +38,9 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
+import { createArtifactsFeature } from "../artifacts/index.ts";
 import { setQuota } from "../quotas/quotas.store.ts";
+import { createVerdicts } from "../signing/index.ts";
 import { condemnRepository, deleteProject } from "./project-removal.store.ts";
 import { createDeletionLoop, startRepositoryDeletion } from "./repository-deletions.job.ts";
 
@@ -106,6 +121,16 @@ test("a manifest that is pushed again during the deletion is all that remains", 
     assert.equal(await usedBytes(meta), empty.bytes.length);
   }));
 
+test("a blob whose upload ends during the deletion is garbage collected", () =>
+  withMeta({}, async (meta) => {
+    await fill(meta, 1);
+    value(await condemnRepository(meta.calm, { ...deletion, nowMs: by.nowMs - 1_000 }));
+    await uploadBlobs(meta.calm, app, [digestOf("late")]);
+    value(await finishDeletion(meta.calm, app));
+    await collect(meta);
+    assert.equal(await meta.read((reader) => reader.get(blobKey(digestOf("late")))), null);
+  }));
+
 test("a push to another repository gets the quota of the deleted one", () =>
   withMeta({}, async (meta) => {
     await fill(meta, 2);
@@ -162,6 +187,44 @@ worldTest(
     await w.check();
   },
 );
+
+worldTest("a deleted repository has no referrers, and no blob to mount", {}, async (w) => {
+  const { digest } = await w.pushImage(library, "old", "old");
+  value(await condemnRepository(w.store, { ...deletion, repository: library }));
+  await w.restart();
+  const mount = `/v2/library/other/blobs/uploads/?mount=${digestOf("layer of old")}`;
+  for (const path of [mount, `${mount}&from=${library}`]) await w.expect(202, "POST", path);
+  const referrers = await w.expect(200, "GET", `/v2/${library}/referrers/${digest}`);
+  assert.deepEqual(JSON.parse(referrers.body.toString()).manifests, []);
+});
+
+worldTest("a registry that restarts during a deletion finishes it", {}, async (w) => {
+  const left = async () => {
+    const page = { after: null, limit: 100 };
+    return (await withSnapshot(w.store, (reader) => listManifests(reader, library, page))).manifests
+      .length;
+  };
+  for (let n = 0; n < 40; n += 1) await pushImage(w.store, library, image(n), [`v${n}`]);
+  value(await condemnRepository(w.store, { ...deletion, repository: library }));
+  value(await advanceDeletion(w.store, library));
+  await w.restart();
+  assert.equal(await left(), 8);
+
+  const lines: string[] = [];
+  const stream = { write: (line: string) => void lines.push(line) };
+  const env = createNodeEnv({ service: "test", log: { level: "info", format: "json", stream } });
+  const deps = { store: w.store, blobs: w.blobs };
+  const feature = createArtifactsFeature(env, { ...deps, verdicts: createVerdicts(env, deps) });
+  const stop = new AbortController();
+  const loops = (feature.loops ?? []).map((loop) => loop.run(stop.signal));
+  assert.notEqual(loops.length, 0);
+  while (!lines.join().includes("removed the artifacts")) await env.clock.sleep(5);
+  stop.abort();
+  await Promise.all(loops);
+  assert.match(lines.join(), /library\/app.*removing the artifacts/);
+  assert.equal(await left(), 0);
+  await w.check();
+});
 
 check("the API neither copies nor lists the artifacts of a deleted repository", async (api) => {
   await pushImage(api.store, library, image(1), ["v1"]);

@@ -3,6 +3,7 @@
 import { type Env, errorMessage, ok, type Result } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
 import {
   advanceDeletion,
   deletionNoticeMs,
@@ -35,8 +36,23 @@ export async function startRepositoryDeletion(
 }
 
 export function createDeletionLoop(env: Env, store: Store) {
+  let known: readonly RepositoryName[] = [];
+
+  /** A request or another registry may do the last step, so only the list shows every end. */
+  function logChanges(listed: readonly RepositoryName[]): void {
+    for (const repository of listed.filter((name) => !known.includes(name))) {
+      env.log.info("removing the artifacts of a deleted repository", { repository });
+    }
+    // A full list may omit unfinished deletions.
+    const isComplete = listed.length < deletionsTogetherMax;
+    for (const repository of known.filter((name) => isComplete && !listed.includes(name))) {
+      env.log.info("removed the artifacts of a deleted repository", { repository });
+    }
+    known = listed;
+  }
+
   /** Returns false if the deletion has to wait for the next round. */
-  async function advance(repository: RepositoryDeletion["repository"]): Promise<boolean> {
+  async function advance(repository: RepositoryName): Promise<boolean> {
     try {
       return (await advanceDeletion(store, repository)).ok;
     } catch (error) {
@@ -53,8 +69,10 @@ export function createDeletionLoop(env: Env, store: Store) {
       const listed = await listDeletions(store, null, deletionsTogetherMax).catch((error) => {
         if (!isStoreFailure(error)) throw error;
         env.log.debug("cannot list the unfinished deletions of repositories", { error });
-        return [];
+        return null;
       });
+      if (listed === null) return;
+      logChanges(listed);
       const due = listed.filter((repository) => !failed.has(repository));
       if (due.length === 0) return;
       for (const repository of due) {

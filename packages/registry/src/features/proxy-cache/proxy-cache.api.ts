@@ -15,7 +15,7 @@ import {
 } from "../../distribution/endpoints/manifests.ts";
 import { getReferrers } from "../../distribution/endpoints/referrers.ts";
 import { getTags } from "../../distribution/endpoints/tags.ts";
-import type { MissHandler } from "../../distribution/miss-handler.ts";
+import { afterDeletion, type MissHandler } from "../../distribution/miss-handler.ts";
 import { failureReply, type Reply, tooBusyReply, tryAgainReply } from "../../distribution/reply.ts";
 import type { Call } from "../../distribution/request.ts";
 import type { RepositoryRoute } from "../../distribution/routes.ts";
@@ -201,7 +201,9 @@ export function createProxyCache(
           return connection.value.repository(remote);
         },
       };
-      return serve({ context, route, call: { ...call, repository: local }, repository });
+      const request = { context, route, call: { ...call, repository: local }, repository };
+      // `dispatch` has waited only for a deletion of the requested name.
+      return afterDeletion(context, local, () => serve(request));
     };
   }
 

@@ -8,6 +8,7 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ManifestOf } from "../../content/manifest-records.ts";
 import { statManifest } from "../../content/manifests.ts";
 import { listReferrers } from "../../content/referrers.ts";
+import { isBeingDeleted } from "../../content/repository-removal.ts";
 import type { JobContext, JobKind } from "../../jobs/job-kind.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -43,7 +44,7 @@ export function createSbomJob(
     const { repository, digest } = request;
     const findSubject = () =>
       withSnapshot(store, async (reader) =>
-        (await isPending(reader, request))
+        (await isPending(reader, request)) && !(await isBeingDeleted(reader, repository))
           ? statManifest(reader, repository, { type: "digest", digest })
           : null,
       );
