@@ -89,3 +89,12 @@ test("a connection that breaks on one side of the worker is closed on the other"
   answer.destroy();
   await closed;
 });
+
+test("a request that announces trailers without a chunked body is relayed", async (t) => {
+  const { port } = await start(t, (_, response) => void response.end());
+  const socket = connect(port, host);
+  socket.write("GET / HTTP/1.1\r\nHost: a\r\nTrailer: Expires\r\n\r\n");
+  socket.write("PUT / HTTP/1.1\r\nHost: a\r\nTrailer: Expires\r\nContent-Length: 1\r\n\r\nx");
+  socket.write("GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n");
+  deepEqual((await text(socket)).match(/(?<=^HTTP\/1.1 )\d+/gm), ["200", "200", "200"]);
+});

@@ -44,9 +44,11 @@ export function createRelay(env: Env, { port, secret }: RelayTarget): HttpHandle
   const responses = new WeakMap<IncomingMessage, ServerResponse>();
 
   function open(request: IncomingMessage): ClientRequest {
+    // Trailers are not relayed, and Node's client throws if a body without chunks announces them.
+    const { trailer: _, ...received } = request.headers;
     const headers: OutgoingHttpHeaders = {
       host: "",
-      ...request.headers,
+      ...received,
       connection: "keep-alive",
       "x-forwarded-for": clientAddressOf(request) ?? "unknown",
       [secretHeader]: secret,
