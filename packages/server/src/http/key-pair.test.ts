@@ -60,5 +60,7 @@ test("dates that clients object to are told", () => {
   match(warned(2031, 2040) ?? "", /is not valid before Jan {2}1 .*2031/);
   const soon = warningOf(makeKeyPair({ name: "r.test" }), Date.UTC(2119, 11, 25));
   match(soon ?? "", /expires in 7 days/);
+  const tomorrow = warningOf(makeKeyPair({ name: "r.test" }), Date.UTC(2119, 11, 31));
+  match(tomorrow ?? "", /expires in less than 2 days/);
   deepEqual(warned(2030, 2031), null);
 });

@@ -29,7 +29,8 @@ export function warningOf({ certificate }: KeyPair, nowMs: number): string | nul
   if (Date.parse(validTo) <= nowMs) return `${whose} expired on ${validTo}; clients will reject it`;
   if (Date.parse(validFrom) > nowMs) return `${whose} is not valid before ${validFrom}`;
   const days = Math.floor((Date.parse(validTo) - nowMs) / dayMs);
-  return days < daysLeftMin ? `${whose} expires in ${days} days, on ${validTo}` : null;
+  if (days >= daysLeftMin) return null;
+  return `${whose} expires in ${days < 2 ? "less than 2" : days} days, on ${validTo}`;
 }
 
 const dayMs = 24 * 60 * 60_000;
