@@ -40,10 +40,10 @@ export async function benchRegistry(options: BenchOptions): Promise<Row[]> {
       return await compareSetups("by workers", withEachWorkerCount, directory, options);
     }
     // No other workload has this word in its name.
-    const isStoresOnly = options.only.includes("store");
-    const rows = isStoresOnly ? [] : await comparePeers(contenders, directory, options);
-    const stores = await compareSetups("by store", withRegistryOnEachStore, directory, options);
-    return [...rows, ...stores];
+    if (options.only.includes("store")) {
+      return await compareSetups("by store", withRegistryOnEachStore, directory, options);
+    }
+    return await comparePeers(contenders, directory, options);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
