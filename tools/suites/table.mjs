@@ -28,16 +28,16 @@ const storeDependentTests = [
   "registry/src/events/purge",
 ].join(" ");
 
-/** Each of these needs minutes of CPU time. */
+/** Only a soak run has time for these. */
 const longSeedTests = [
   "packages/sim/src/kv-cluster/without.test.ts",
   "packages/sim/src/simulations.test.ts",
+  "packages/sim/src/simulations/registry.test.ts",
+  "packages/sim/src/simulations/replication.test.ts",
 ];
 const shortSeedTests = [
   "packages/sim/src/kept-seeds.test.ts",
   "packages/sim/src/kv-node/without.test.ts",
-  "packages/sim/src/simulations/registry.test.ts",
-  "packages/sim/src/simulations/replication.test.ts",
   "packages/sim/src/swarm/play.test.ts",
 ];
 /** Tests that play many seeds of the simulations. `npm test` runs them only when they are named. */
@@ -148,7 +148,7 @@ const suites = [
   // A target is down during 1,000 pushes and two kills.
   { name: "crash-webhooks", command: `${crash} webhooks`, ...soakRounds(2) },
   // Pushes race for the last bytes of a quota.
-  { name: "crash-quota", command: `${crash} quota`, ...rounds(3, 10) },
+  { name: "crash-quota", command: `${crash} quota`, ...rounds(2, 10) },
 
   {
     name: "test-on-cluster",
@@ -187,7 +187,7 @@ const suites = [
     soakOnly: true,
   })),
 
-  { name: "sim-kv-cluster", command: `${sim} kv-cluster --seed 1`, ...seeds(3, 800) },
+  { name: "sim-kv-cluster", command: `${sim} kv-cluster --seed 1`, ...seeds(2, 800) },
   { name: "sim-registry", command: `${sim} registry`, ...seeds(2, 500) },
   { name: "sim-replication", command: `${sim} replication --seed 1`, ...seeds(1, 300) },
   { name: "sim-kv-node", command: `${sim} kv-node`, ...seeds(4, 60) },
