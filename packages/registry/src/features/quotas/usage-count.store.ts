@@ -17,6 +17,7 @@ import { decodeBlob } from "../../content/blob-records.ts";
 import { decodeOutline } from "../../content/content.ts";
 import { decodeManifest } from "../../content/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
+import { getGroups } from "../../meta/groups.ts";
 import { blobKey, outlineKey, projectManifestsRange, readKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -110,18 +111,27 @@ export interface DueCount {
   readonly isLimited: boolean;
 }
 
+export interface ListedCount extends DueCount {
+  /** The project has no limit and no earlier count, so lists show no usage for it. */
+  readonly isFirst: boolean;
+}
+
 /** Lists the projects whose usage is to be counted, in lexical order after `after`. */
 export async function listDueCounts(
   reader: Reader,
   page: { readonly after: string | null; readonly limit: number },
-): Promise<DueCount[]> {
+): Promise<ListedCount[]> {
   const entries = await reader.scan(usageCountsRange(page.after), { limit: page.limit });
   const projects = entries.map(({ key }) => readKey(key).text() as ProjectName);
-  const quotas = await reader.getMany(projects.map(quotaKey));
+  const { quotas, usages } = await getGroups(reader, {
+    quotas: projects.map(quotaKey),
+    usages: projects.map(usageKey),
+  });
   return entries.map(({ value }, index) => ({
     project: projects[index] as ProjectName,
     note: noteIn(value),
-    isLimited: (quotas[index] ?? null) !== null,
+    isLimited: quotas[index] !== null,
+    isFirst: quotas[index] === null && usages[index] === null,
   }));
 }
 
@@ -155,7 +165,14 @@ export async function storeCount(
     if (attempt.isRetry) await transaction.lock([quotaKey(project)], { hot: true });
     const keys = [usageCountKey(project), quotaKey(project), projectKey(project)];
     const [noted = null, value = null, owner = null] = await transaction.getMany(keys);
-    if (noted === null || noteIn(noted) !== note) return ok(null);
+    if (noted === null) return ok(null);
+    if (noteIn(noted) !== note) {
+      // Show this count until the next one. Otherwise a project that keeps changing while it is
+      // counted would never get one.
+      const isShown = owner !== null && value === null && counted.changeBytes === null;
+      if (isShown) transaction.put(usageKey(project), encodeUsage(counted.bytes));
+      return ok(null);
+    }
     transaction.delete(usageCountKey(project));
     // The project was deleted before the events of its last deletions were read.
     if (owner === null) return ok(null);

@@ -24,6 +24,7 @@ import { createProject } from "../projects/projects.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { readQuotas, setQuota } from "./quotas.store.ts";
 import { createUsageCounter } from "./usage.job.ts";
+import { countUsage, listDueCounts, noteCount, storeCount } from "./usage-count.store.ts";
 
 const team = "team" as ProjectName;
 const images = Array.from({ length: 40 }, (_, number) =>
@@ -122,4 +123,45 @@ test("without a limit, what is shown follows the pushes", () =>
     const [exact] = await meta.read((reader) => readQuotas(reader, [team]));
     assert.equal(exact?.usedBytes, shown.usedBytes);
     assert.deepEqual(await meta.read(brokenInvariants), []);
+  }));
+
+test("projects that were never counted do not wait for the pauses between recounts", () =>
+  withMeta({}, async (meta) => {
+    const { env, calm } = meta;
+    const projects = Array.from({ length: 30 }, (_, n) => `team${n || ""}` as ProjectName);
+    for (const name of projects) {
+      value(await createProject(calm, { name, public: false, actor: "t", nowMs }));
+      for (const image of images.slice(0, 3)) await pushImage(calm, repository(`${name}/a`), image);
+    }
+    const stop = new AbortController();
+    const running = [
+      createSequencer(env, { store: calm }, { owner: "one" }).run(stop.signal),
+      createUsageCounter(env, { store: calm }).run(stop.signal),
+    ];
+    await env.clock.sleep(4_000);
+    stop.abort();
+    await Promise.all(running);
+    const shown = await meta.read((reader) => readQuotas(reader, projects));
+    const { bytes } = await meta.read((reader) => countUsage(reader, team, 10));
+    assert.ok(bytes > 0);
+    assert.deepEqual(new Set(shown.map(({ usedBytes }) => usedBytes)), new Set([bytes]));
+  }));
+
+test("a count is shown although another registry has already requested the next one", () =>
+  withMeta({}, async (meta) => {
+    const { calm } = meta;
+    value(await createProject(calm, { name: team, public: false, actor: "t", nowMs }));
+    await pushImage(calm, repository("team/a"), testImage("image"));
+    const request = () => calm.transact(async (transaction) => noteCount(transaction, team));
+    const listDue = () => meta.read((reader) => listDueCounts(reader, { after: null, limit: 9 }));
+    await request();
+    const [due] = await listDue();
+    assert.ok(due !== undefined);
+    await request();
+    value(await storeCount(calm, due));
+    const [shown] = await meta.read((reader) => readQuotas(reader, [team]));
+    const { bytes } = await meta.read((reader) => countUsage(reader, team, 10));
+    assert.equal(shown?.usedBytes, bytes);
+    const [next] = await listDue();
+    assert.deepEqual([due.isFirst, next?.project, next?.isFirst], [true, team, false]);
   }));

@@ -10,7 +10,7 @@ import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { refreshReservations } from "./quota-reservations.store.ts";
 import { noteChangedUsages } from "./usage-changes.store.ts";
-import { type DueCount, listDueCounts, storeCount } from "./usage-count.store.ts";
+import { type DueCount, type ListedCount, listDueCounts, storeCount } from "./usage-count.store.ts";
 
 export interface UsageCounter {
   /** Runs until the signal is aborted. */
@@ -33,6 +33,11 @@ const duePage = 256;
 const restShare = 50;
 /** A longer pause is not slept, so that it does not delay the next round. */
 const shortRestMs = 200;
+/**
+ * The time that one round spends on projects that were never counted, as after an upgrade. They have
+ * no usage to show, so they are counted without those pauses.
+ */
+const firstCountsMsMax = 500;
 /** The pause between two passes over all reservations. */
 const refreshIntervalMs = 5_000;
 /** The time that one round spends on reservations. A longer pass continues in the next round. */
@@ -96,7 +101,8 @@ class LoopingCounter implements UsageCounter {
       this.#seen = this.#met;
       this.#met = new Map();
     }
-    const shown = due.filter(({ isLimited }) => !isLimited);
+    await this.#countFirst(due, signal);
+    const shown = due.filter(({ isLimited, isFirst }) => !isLimited && !isFirst);
     const isNext = ({ project }: DueCount) => project > this.#last;
     const inTurn = [...shown.filter(isNext), ...shown.filter((one) => !isNext(one))];
     for (const count of inTurn) if (!signal.aborted) await this.#countToShow(count, signal);
@@ -110,6 +116,15 @@ class LoopingCounter implements UsageCounter {
       if (!next.ok) return;
       this.#refreshFrom = next.value;
       if (next.value === null) this.#refreshDueMs = clock.monotonic() + refreshIntervalMs;
+    }
+  }
+
+  async #countFirst(due: readonly ListedCount[], signal: AbortSignal): Promise<void> {
+    const { clock } = this.#env;
+    const untilMs = clock.monotonic() + firstCountsMsMax;
+    for (const count of due.filter(({ isFirst }) => isFirst)) {
+      if (signal.aborted || clock.monotonic() >= untilMs) return;
+      await storeCount(this.#store, count);
     }
   }
 
@@ -131,7 +146,7 @@ class LoopingCounter implements UsageCounter {
     return nowMs - sinceMs >= seenMsMin;
   }
 
-  async #listDue(): Promise<readonly DueCount[]> {
+  async #listDue(): Promise<readonly ListedCount[]> {
     return withSnapshot(this.#store, async (snapshot) => {
       const page = { after: this.#after, limit: duePage };
       const due = await listDueCounts(snapshot, page);
