@@ -1,13 +1,13 @@
 // `npm run bench -- scan`: the cost of a first scan beside Trivy, of a new advisory, and of a large
 // feed. It uses the image and the advisories of `npm run clients -- scan`.
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestImage } from "@sampan/oci/testing";
 import { adviceFor, install, missingNeeds } from "#clients/install";
 import { readScanImage, scanImageNeeds } from "#clients/scan/image";
-import { trivyNeed } from "#clients/scan/trivy";
+import { advisoryFolder, trivyNeed } from "#clients/scan/trivy";
 import { type BenchOptions, BenchRefusal, type Row } from "../harness/result.ts";
 import { benchFirstScan } from "./first-scan.ts";
 import { benchLargeFeed } from "./large-feed.ts";
@@ -47,6 +47,10 @@ export async function benchScan(options: BenchOptions): Promise<Row[]> {
 }
 
 async function prepareImage({ peers }: BenchOptions): Promise<TestImage> {
+  if (!existsSync(advisoryFolder)) {
+    const advice = `put OSV's export there, or use --only "large feed"`;
+    throw new BenchRefusal(`the advisories are missing from ${advisoryFolder}; ${advice}`);
+  }
   const needs = peers.includes("trivy") ? [...scanImageNeeds, trivyNeed] : scanImageNeeds;
   await install(needs);
   const missing = missingNeeds(needs);
