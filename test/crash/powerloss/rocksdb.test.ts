@@ -120,8 +120,9 @@ async function writeUntilKilled(
 /** Counts the rows, and asserts that they have no gap and agree in both column families. */
 async function countRows(paths: PowerLossPaths): Promise<number> {
   const database = await open({ path: join(paths.root, "kv"), families, createIfMissing: true });
-  const counts = await Promise.all(
-    families.map(async (family) => {
+  const counts: number[] = [];
+  try {
+    for (const family of families) {
       const whole = { lower: Buffer.alloc(0), upper: null, reverse: false, snapshot: null };
       const cursor = database.iterate(family, whole);
       let count = 0;
@@ -130,10 +131,12 @@ async function countRows(paths: PowerLossPaths): Promise<number> {
         count += 1;
       }
       cursor.close();
-      return count;
-    }),
-  );
-  await database.close();
+      counts.push(count);
+    }
+  } finally {
+    // An open database compacts in the background, and would write into a folder being removed.
+    await database.close();
+  }
   assert.equal(counts[0], counts[1], "the families differ");
   return counts[0] ?? 0;
 }
