@@ -25,6 +25,7 @@ import { type Command, Option } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { rejectSecretFlag } from "../secret-flag.ts";
 import type { Terminal } from "../terminal.ts";
+import { commonHeading, groupSettings } from "./settings-groups.ts";
 
 /** Variables that the command line reads itself; they are not server settings. */
 const commandVariables = [
@@ -68,7 +69,7 @@ export function addBriefSettings(command: Command, table: SettingsTable): Comman
 
 const whereToSet = `
 Each setting can also be set in the environment (--data is SAMPAN_DATA) or in
-the --config file. See docs/reference/configuration.md.`;
+the --config file. See \`sampan docs configuration\`.`;
 
 export function addAgentSettings(command: Command): Command {
   return addFlags(command, agentSettings);
@@ -108,11 +109,17 @@ export async function resolveKvSettings(
 }
 
 function addFlags(command: Command, table: SettingsTable): Command {
-  command.option("--config <FILE>", "YAML configuration file [SAMPAN_CONFIG]");
-  for (const [name, setting] of Object.entries(table)) {
-    if (setting.flag) {
-      command.addOption(new Option(syntaxOf(name, setting), descriptionOf(name, setting)));
-    } else rejectSecretFlag(command, flagOf(name), secretSources(name));
+  const add = (heading: string, flags: string, description: string) =>
+    command.addOption(new Option(flags, description).helpGroup(heading));
+  // Commander lists the groups in the order of their first options.
+  for (const option of command.options) option.helpGroup(commonHeading);
+  command.addHelpOption(new Option("-h, --help", "show help").helpGroup(commonHeading));
+  add(commonHeading, "--config <FILE>", "YAML configuration file [SAMPAN_CONFIG]");
+  for (const [heading, entries] of groupSettings(table)) {
+    for (const [name, setting] of entries) {
+      if (setting.flag) add(heading, syntaxOf(name, setting), descriptionOf(name, setting));
+      else rejectSecretFlag(command, flagOf(name), secretSources(name));
+    }
   }
   return command;
 }

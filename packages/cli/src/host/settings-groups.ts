@@ -1,0 +1,74 @@
+// The headings under which a server's help lists its settings, the most common first.
+
+import type { SettingName, SettingsTable } from "@sampan/server/config";
+import type { agentSettings } from "@sampan/server/config/agent";
+import type { kvSettings } from "@sampan/server/config/kv";
+
+type Name = SettingName | keyof typeof agentSettings | keyof typeof kvSettings;
+
+export const commonHeading = "Common options:";
+const otherHeading = "Other options:";
+
+/** A name is in the first group that lists it or has a pattern that matches it. */
+const groups: readonly (readonly [heading: string, names: readonly (Name | RegExp)[]])[] = [
+  [commonHeading, ["data", "listen", "externalUrl", "adminPasswordFile", "pd", "replicas", /^tls/]],
+  [
+    "Network:",
+    [
+      /^(admin|insecure|pd|store|status|pdStatus)Listen$/,
+      /^(pd|store)Address$/,
+      /^connections/,
+      "trustedProxies",
+      "webhookAllow",
+      "stallTimeout",
+    ],
+  ],
+  ["Registry:", ["auth", "loginRecheck", "uploadExpiry", "gcGrace", "sparseIndexes", /^advisory/]],
+  ["Regions:", [/^region/, /[mM]erge/, "storeDownTime", "labels"]],
+  ["Storage:", [/^store/, /^blob/, "cacheSize", "reserveSpace", "apiVersion"]],
+  ["Blobs in S3:", [/^s3/]],
+  ["Backups:", [/^backup/]],
+  [
+    "P2P:",
+    [
+      /^(supernode|pieces|preheat)/,
+      /^(upload|download)Limit$/,
+      "joinTokenFile",
+      "clusterKeys",
+      "zone",
+      "cache",
+      "peerCompression",
+    ],
+  ],
+  [
+    "Registries that P2P pulls from:",
+    [
+      "sources",
+      "defaultRegistry",
+      "upstreams",
+      "originLimit",
+      /^offline/,
+      "plainHttp",
+      "certsDir",
+      "registryNames",
+    ],
+  ],
+  ["HTTP proxy:", [/^proxy/]],
+  ["Process and logs:", ["workers", "drainTimeout", /^log/, "accessLog"]],
+];
+
+type Entry = [name: string, setting: SettingsTable[string]];
+
+/** Splits a settings table into the groups of the help, in their order. */
+export function groupSettings(table: SettingsTable): ReadonlyMap<string, readonly Entry[]> {
+  const headings = [...groups.map(([heading]) => heading), otherHeading];
+  const grouped = new Map(headings.map((heading): [string, Entry[]] => [heading, []]));
+  for (const entry of Object.entries(table)) grouped.get(headingOf(entry[0]))?.push(entry);
+  return grouped;
+}
+
+function headingOf(name: string): string {
+  const matches = (member: Name | RegExp): boolean =>
+    typeof member === "string" ? member === name : member.test(name);
+  return groups.find(([, members]) => members.some(matches))?.[0] ?? otherHeading;
+}
