@@ -66,3 +66,12 @@ test("a moment is not its own successor", () => {
   assert.equal(parsed.value.next(hourMs), hourMs + 3_600_000);
   assert.equal(parsed.value.next(hourMs - 1), hourMs);
 });
+
+test("a time zone prefix is accepted only if it names UTC", () => {
+  const utc = parseCron("CRON_TZ=Etc/UTC 0 2 * * *");
+  assert.equal(utc.ok && utc.value.text, "0 0 2 * * *");
+  for (const text of ["CRON_TZ=Europe/Berlin 0 2 * * *", "TZ=Asia/Tokyo @daily"]) {
+    const parsed = parseCron(text);
+    assert.match(parsed.ok ? "" : parsed.error, /schedules run in UTC/, text);
+  }
+});

@@ -24,7 +24,11 @@ const shorthands = new Map([
 
 /** Accepts crontab's five fields, Harbor's six with seconds first, and shorthands such as `@daily`. */
 export function parseCron(input: string): Result<CronExpression, string> {
-  const trimmed = input.trim();
+  const [, zone = "UTC", trimmed = ""] =
+    /^(?:(?:CRON_)?TZ=(\S*)\s*)?(.*)$/is.exec(input.trim()) ?? [];
+  if (!/^(?:Etc\/)?(?:UTC|GMT)$/i.test(zone)) {
+    return err("schedules run in UTC: remove the time zone, and convert the hours to UTC");
+  }
   const given = (shorthands.get(trimmed.toLowerCase()) ?? trimmed).split(/\s+/);
   const fields = given.length === 5 ? ["0", ...given] : given;
   if (fields.length !== 6) {

@@ -25,6 +25,26 @@ test("an artifact is a repository with a tag or a digest, also as one pulls it",
   }
 });
 
+test("a reference is accepted as skopeo, helm or a browser shows it", () => {
+  const expected = { project: "team-a", repository: "app", reference: "1.0" };
+  for (const [prefix, server] of [
+    ["docker://r.example.com:8443/", url],
+    [" oci://R.example.com:8443/", url],
+    ["https://r.example.com:443/", "https://r.example.com"],
+    ["localhost:8080/", "http://127.0.0.1:8080"],
+    ["docker://", url],
+  ] as const) {
+    deepEqual(parseArtifact(`${prefix}team-a/app:1.0`, server), expected, prefix);
+  }
+  equal(parseRepository("team.a/app", url).project, "team.a");
+});
+
+test("a reference to another host is reported as that", () => {
+  for (const prefix of ["docker://other.example.com", "r.example.com:5000", "localhost:8443"]) {
+    throws(() => parseRepository(`${prefix}/team-a/app`, url), /is not on .*; pass --url/, prefix);
+  }
+});
+
 test("a repository has a project in front", () => {
   deepEqual(parseRepository("team-a/web/app", url), { project: "team-a", repository: "web/app" });
   for (const text of ["app", "team-a/", "/app", "team-a/app:1"]) {

@@ -16,7 +16,11 @@ export interface ArtifactRef extends RepositoryRef {
 
 /** The text may start with the host of `url`, as it does when copied from a pull command. */
 export function parseRepository(text: string, url: string): RepositoryRef {
-  const [project = "", ...rest] = withoutHost(text, url).split("/");
+  return splitRepository(withoutHost(text, url), text);
+}
+
+function splitRepository(name: string, text: string): RepositoryRef {
+  const [project = "", ...rest] = name.split("/");
   const repository = rest.join("/");
   if (project !== "" && repository !== "" && !/[:@]/.test(repository))
     return { project, repository };
@@ -35,7 +39,7 @@ export function parseArtifact(text: string, url: string): ArtifactRef {
   const reference = digest ?? (tagged ? name.slice(colon + 1) : "");
   const repository = tagged ? name.slice(0, colon) : name;
   if (reference !== "" && repository.includes("/")) {
-    return { ...parseRepository(repository, url), reference };
+    return { ...splitRepository(repository, text), reference };
   }
   throw new CommandFailure(
     `invalid artifact ${JSON.stringify(text)}: expected PROJECT/REPOSITORY:TAG or ` +
@@ -44,21 +48,10 @@ export function parseArtifact(text: string, url: string): ArtifactRef {
   );
 }
 
-/**
- * Like `parseArtifact`, but accepts an image as other tools print it: with a scheme such as
- * `docker://`, with another name of a loopback server, or without the tag `latest`.
- */
+/** Like `parseArtifact`, but the tag defaults to `latest`. */
 export function parseImage(text: string, url: string): ArtifactRef {
-  let name = withoutHost(text.trim().replace(/^(docker|oci|https?):\/\//i, ""), url);
-  const host = /^([^/]*:\d+|localhost)\//i.exec(name)?.[1];
-  if (host !== undefined) {
-    const local = (address: string) => address.replace(/^(localhost|127\.0\.0\.1|\[::1\])/i, "");
-    if (local(host) !== local(new URL(url).host)) {
-      throw new CommandFailure(`${text} is not on ${url}; pass --url ${host}`, 2);
-    }
-    name = name.slice(host.length + 1);
-  }
-  return parseArtifact(/^[^:@]+\/[^:@]+$/.test(name) ? `${name}:latest` : name, url);
+  const name = withoutHost(text, url);
+  return parseArtifact(/^[^:@]+\/[^:@]+$/.test(name) ? `${name}:latest` : text, url);
 }
 
 export function repositoryPath({ project, repository }: RepositoryRef): string {
@@ -69,7 +62,23 @@ export function artifactPath(artifact: ArtifactRef): string {
   return `${repositoryPath(artifact)}/artifacts/${encodeURIComponent(artifact.reference)}`;
 }
 
-function withoutHost(text: string, url: string): string {
-  const host = `${new URL(url).host}/`;
-  return text.startsWith(host) ? text.slice(host.length) : text;
+/**
+ * Removes what other tools print before a name: a scheme such as `docker://`, and the host of `url`
+ * or another name of a loopback server. Throws if the name is on another host. A first part without
+ * a scheme or a port is a project, because a project's name may contain dots.
+ */
+export function withoutHost(text: string, url: string): string {
+  const [, scheme, name = ""] = /^((?:docker|oci|https?):\/\/)?(.*)$/is.exec(text.trim()) ?? [];
+  const [first = "", ...rest] = name.split("/");
+  if (rest.length === 0) return name;
+  const server = new URL(url);
+  const local = (host: string): string =>
+    host.toLowerCase().replace(/^(localhost|127\.0\.0\.1|\[::1\])(?=:|$)/, "localhost");
+  const defaultPort = server.protocol === "https:" ? 443 : 80;
+  const own = server.port === "" ? [server.host, `${server.host}:${defaultPort}`] : [server.host];
+  if (own.map(local).includes(local(first))) return rest.join("/");
+  if (/:\d+$/.test(first) || (scheme !== undefined && first.includes("."))) {
+    throw new CommandFailure(`${text} is not on ${url}; pass --url ${first}`, 2);
+  }
+  return name;
 }
