@@ -11,10 +11,11 @@ const status = verb({
   name: "status",
   description: "Show the content that is waiting for garbage collection.",
   notes: `Stages:
-  to look at   lost a reference; checked within seconds
-  young        uploaded recently; checked after the grace period
-  condemned    unreferenced; deleted after the grace period, unless a push
-               references it again
+  queued         lost a reference; checked within seconds
+  recent         uploaded recently; checked after the grace period
+  unreferenced   deleted after the grace period, unless a push references it
+                 again
+In --json, they are to_look_at, young and condemned.
 The gcGrace setting (SAMPAN_GC_GRACE) sets the grace period.`,
   examples: ["sampan gc status", "sampan gc status --json | jq .condemned.bytes"],
   async run({ server, terminal, options }) {
@@ -27,9 +28,9 @@ The gcGrace setting (SAMPAN_GC_GRACE) sets the grace period.`,
       terminal,
       ["STAGE", "BLOBS", "MANIFESTS", "LINKS", "SIZE", "OLDEST"],
       [
-        row("to look at", body.to_look_at),
-        row("young", body.young),
-        row("condemned", body.condemned),
+        row("queued", body.to_look_at),
+        row("recent", body.young),
+        row("unreferenced", body.condemned),
       ],
     );
     const seconds = body.grace_seconds;

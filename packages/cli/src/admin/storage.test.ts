@@ -28,8 +28,8 @@ test("gc status is a row for each stage", async (context) => {
   }));
   const terminal = createTestTerminal({ environment });
   equal(await main(["gc", "status", "--url", server.url], terminal), 0);
-  match(terminal.output(), /condemned +2\+ +1\+ +3\+ +2\.0 KiB\+ +2026-11-25T01:02:03Z\n/);
-  match(terminal.output(), /young +0 +0 +0 +0 B +-\ngrace|grace period: 7200 s/);
+  match(terminal.output(), /unreferenced +2\+ +1\+ +3\+ +2\.0 KiB\+ +2026-11-25T01:02:03Z\n/);
+  match(terminal.output(), /recent +0 +0 +0 +0 B +-\n.*grace period: 7200 s/s);
   const json = createTestTerminal({ environment });
   equal(await main(["gc", "status", "--json", "--url", server.url], json), 0);
   deepEqual(JSON.parse(json.output()), body);
