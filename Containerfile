@@ -42,6 +42,7 @@ RUN node tools/bootstrap.mjs prepare \
  && mkdir -p /out/packages/cli \
  && cp -r dist package.json LICENSE /out \
  && cp -r packages/cli/bin /out/packages/cli \
+ && cp -r docs /out \
  && find /out -name '*.d.ts' -delete \
  && chmod -R a+rX /out
 

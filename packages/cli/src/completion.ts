@@ -31,7 +31,7 @@ function scriptFor(program: Command, shell: string): string {
     esac
   done
   case "\${words# }" in
-${casesOf(program, []).join("\n")}
+${casesOf(program, [""]).join("\n")}
   esac
   COMPREPLY=($(compgen -W "$offers" -- "\${COMP_WORDS[COMP_CWORD]}"))
 }
@@ -39,13 +39,23 @@ complete -o default -F _sampan sampan
 `;
 }
 
-/** A command group completes its subcommands; a verb completes its options after any arguments. */
-function casesOf(command: Command, words: readonly string[]): string[] {
-  const below = command.commands.flatMap((child) => casesOf(child, [...words, child.name()]));
+/**
+ * A command group completes its subcommands; a verb completes its options after any arguments.
+ * `spellings` has each way to write the command, with and without aliases.
+ */
+function casesOf(command: Command, spellings: readonly string[]): string[] {
+  const below = command.commands.flatMap((child) => {
+    const names = [child.name(), ...child.aliases()];
+    return casesOf(
+      child,
+      spellings.flatMap((words) => names.map((name) => `${words} ${name}`.trim())),
+    );
+  });
   const offers =
     command.commands.length > 0
       ? command.commands.map((child) => child.name())
       : command.options.filter(({ hidden }) => !hidden).map(({ long }) => long);
-  const pattern = `"${words.join(" ")}"${command.commands.length > 0 ? "" : "*"}`;
+  const rest = command.commands.length > 0 ? "" : "*";
+  const pattern = spellings.map((words) => `"${words}"${rest}`).join("|");
   return [...below, `    ${pattern}) offers="${offers.join(" ")}" ;;`];
 }

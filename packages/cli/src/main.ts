@@ -27,6 +27,7 @@ import { robotNoun } from "./admin/robot.ts";
 import { sbomNoun } from "./admin/sbom.ts";
 import { scanNoun } from "./admin/scan.ts";
 import { scannerNoun } from "./admin/scanner.ts";
+import { searchVerb } from "./admin/search.ts";
 import { addSession } from "./admin/session.ts";
 import { statusVerb } from "./admin/status.ts";
 import { storeNoun } from "./admin/store.ts";
@@ -36,11 +37,13 @@ import { trustNoun } from "./admin/trust.ts";
 import { userNoun } from "./admin/user.ts";
 import { vexNoun } from "./admin/vex.ts";
 import { webhookNoun } from "./admin/webhook.ts";
+import { addAliases } from "./aliases.ts";
 import { addCopy } from "./artifact/copy-options.ts";
 import { addKeygen } from "./artifact/keygen.ts";
 import { addSignAndVerify } from "./artifact/signing-options.ts";
 import { addBackup } from "./backup/backup.ts";
 import { addCompletion } from "./completion.ts";
+import { addDocs } from "./docs.ts";
 import { addGet, defineGet } from "./get/get.ts";
 import { addKv } from "./host/kv.ts";
 import { addPreheat } from "./host/preheat.ts";
@@ -94,6 +97,7 @@ export function createProgram(unescaped: Terminal): Command {
     )
     .addHelpText("after", examples);
   addCommands(program, terminal);
+  addAliases(program);
   return program;
 }
 
@@ -110,6 +114,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   addSession(program, terminal);
   addVerb(program, terminal, statusVerb);
   program.commandsGroup("Images:");
+  addVerb(program, terminal, searchVerb);
   for (const noun of [projectNoun, repositoryNoun]) addNoun(program, terminal, noun);
   const artifact = addNoun(program, terminal, artifactNoun);
   addCopy(artifact, terminal);
@@ -135,6 +140,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   addNoun(program, terminal, scannerNoun);
   addNoun(program, terminal, advisoriesNoun);
   program.commandsGroup("Other:");
+  addDocs(program, terminal);
   addVersion(program, terminal);
   addCompletion(program, terminal);
   program.helpCommand("help [command]", "show help for a command");
@@ -146,5 +152,8 @@ Examples:
   sampan login                    log in (also for docker and podman)
   sampan project create team-a    create a private project
 
-Run any command with --help for details, or see docs/reference/commands.md.
-Settings are described in docs/reference/configuration.md.`;
+Short names: ls for list, rm for delete or remove, repo for repository, and
+image for artifact.
+
+Run any command with --help for details. \`sampan docs\` lists the pages of the
+manual, and \`sampan docs configuration\` describes the settings.`;

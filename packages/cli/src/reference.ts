@@ -2,6 +2,7 @@
 
 import type { Command, Option } from "commander";
 import { loginHelp } from "./admin/client/server-options.ts";
+import { pathOf } from "./root-command.ts";
 
 export function renderCommands(program: Command): string {
   const nouns = visible(program);
@@ -23,6 +24,9 @@ repeated below:
 - \`--user NAME\` (\`SAMPAN_USER\`) with \`--password-stdin\` or \`SAMPAN_PASSWORD\` sets the credentials.
   \`SAMPAN_PASSWORD_FILE\` names a file that contains the password.
   Without a password, the login saved by \`sampan login\`, docker or podman is used.
+
+\`ls\` is short for \`list\`, \`rm\` for \`delete\` or \`remove\`, \`repo\` for \`repository\`
+and \`image\` for \`artifact\`.
 
 The exit code is 0 on success, 1 on failure and 2 for invalid usage. \`up\` and \`serve\` accept every
 [setting](configuration.md) except secrets as a flag.
@@ -81,8 +85,4 @@ function isOwn({ hidden, description, long }: Option): boolean {
 
 function visible(command: Command): readonly Command[] {
   return command.commands.filter((child) => child.name() !== "help");
-}
-
-function pathOf(command: Command): string {
-  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
 }

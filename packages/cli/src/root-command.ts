@@ -13,6 +13,8 @@ export function createRoot(name: string, terminal: Terminal): Command {
     .helpOption("-h, --help", "show help")
     .configureHelp({
       subcommandTerm: (command) => command.name(),
+      // Commander would write `list|ls`, which a shell reads as a pipe.
+      commandUsage: (command) => `${pathOf(command)} ${command.usage()}`,
       showGlobalOptions: false,
       formatItem,
     })
@@ -22,6 +24,11 @@ export function createRoot(name: string, terminal: Terminal): Command {
       outputError: (text, write) => write(`${name}: ${oneLine(text)}\n`),
     })
     .exitOverride();
+}
+
+/** Returns the words that name a command, starting with the program. */
+export function pathOf(command: Command): string {
+  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
 }
 
 const termColumnsMax = 30;

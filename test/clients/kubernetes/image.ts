@@ -34,6 +34,8 @@ const sourcePaths = [
   "tsconfig.base.json",
   "tools/bootstrap.mjs",
   "tools/package/stage.mjs",
+  "docs/guides",
+  "docs/reference",
   "packages",
   ":!*.test.ts",
 ];

@@ -1,12 +1,13 @@
 // Checks what the tarball contains and what npm installs with it.
 
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { mkdir, readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { run } from "../command.ts";
 import { rootFolder } from "../registry/registry-under-test.ts";
 import type { Installation } from "./installing.ts";
+import { createShell, finish } from "./program.ts";
 
 const testFile = /\.test\.|\/(test|testing|testdata|sim)\/|\/conformance[./]/;
 const unwantedFile = /\.(node|map|tsbuildinfo)$|\/\.npmrc$|lock\.json$|shrinkwrap/;
@@ -52,4 +53,8 @@ export async function checkCookie({ packageDirectory }: Installation): Promise<v
   const cookie = entry.replace(/(?<=\/node_modules\/cookie\/).*/, "package.json");
   const { version } = JSON.parse(await readFile(cookie, "utf8"));
   equal(version, JSON.parse(await readFile(manifest, "utf8")).dependencies.cookie);
+}
+
+export async function checkManual(installation: Installation): Promise<void> {
+  match(await finish(await createShell(installation), ["docs", "backup"]), /sampan backup create/);
 }

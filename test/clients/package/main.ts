@@ -59,6 +59,7 @@ async function fromTarball(tarball: string | null): Promise<void> {
   if (installed === null) return;
   const checks: Checks = {
     "tarball: cookie has the pinned version": contents.checkCookie,
+    "tarball: sampan docs shows a page of the manual": contents.checkManual,
     "tarball: a missing compiler or library is reported with its package": addon.checkMissingTools,
     "tarball: supernode, agent and client commands need no addon or compiler": checkWithoutAddon,
     "tarball: two processes share one addon build in a read-only install": addon.checkReadOnly,

@@ -22,7 +22,7 @@ export function addBackup(program: Command, terminal: Terminal): void {
     .summary("back up and restore the registry")
     .description(
       "Back up and restore the registry. A backup holds the metadata, blobs, keys and settings " +
-        "of one point in time, in a directory or in S3. See docs/guides/backup.md.",
+        "of one point in time, in a directory or in S3. See `sampan docs backup`.",
     );
   addCreate(group, terminal);
   addList(group, terminal);

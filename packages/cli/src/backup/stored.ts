@@ -90,7 +90,7 @@ export async function verify(terminal: Terminal, text: string, options: StoredOp
   if (problemCount === 0) return;
   throw new CommandFailure(
     `backup ${backup.id} has ${plural(problemCount, "problem")}; see "Verify a backup" in ` +
-      "docs/guides/backup.md",
+      "`sampan docs backup`",
   );
 }
 

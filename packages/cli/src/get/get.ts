@@ -65,7 +65,7 @@ export function defineGet(command: Command, terminal: Terminal, name: string): C
 function examples(name: string): string {
   return `
 Most flags can also be set in the environment: --storage-region is
-DFGET_STORAGE_REGION. See docs/guides/dfget.md.
+DFGET_STORAGE_REGION. See \`sampan docs dfget\`.
 
 Examples:
   ${name} https://example.com/model.bin -O model.bin --digest sha256:…

@@ -76,7 +76,7 @@ function adminVerbs(url: string, login: boolean, program: string): string[] {
 
 function tokenCommand(dataDirectory: string | null, program: string): string[] {
   return [
-    "Nodes can share images over P2P (docs/guides/peers.md). To print the command to join, run:",
+    `Nodes can share images over P2P (${program} docs peers). To print the command to join, run:`,
     "",
     `  ${program} supernode token${dataDirectory === null ? "" : ` --data ${dataDirectory}`}`,
   ];
@@ -94,7 +94,7 @@ function joinCommand(
   const opening = "Nodes can share images over P2P instead of all pulling from this server";
   if (isHere) {
     return [
-      `${opening} (docs/guides/peers.md).`,
+      `${opening} (${program} docs peers).`,
       "To let other machines join, start with --listen :8080. To try it on this machine, run:",
       "",
       `  ${command}`,
@@ -102,7 +102,7 @@ function joinCommand(
   }
   return [
     `${opening}. Install`,
-    "Sampan on each node (docs/guides/peers.md) and run this within 24 hours:",
+    "Sampan on each node (sampan docs peers) and run this within 24 hours:",
     "",
     `  ${command}`,
   ];

@@ -58,7 +58,7 @@ export function addPreheat(program: Command, terminal: Terminal): void {
 
 const notes = `
 A private image is read with the login of \`sampan login\` or \`docker login\`.
-SAMPAN_PREHEAT_TOKEN can replace --token-file. See docs/guides/preheat.md.
+SAMPAN_PREHEAT_TOKEN can replace --token-file. See \`sampan docs preheat\`.
 
 Examples:
   sampan preheat registry.example.com/team/app:1.0

@@ -54,7 +54,7 @@ Getting started:
   sampan supernode token    print the command to join a node
   sampan swarm status       show active transfers
 
-For production setups and multiple supernodes, see docs/guides/peers.md.`;
+For production setups and multiple supernodes, see \`sampan docs peers\`.`;
 
 const tokenSettings = {
   data: { ...settings.data, description: "The supernode's data directory." },

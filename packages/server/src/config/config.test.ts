@@ -110,7 +110,7 @@ test("a file that is no mapping of single values is refused with its line", asyn
   match(await first("data: x\ndata: y"), /^sampan.yaml:2: .*set twice/);
   match(await first("data: 'x"), /^sampan.yaml:1: /);
   match(await first("? [a]\n: b"), /^sampan.yaml:1: .*is not a setting/);
-  match(await first("banana: 1"), /the settings are data, listen/);
+  match(await first("banana: 1"), /banana is not a setting; see `sampan docs configuration`$/);
 });
 
 test("plain scalars of a file keep their text", async () => {

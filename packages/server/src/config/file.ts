@@ -146,5 +146,5 @@ function invalid(problem: string): Layer {
 function suggestSetting(name: string, table: SettingsTable): string {
   const names = Object.keys(table);
   const meant = suggest(name.replace(/^SAMPAN_|[-_]/g, ""), names);
-  return meant === null ? `the settings are ${names.join(", ")}` : `did you mean ${meant}?`;
+  return meant === null ? "see `sampan docs configuration`" : `did you mean ${meant}?`;
 }

@@ -1,0 +1,31 @@
+// The short command names that users of docker and kubectl type from habit.
+
+import type { Command } from "commander";
+
+const verbAliases: ReadonlyMap<string, string> = new Map([
+  ["list", "ls"],
+  ["delete", "rm"],
+  ["remove", "rm"],
+]);
+
+const nounAliases: ReadonlyMap<string, string> = new Map([
+  ["repository", "repo"],
+  ["artifact", "image"],
+]);
+
+/** Adds the aliases to a complete command tree. */
+export function addAliases(program: Command): void {
+  aliasChildren(program, nounAliases);
+}
+
+function aliasChildren(parent: Command, aliases: ReadonlyMap<string, string>): void {
+  const wanted = parent.commands.map((command) => aliases.get(command.name()));
+  for (const [index, command] of parent.commands.entries()) {
+    const alias = wanted[index];
+    // In a group with both `delete` and `remove`, `rm` could mean either.
+    if (alias !== undefined && wanted.indexOf(alias) === wanted.lastIndexOf(alias)) {
+      command.alias(alias);
+    }
+    aliasChildren(command, verbAliases);
+  }
+}
