@@ -33,8 +33,8 @@ export function addKvBackup(kv: Command, terminal: Terminal): void {
     .argument("<SOURCE>", locationHelp)
     .summary("restore a backup into an empty cluster")
     .description(
-      "Restore a backup into a running, empty cluster of any size. Keep applications away from " +
-        "the cluster until the restore has finished. To resume an interrupted restore, run it " +
+      "Restore a backup into a running, empty cluster of any size. The cluster rejects other " +
+        "clients until the restore has finished. To resume an interrupted restore, run it " +
         "again.",
     )
     .option("--backup <ID>", "the backup to restore [default: the newest]");

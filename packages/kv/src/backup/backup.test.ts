@@ -296,6 +296,10 @@ scenario(
 
     const client = await target.connect();
     assert.equal((await client.status()).unfinishedRestore, backup.id);
+    const unfinished = { code: "unavailable", message: /restore is unfinished.*kv restore/ };
+    await assert.rejects(dump(client), unfinished);
+    await assert.rejects(put(client, { a: "1" }), unfinished);
+    await assert.rejects(client.raw.get("a"), unfinished);
     await assert.rejects(target.backUp(), /restore of backup .* is unfinished/);
     const other = await (await start()).backUp();
     await assert.rejects(target.restore(other.destination), /holds a part of backup/);

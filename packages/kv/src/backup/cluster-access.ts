@@ -27,6 +27,7 @@ export interface ClusterAccess {
   readonly txn: CommitDeps;
   readonly raw: RawRequests;
   readonly placement: Placement;
+  readonly transport: Transport;
   readonly retryTimeoutMs: number;
   /** Returns none with API V1. */
   keyspaces(): Promise<KeyspaceRecord[]>;
@@ -62,6 +63,7 @@ export async function openClusterAccess(
       txn: { commands, timestamps, background, locks },
       raw: new RawRequests(env, rawScope, { retryTimeoutMs }),
       placement,
+      transport,
       retryTimeoutMs,
       keyspaces: async () => (apiVersion === "v2" ? await listKeyspaces(env, placement) : []),
       async close() {

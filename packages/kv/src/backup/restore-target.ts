@@ -1,10 +1,13 @@
 // Checks and prepares the cluster that a backup is restored into.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { barrierIdOf, type RestoreMark, readRestoreMarks } from "../client/restore-marks.ts";
+import { readRestoreMarks } from "../client/restore-marks.ts";
 import { Backoffer } from "../client/routing/backoffer.ts";
 import { statusOf, unimplemented } from "../client/transport.ts";
 import { wholeCluster } from "../client/txn-store/safe-point.ts";
+import { barrierIdOf, type RestoreMark, restoreSource } from "../core/index.ts";
+import { Tikv } from "../proto/tikvpb.ts";
+import { withTimeLimit } from "../rpc/time-limit.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { findRawFamilies, supportsTtl } from "./raw-rows.ts";
 import type { RestorePlan } from "./restore-plan.ts";
@@ -12,6 +15,7 @@ import { hasTransactionalRows } from "./transactional-rows.ts";
 
 /** The TTL with which a barrier never expires. */
 const foreverSeconds = 2n ** 63n - 1n;
+const notifyMsMax = 5_000;
 
 export function refuse(why: string): IoError {
   return new IoError("refused", `cannot restore into this cluster: ${why}`);
@@ -84,6 +88,34 @@ export async function claimCluster(
     await deleteMarks(env, access, { backupId, records: Number.POSITIVE_INFINITY });
     throw error;
   }
+}
+
+/**
+ * Makes every store read the mark, so that none serves clients once the first key is written. A
+ * store that cannot be reached reads it by itself before it serves any restored key as a leader.
+ */
+export async function notifyStores(
+  env: Env,
+  { placement, retryTimeoutMs, transport }: ClusterAccess,
+  outer: AbortSignal,
+): Promise<void> {
+  const { stores } = await placement.ask(
+    new Backoffer(env, { forMs: retryTimeoutMs }),
+    ({ pd, header }, signal) =>
+      pd.GetAllStores({ header, excludeTombstoneStores: true }, { signal }),
+  );
+  const request = { context: { requestSource: restoreSource } };
+  const notified = stores.map(async ({ address }) => {
+    const connection = transport.connect(address);
+    try {
+      await withTimeLimit(env.clock, { ms: notifyMsMax, outer }, (signal) =>
+        connection.client(Tikv).GetHealthFeedback(request, { signal }),
+      );
+    } finally {
+      connection.close();
+    }
+  });
+  await Promise.allSettled(notified);
 }
 
 export async function saveProgress(

@@ -20,6 +20,7 @@ import {
   checkEmpty,
   claimCluster,
   deleteMarks,
+  notifyStores,
   readProgress,
   refuse,
   saveProgress,
@@ -91,6 +92,7 @@ export async function restoreCluster(
     await checkCompatible(env, access, plan, signal);
     await claimCluster(env, access, backupId);
   }
+  await notifyStores(env, access, signal);
 
   // Applications may have stored timestamps in their values, and expect new ones to be greater.
   const backupTs = BigInt(origin.timestamp);

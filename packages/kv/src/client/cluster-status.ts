@@ -1,6 +1,7 @@
 // Reads a cluster's status from PD, and its API version from a store.
 
 import { type Env, errorCode } from "@sampan/env";
+import { apiVersionProbeKey } from "../core/index.ts";
 import { type Store, StoreState } from "../proto/metapb.ts";
 import type { Region } from "../proto/pdpb.ts";
 import { KeySpace } from "./key-space.ts";
@@ -115,8 +116,7 @@ export async function readApiVersion(
   { cluster, retryTimeoutMs }: Omit<StatusDeps, "placement">,
 ): Promise<ClusterStatus["apiVersion"]> {
   const commands = new KeyCommands({ cluster, space: new KeySpace("raw", "all") });
-  // The raw prefix of the keyspace DEFAULT, whose ID is 0.
-  const key = Buffer.from("r\0\0\0");
+  const key = apiVersionProbeKey;
   const backoffer = new Backoffer(env, { forMs: retryTimeoutMs });
   try {
     const { error } = await commands.send(key, { type: "rawGet", value: { key } }, backoffer);

@@ -3,10 +3,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dataRange } from "../core/index.ts";
+import { Op } from "../proto/kvrpcpb.ts";
+import { PD } from "../proto/pdpb.ts";
 import { Tikv } from "../proto/tikvpb.ts";
 import { collectVersions } from "../store/transactional/collect-versions.ts";
 import { createHandlerTransport } from "./testing/handler-transport.ts";
-import { first, withReplicatedCluster } from "./testing/replicated-cluster.ts";
+import {
+  first,
+  type ReplicatedStore,
+  withReplicatedCluster,
+} from "./testing/replicated-cluster.ts";
 
 test("replicated stores: GC at the leader does not resurrect a deleted key at a follower", () =>
   withReplicatedCluster(1, async (cluster) => {
@@ -38,5 +44,83 @@ test("replicated stores: GC at the leader does not resurrect a deleted key at a 
     const back = cluster.losePower(leader, 5_000);
     assert.equal(await (await client.begin()).get("k"), null);
     await back;
+    await client.close();
+  }));
+
+for (const isFromSnapshot of [false, true]) {
+  const source = isFromSnapshot ? "came in a snapshot" : "it collected as a follower";
+  test(`a new leader rejects a transaction that is older than the data that ${source}`, () =>
+    withReplicatedCluster(
+      2,
+      async (cluster) => {
+        cluster.network.isCalm = true;
+        const { clock } = cluster.world.env;
+        const client = await cluster.connect();
+        const write = async (key: string, value: string | null) => {
+          const transaction = await client.begin();
+          if (value === null) transaction.delete(key);
+          else transaction.put(key, value);
+          await transaction.commit();
+        };
+        await write("k", "100");
+        const leader = (await cluster.leader()) ?? assert.fail();
+        const heir = cluster.stores.find((store) => store !== leader) ?? assert.fail();
+        if (isFromSnapshot) cluster.deaf = heir.id;
+        const startVersion = await client.timestamp();
+        await write("k", null);
+        const safePoint = await client.timestamp();
+        const send = ({ id, running }: ReplicatedStore) => ({
+          tikv: createHandlerTransport(() => running?.routes ?? null)
+            .connect("store")
+            .client(Tikv),
+          context: {
+            regionId: BigInt(first.id),
+            regionEpoch: { confVer: 1n, version: 1n },
+            peer: { id: BigInt(10 + id), storeId: BigInt(id) },
+          },
+        });
+        if (isFromSnapshot) {
+          // PD never gets this safe point. The writes make the leader compact its log.
+          await send(leader).tikv.KvGC({ context: send(leader).context, safePoint });
+          for (let count = 0; count < 20; count++) await write("filler", "x".repeat(10_000));
+          await clock.sleep(5_000);
+          cluster.deaf = 0;
+        } else {
+          const pd = cluster.transport().connect("pd.test:2379").client(PD);
+          await pd.UpdateGCSafePoint({ header: { clusterId: client.clusterId }, safePoint });
+        }
+        await clock.sleep(15_000);
+        await leader.running?.store.place?.(first, { type: "hand-over", peer: 10 + heir.id });
+        await clock.sleep(1_000);
+
+        const { tikv, context } = send(heir);
+        const key = Buffer.from("k");
+        const mutations = [{ op: Op.put, key, value: Buffer.from("101") }];
+        const { errors } = await tikv.KvPrewrite({
+          context,
+          startVersion,
+          primaryLock: key,
+          mutations,
+        });
+        assert.match(errors[0]?.abort ?? "", /started below the GC safe point/);
+        await client.close();
+      },
+      { logBytesMax: 1_000, entriesKept: 1 },
+    ));
+}
+
+test("a safe point in the future stops the open transactions, but not later ones", () =>
+  withReplicatedCluster(3, async (cluster) => {
+    cluster.network.isCalm = true;
+    const client = await cluster.connect();
+    const old = await client.begin();
+    old.put("k", "old");
+    const pd = cluster.transport().connect("pd.test:2379").client(PD);
+    await pd.UpdateGCSafePoint({ header: { clusterId: client.clusterId }, safePoint: 2n ** 63n });
+    await cluster.world.env.clock.sleep(11_000);
+    await assert.rejects(old.commit(), { code: "too-old", message: /started below the GC safe/ });
+    const later = await client.begin();
+    later.put("k", "new");
+    await later.commit();
     await client.close();
   }));

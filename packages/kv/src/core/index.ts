@@ -195,12 +195,20 @@ export { RegionReports, type ReportOutcome } from "./region/region-reports.ts";
 export type { SmallSize } from "./region/small-size.ts";
 export { type SplitError, type SplitIds, splitRegion } from "./region/split.ts";
 export { SplitCheck, type SplitLimits } from "./region/split-check.ts";
-export { restoreSource } from "./restore-source.ts";
+export {
+  apiVersionProbeKey,
+  barrierIdOf,
+  type RestoreMark,
+  restoreMarksOf,
+  restoreSource,
+  unfinishedRestoreMessage,
+} from "./restore-source.ts";
 export {
   collectedMessage,
   type ResolvedTs,
   resolvedBelow,
   SafeTimestamps,
+  transactionTooOldMessage,
 } from "./safe-timestamps.ts";
 export {
   composeTimestamp,

@@ -12,6 +12,8 @@ import { latest, type Timestamp, timestampMax } from "./timestamp.ts";
 
 /** How a store's error for a stale read below the GC safe point begins. */
 export const collectedMessage = "the read timestamp is below the GC safe point";
+/** How a store's error for a prewrite or a pessimistic lock below the GC safe point begins. */
+export const transactionTooOldMessage = "the transaction started below the GC safe point";
 
 /**
  * A leader's promise: the region's log up to `index` has every commit at or before `timestamp`. It

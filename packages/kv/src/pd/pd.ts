@@ -9,6 +9,7 @@ import {
   physicalMs,
   type Region,
   type RegionId,
+  restoreMarksOf,
   type StoreId,
   supportedFeatures,
   type Timestamp,
@@ -83,6 +84,7 @@ export interface LocalPlacementDriver {
   timestamp(): Promise<Timestamp>;
   allocateIds(count: number): Promise<readonly number[]>;
   safePoint(): Promise<Timestamp>;
+  unfinishedRestore(): Promise<string | null>;
   report(regions: readonly Region[], leader: StoreId, leading?: Leading): Promise<void>;
   reportSafeTs(storeId: StoreId, safeTs: Timestamp): Promise<void>;
   begin(region: Region, storeId: StoreId): Promise<boolean>;
@@ -210,6 +212,10 @@ export async function createPlacementDriver(
     },
     allocateIds: (count) => ids.allocate(count),
     safePoint: async () => safePoints.gc,
+    unfinishedRestore: async () => {
+      const [mark] = restoreMarksOf(safePoints.barriers(nowMs()).map(({ id }) => id));
+      return mark?.backupId ?? null;
+    },
     report: (reported, leader, leading) => regions.report(reported, leader, leading),
     reportSafeTs: async (storeId, safeTs) => resolved.report(storeId, safeTs),
     begin: (region, storeId) => regions.begin(region, storeId),

@@ -122,7 +122,7 @@ async function sweepVersions(
         }
       }
       const commitTs = readInvertedTimestamp(recordKey, end);
-      if (commitTs > safePoint && commitTs < due) due = commitTs;
+      if (commitTs >= safePoint && commitTs < due) due = commitTs;
       return true;
     };
     const options = { safePoint, signal, accept };

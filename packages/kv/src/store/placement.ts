@@ -14,6 +14,8 @@ export interface PlacementDriver {
    * only an older read would see.
    */
   safePoint(): Promise<Timestamp>;
+  /** Returns the ID of a backup that has been restored into the cluster only in part, or null. */
+  unfinishedRestore?(): Promise<string | null>;
   /** Reports new or changed regions, or a new leader, so that PD routes clients to them. */
   report(regions: readonly Region[], leader: StoreId, leading?: Leading): Promise<void>;
   /** Reports the least safe timestamp of the store's replicas. */

@@ -9,6 +9,7 @@ import {
   type Operator,
   type Region,
   type RegionId,
+  restoreMarksOf,
   type StoreId,
   standaloneLeading,
   supportedFeatures,
@@ -245,6 +246,13 @@ function pdCalls<Leader extends PdLeaderConnection>(
         return pd.GetGCSafePoint({ header }, { signal });
       });
       return answer.safePoint;
+    },
+    async unfinishedRestore() {
+      const { gcState } = await reach(({ header, pd }, signal) =>
+        pd.GetGCState({ header }, { signal }),
+      );
+      const [mark] = restoreMarksOf((gcState?.gcBarriers ?? []).map(({ barrierId }) => barrierId));
+      return mark?.backupId ?? null;
     },
     async reportSafeTs(id, minResolvedTs) {
       await reach(({ header, pd }, signal) => {

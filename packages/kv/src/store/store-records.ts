@@ -6,6 +6,7 @@
 //   01 62 | region id (u64)        a tombstone: the conf version (u64) at which the store left
 //   01 63                          the commit bound (u64): no commit on disk is later
 //   01 64 | region id (u64)        the version (u64) of a frozen region whose merge is in doubt
+//   01 66 | timestamp (u64)        the safe point of a GC command; the highest one counts
 //
 // The first two keys are those that TiKV's components/keys uses for the same purpose.
 
@@ -53,6 +54,8 @@ const leftStart = Buffer.of(0x01, 0x62);
 const commitBoundKey = Buffer.of(0x01, 0x63);
 const doubtsStart = Buffer.of(0x01, 0x64);
 const doubtsEnd = Buffer.of(0x01, 0x65);
+const safePointsStart = Buffer.of(0x01, 0x66);
+const safePointsEnd = Buffer.of(0x01, 0x67);
 
 /** Returns null if the store is not initialized. */
 export async function readStoreRecord(engine: Engine): Promise<StoreRecord | null> {
@@ -105,6 +108,35 @@ export async function readCommitBound(engine: Engine): Promise<Timestamp> {
 
 export function putCommitBound(batch: WriteBatch, bound: Timestamp): void {
   batch.put("raft", commitBoundKey, encodeTimestamp(bound));
+}
+
+/** Returns the stored safe points in ascending order. */
+export async function readSafePoints(
+  engine: Engine,
+  snapshot: EngineSnapshot | null,
+): Promise<Timestamp[]> {
+  const safePoints: Timestamp[] = [];
+  const bounds = { lower: safePointsStart, upper: safePointsEnd, reverse: false, snapshot };
+  const rows = engine.iterate("raft", bounds);
+  try {
+    while (await rows.next()) safePoints.push(readTimestamp(rows.key, safePointsStart.length));
+  } finally {
+    rows.close();
+  }
+  return safePoints;
+}
+
+/** The timestamp is in the key, so that a Raft snapshot cannot replace it with a lower one. */
+export function putSafePoint(batch: WriteBatch, safePoint: Timestamp): void {
+  batch.put("raft", safePointKey(safePoint), Buffer.alloc(0));
+}
+
+export function deleteSafePoint(batch: WriteBatch, safePoint: Timestamp): void {
+  batch.delete("raft", safePointKey(safePoint));
+}
+
+function safePointKey(safePoint: Timestamp): Buffer {
+  return Buffer.concat([safePointsStart, encodeTimestamp(safePoint)]);
 }
 
 /** Builds the initial state of a store: one region for all keys, and no commits. */

@@ -1,7 +1,7 @@
 // A TiKV-compatible store: the `tikvpb.Tikv` and gRPC health services over one engine.
 //
-//   unary or batched request → admission.ts → raw/ or transactional/ → region guard
-//   → `backend.propose` → response
+//   unary or batched request → restore-gate.ts → admission.ts → raw/ or transactional/
+//   → region guard → `backend.propose` → response
 
 import { type Env, IoError } from "@sampan/env";
 import type {
@@ -45,6 +45,7 @@ import { splitRegions } from "./regions/region-splitter.ts";
 import type { WaitRequest } from "./replicas/cluster-waits.ts";
 import { FullDisks } from "./replicas/full-disks.ts";
 import { type ResponseLimits, responseLimitsDefault } from "./response-limits.ts";
+import { RestoreGate } from "./restore-gate.ts";
 import type { ResolveLocks } from "./stale/abandoned-locks.ts";
 import { StaleReads } from "./stale/stale-reads.ts";
 import { claimCluster, firstBatch, readStoreRecord, type StoreRecord } from "./store-records.ts";
@@ -167,13 +168,21 @@ export async function createStore(
   const requests = new RawRequests({ admission, regions }, apiVersion);
   const raw = { propose: backend.propose, rows, requests, latches: new Latches() };
   const writer = new KeyWriter(env, { ...backend, engine, known, placement, regions });
-  const leaderOnly = backend.lead({ syncMaxTs: () => writer.resyncMaxTs(), times: writer.times });
+  const gate = new RestoreGate(env, placement);
+  await Promise.all([writer.safePoint.refresh(), gate.refresh()]);
+  // A new leader's data may come from a snapshot that was collected, or from a restore.
+  const syncMaxTs = async () => {
+    await Promise.all([writer.resyncMaxTs(), writer.safePoint.refresh(), gate.refresh()]);
+  };
+  const leaderOnly = backend.lead({ syncMaxTs, times: writer.times });
   const stale = new StaleReads(env, { storeId: record.id, backend, placement, writer });
   const transactional = admitTransactional(
     createTransactionalCommands(writer, responseLimits),
     admission,
   );
-  const commands = leaderOnly<Commands>({
+  // The gate comes second, because the leader check of a new term is what closes it.
+  const serve = <Handlers extends object>(handlers: Handlers) => leaderOnly(gate.guard(handlers));
+  const commands = serve<Commands>({
     ...unsupportedCommands,
     ...transactional,
     ...createRawReads(rows, requests, responseLimits),
@@ -181,7 +190,8 @@ export async function createStore(
     getHealthFeedback: createHealthFeedback(env.clock, record.id),
     empty: ({ testId }) => ({ testId }),
   });
-  const counted = countCommands(env, { ...commands, ...stale.serve(commands, transactional) });
+  const staleReads = stale.serve(commands, gate.guard(transactional));
+  const counted = countCommands(env, { ...commands, ...staleReads });
   const gauges = stateGauges(env, { regions, writer });
   return {
     id: record.id,
@@ -204,6 +214,7 @@ export async function createStore(
       await Promise.all([
         collectGarbage(env, garbage, signal),
         splits,
+        gate.run(signal),
         backend.run(signal),
         stale.run(signal, resolveLocks ?? null, lockGraceMs),
         measureRegions(env, measured, signal),
@@ -227,9 +238,11 @@ export async function createStore(
     tikv: {
       ...unaryCalls(counted.commands),
       BatchCommands: createBatchCommands(counted.commands),
-      ...leaderOnly(createRawCalls(raw, apiVersion)),
-      ...leaderOnly(createRangeCalls({ engine, regions, changes, admission })),
-      MvccGetByKey: createMvccCall({ engine, clock: env.clock, regions, admission }),
+      ...serve(createRawCalls(raw, apiVersion)),
+      ...serve(createRangeCalls({ engine, regions, changes, admission })),
+      ...gate.guard({
+        MvccGetByKey: createMvccCall({ engine, clock: env.clock, regions, admission }),
+      }),
       GetStoreSafeTS: async ({ keyRange }) => ({ safeTs: await stale.storeSafeTs(keyRange) }),
     },
     health: { Check: () => ({ status: ServingStatus.serving }) },

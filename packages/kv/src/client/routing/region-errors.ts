@@ -1,6 +1,7 @@
 // Maps a region error (errorpb) to the client's reaction: which cached data to reload, or how long
 // to back off.
 
+import { unfinishedRestoreMessage } from "../../core/index.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type * as metapb from "../../proto/metapb.ts";
 import type { RetryReason } from "./backoffer.ts";
@@ -42,6 +43,10 @@ export function remedyOf(error: RegionError): Remedy {
   if (error.diskFull !== null) return { type: "refused", code: "disk-full" };
   if (error.flashbackInProgress !== null || error.flashbackNotPrepared !== null) {
     return { type: "refused", code: "flashback" };
+  }
+  // Unlike TiKV's recovery, an interrupted restore does not end by itself.
+  if (error.message.startsWith(unfinishedRestoreMessage)) {
+    return { type: "refused", code: "unavailable" };
   }
   const isWaiting =
     error.maxTimestampNotSynced ??

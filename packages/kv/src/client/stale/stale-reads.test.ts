@@ -237,12 +237,12 @@ check("a client that is cut off finds the region that its own was merged into", 
 check("a leader that cannot reach PD returns a region error", async (scene) => {
   const { clock, cluster, leader, oldTs } = scene;
   const pd = cluster.pd ?? assert.fail();
-  pd.safePoint = () => Promise.reject(new IoError("busy", "PD is unreachable"));
   await Promise.all(cluster.stores.map((store) => cluster.losePower(store, 100)));
+  pd.safePoint = () => Promise.reject(new IoError("busy", "PD is unreachable"));
   await clock.sleep(2 * settleMs);
   const led = (await cluster.leader()) ?? leader.store;
   const { regionError } = await peerOn(cluster, led).get(oldTs);
-  assert.ok(regionError?.dataIsNotReady);
+  assert.match(regionError?.message ?? "", /PD is unreachable/);
 });
 
 check("a client uses other replicas while its nearest is down", async (scene) => {

@@ -4,6 +4,7 @@
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
 import type { ApiVersion, Region, StoreId } from "../../core/index.ts";
 import { createMemoryEngine } from "../../engine/memory.ts";
+import { logLimitsDefault } from "../../multiraft/long-logs.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
 import { FailingNetwork, FailingNode } from "../../multiraft/testing/failing-node.ts";
 import { createPlacementDriver, type LocalPlacementDriver } from "../../pd/pd.ts";
@@ -64,6 +65,8 @@ export class ReplicatedCluster {
   mute: StoreId = 0;
   /** The store whose disk is full; 0 for none. */
   full: StoreId = 0;
+  /** Applies to the stores that are opened afterwards. */
+  logLimits = logLimitsDefault;
   #pd: LocalPlacementDriver | null = null;
 
   readonly #apiVersion: ApiVersion;
@@ -161,7 +164,11 @@ export class ReplicatedCluster {
       const target = this.stores.find(({ id }) => id === to);
       return target?.running?.store.answerWait(question) ?? null;
     };
-    const parts = { engine: data, placement, replication: { ask, logs, send } };
+    const parts = {
+      engine: data,
+      placement,
+      replication: { ask, logs, send, logLimits: this.logLimits },
+    };
     const settings = { apiVersion: this.#apiVersion, isDiskFull: () => this.full === store.id };
     const opened = await createStore(life.env, parts, settings);
     placement.attach(store.id, opened);
@@ -177,9 +184,11 @@ export class ReplicatedCluster {
 export async function withReplicatedCluster(
   seed: number,
   body: (cluster: ReplicatedCluster) => Promise<void>,
+  logLimits = logLimitsDefault,
 ): Promise<void> {
   const world = createSimulatedWorld(seed);
   const cluster = new ReplicatedCluster(world);
+  cluster.logLimits = logLimits;
   const run = async (): Promise<void> => {
     await cluster.start();
     await body(cluster);

@@ -1,6 +1,7 @@
 // Converts kvrpcpb.KeyError to the client's errors.
 
 import { IoError } from "@sampan/env";
+import { transactionTooOldMessage } from "../../core/index.ts";
 import type { KeyError, LockInfo } from "../../proto/kvrpcpb.ts";
 import { TransactionError } from "./transaction-error.ts";
 
@@ -22,6 +23,8 @@ export function failureOf(errors: KeyError | readonly KeyError[]): TransactionEr
       "deadlock: transactions are waiting for each other's locks",
     );
   }
+  if (error.abort.startsWith(transactionTooOldMessage))
+    return new TransactionError("too-old", error.abort);
   const isLost =
     error.conflict !== null ||
     error.txnLockNotFound !== null ||

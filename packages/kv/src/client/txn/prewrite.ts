@@ -1,7 +1,7 @@
 // The first phase of a commit, which locks each key with its new value. With 1PC or async commit it
 // is the only phase that the caller waits for.
 
-import type { Env } from "@sampan/env";
+import { type Env, errorCode } from "@sampan/env";
 import { latest, physicalMs, type Timestamp } from "../../core/index.ts";
 import { PrewriteRequestPessimisticAction as PessimisticAction } from "../../proto/kvrpcpb.ts";
 import type { Backoffer } from "../routing/backoffer.ts";
@@ -116,7 +116,8 @@ export class Prewrite {
         if (locks === null) throw failureOf(answer.errors);
         await this.#deps.locks.resolveForWrite(locks, backoffer);
       } catch (error) {
-        this.#isRefused = true;
+        // GC may have removed the commit record of an earlier attempt whose response was lost.
+        this.#isRefused ||= errorCode(error) !== "too-old";
         throw error;
       }
     }

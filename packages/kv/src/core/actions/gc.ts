@@ -1,13 +1,13 @@
 // Decides which versions GC may remove at a safe point, below which there are no reads and no
 // locks. For each key, the newest put at or before the safe point is retained and everything older
 // is removed. A delete record only hides older versions, so it is removed last. Lock and rollback
-// records are removed. The caller feeds in the write CF's rows in ascending order, and periodically
-// writes the result of `take()`, in order.
+// records are removed, except for a rollback exactly at the safe point. The caller feeds in the write
+// CF's rows in ascending order, and periodically writes the result of `take()`, in order.
 
 import type { Modify } from "../modify.ts";
 import { isNewer, RowKey } from "../row-key.ts";
 import { encodeInvertedTimestamp, type Timestamp, timestampBytes } from "../timestamp.ts";
-import { writeTypeBytes } from "../write-record.ts";
+import { decodeWrite, writeTypeBytes } from "../write-record.ts";
 import { WriteRow } from "../write-row.ts";
 
 export type GcStep = "kept" | "removed" | "malformed";
@@ -50,6 +50,10 @@ export class GcScan {
       return "malformed";
     }
     if (this.#isCovered) return this.#remove(version);
+    if (this.#rollsBackLiveTransaction(version, record)) {
+      this.#isCovered = this.#record.type === writeTypeBytes.delete;
+      return "kept";
+    }
     switch (this.#record.type) {
       case writeTypeBytes.put:
         this.#isCovered = true;
@@ -79,6 +83,15 @@ export class GcScan {
     const taken = this.#modifies;
     this.#modifies = [];
     return taken;
+  }
+
+  /** A transaction that started exactly at the safe point may still send a prewrite. */
+  #rollsBackLiveTransaction(version: Buffer, record: Buffer): boolean {
+    if (this.#record.type === writeTypeBytes.put) return false;
+    if (this.#invertedSafePoint.compare(version, version.length - timestampBytes) !== 0)
+      return false;
+    const write = decodeWrite(record);
+    return write.ok && (write.value.type === "rollback" || write.value.overlappedRollback);
   }
 
   #remove(version: Buffer): GcStep {

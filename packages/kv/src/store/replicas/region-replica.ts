@@ -15,7 +15,13 @@ import { firstChange } from "../../engine/write-batch.ts";
 import { putNewGroup } from "../../multiraft/group-records.ts";
 import { deleteRows, type GroupRange, type StateMachine } from "../../multiraft/state-machine.ts";
 import { regionFromWire } from "../regions/region-message.ts";
-import { decodeRegion, putRegion, readRegion } from "../store-records.ts";
+import {
+  decodeRegion,
+  putRegion,
+  putSafePoint,
+  readRegion,
+  readSafePoints,
+} from "../store-records.ts";
 import { membersOf } from "./raft-members.ts";
 import { decodeEntry, type MergeStep, mergeStepOf } from "./region-entry.ts";
 
@@ -101,6 +107,9 @@ export class RegionReplica implements StateMachine {
     const region = await readRegion(this.#parts.data, this.id, view);
     if (region === null) throw new IoError("corrupt", `region ${this.id} has lost its record`);
     putRegion(batch, region);
+    // The rows may have been collected at a safe point that the receiver cannot get from PD.
+    const safePoint = (await readSafePoints(this.#parts.data, view)).at(-1);
+    if (safePoint !== undefined) putSafePoint(batch, safePoint);
     return regionRange(region);
   }
 

@@ -8,7 +8,6 @@ import {
   collectedMessage,
   earliest,
   encodeRegionKey,
-  latest,
   type Region,
   type RegionId,
   SafeTimestamps,
@@ -51,10 +50,6 @@ export class StaleReads {
   /** The state of the store that `#safe` was last updated with. */
   #regions: readonly Region[] | null = null;
   #ingested: number | null = null;
-  /** No version that a read at or above this needs has been collected from this store's data. */
-  #gcSafePoint: Timestamp = 0n;
-  /** The GC requests in progress. They may already have removed versions. */
-  readonly #collecting = new Set<RequestOf<"gc">>();
   /**
    * The requests for the GC safe point that have started, and the latest that has succeeded. Data
    * from a snapshot or from before a restart was collected up to an unknown point, so its replica
@@ -77,8 +72,7 @@ export class StaleReads {
     this.#followRegions();
     this.#gcRequests.started += 1;
     const request = this.#gcRequests.started;
-    const safePoint = await this.#deps.placement.safePoint();
-    this.#gcSafePoint = latest(this.#gcSafePoint, safePoint);
+    const safePoint = await this.#deps.writer.safePoint.refresh();
     this.#gcRequests.answered = Math.max(this.#gcRequests.answered, request);
     return safePoint;
   }
@@ -93,18 +87,7 @@ export class StaleReads {
       };
       return [name, read];
     });
-    const gc: Command<"gc"> = async (request, call) => {
-      this.#collecting.add(request);
-      try {
-        const response = await (onLeader.gc as Command<"gc">)(request, call);
-        const isRejected = response.regionError != null || response.error != null;
-        if (!isRejected) this.#gcSafePoint = latest(this.#gcSafePoint, request.safePoint);
-        return response;
-      } finally {
-        this.#collecting.delete(request);
-      }
-    };
-    return { ...Object.fromEntries(reads), gc };
+    return Object.fromEntries(reads);
   }
 
   /**
@@ -207,8 +190,7 @@ export class StaleReads {
       if (!this.#knowsGc(id)) return notReady;
     }
     // This is checked last, because garbage collection may have started during the read.
-    let collected = this.#gcSafePoint;
-    for (const { safePoint } of this.#collecting) collected = latest(collected, safePoint);
+    const collected = this.#deps.writer.safePoint.value;
     if (response.regionError != null || readTs >= collected) return response;
     const error = { abort: `${collectedMessage}: ${readTs} is before ${collected}` };
     // Clients look for the error of a batch get or scan in either place.

@@ -16,6 +16,7 @@ import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Draft } from "../../proto/message.ts";
+import { GcSafePoint } from "../gc-safe-point.ts";
 import { Latches } from "../latches.ts";
 import type { PlacementDriver } from "../placement.ts";
 import { type Propose, regionIdOf } from "../regions/propose.ts";
@@ -75,6 +76,7 @@ export class KeyWriter {
   readonly newest: NewestWrites;
   readonly locks: HeldLocks;
   readonly waits: LockWaits;
+  readonly safePoint: GcSafePoint;
   readonly #placement: PlacementDriver;
   readonly #latches = new Latches();
   #batch = createWriteBatch();
@@ -94,6 +96,7 @@ export class KeyWriter {
     this.regions = deps.regions;
     this.#placement = deps.placement;
     this.waits = new LockWaits(env.clock, deps.waits ?? null);
+    this.safePoint = new GcSafePoint(deps.known.engine, deps.placement);
     this.#known = deps.known;
     this.newest = deps.known.newest;
     this.locks = deps.known.locks;

@@ -55,10 +55,12 @@ export function createPessimisticCommands(store: KeyWriter) {
       const waiting: Waiting[] = [];
       const written = await store.write(
         { context, keys },
-        (reader): LockDecision =>
-          released === null
-            ? lockAll(reader, request)
-            : conflictAfterWait(reader, request, released),
+        (reader): LockDecision => {
+          const tooOld = store.safePoint.refusal(request.startVersion);
+          if (tooOld !== null) return refused(tooOld);
+          if (released === null) return lockAll(reader, request);
+          return conflictAfterWait(reader, request, released);
+        },
         ({ met }) => {
           if (met === null) return;
           const wait: Wait = { waiter, holder: met.lock.startTs, key: met.key };

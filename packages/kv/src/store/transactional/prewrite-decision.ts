@@ -54,9 +54,24 @@ export interface KnownTimes {
   /** The store's max_ts, or null if no commit timestamp can be computed. */
   readonly maxTs: Timestamp | null;
   readonly newest: NewestWrites;
+  /** The error to return if the transaction started below the GC safe point, or else null. */
+  readonly tooOld: Draft<KeyError> | null;
 }
 
 export function decidePrewrite(
+  reader: MvccReader,
+  request: Request,
+  known: KnownTimes,
+): PrewriteDecision {
+  const decision = decideByRecords(reader, request, known);
+  if (known.tooOld === null || decision.errors.length > 0) return decision;
+  // A retry that finds its own locks or its commit gets its first response again. After an error,
+  // the client would report a committed transaction as failed.
+  const hasWrites = request.mutations.some(({ op }) => op !== Op.checkNotExists);
+  return hasWrites && decision.modifies.length === 0 ? decision : refused([known.tooOld]);
+}
+
+function decideByRecords(
   reader: MvccReader,
   request: Request,
   { maxTs, newest }: KnownTimes,

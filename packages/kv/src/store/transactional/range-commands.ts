@@ -20,7 +20,8 @@ export function createRangeCommands(store: KeyWriter) {
     if (!("start" in region)) return { regionError: region };
     const parts = { ...store.local, env, pauseMs: 0 };
     const range = dataRange(region.start, region.end);
-    await collectVersions(parts, range, { safePoint: request.safePoint, signal: null });
+    const safePoint = await store.safePoint.raise(request.safePoint);
+    await collectVersions(parts, range, { safePoint, signal: null });
     return {};
   }
 

@@ -23,7 +23,11 @@ export function createWriteCommands(store: KeyWriter) {
     if (isComputed && store.newestRead === null) await store.syncMaxTs();
     const hasValues = mutations.some(({ op }) => op === Op.put || op === Op.insert);
     const written = await store.write({ context, keys, hasValues }, (reader) =>
-      decidePrewrite(reader, request, { maxTs: store.newestRead, newest: store.newest }),
+      decidePrewrite(reader, request, {
+        maxTs: store.newestRead,
+        newest: store.newest,
+        tooOld: store.safePoint.refusal(request.startVersion),
+      }),
     );
     if (!written.ok) return { regionError: written.error };
     const { errors, minCommitTs, onePcCommitTs } = written.value;

@@ -1,0 +1,121 @@
+// Rejects clients while the cluster holds only a part of a backup. They would read some keys as
+// missing, and the rest of the restore would overwrite their writes.
+//
+// The restore's mark in PD decides. A store reads it when it opens, when it becomes a leader, before
+// the restore's first write, and when the restore notifies it. It also polls, in case it missed the
+// notification. While the gate is closed, each client request reads the mark again, so the store
+// serves as soon as the restore has finished.
+
+import { type Env, errorMessage, IoError } from "@sampan/env";
+import { runPeriodically } from "@sampan/env/async";
+import { apiVersionProbeKey, restoreSource, unfinishedRestoreMessage } from "../core/index.ts";
+import { APIVersion, type Context } from "../proto/kvrpcpb.ts";
+import type { Call } from "../rpc/handlers.ts";
+import type { Rejected } from "./admission.ts";
+import type { CommandName } from "./commands.ts";
+import type { PlacementDriver } from "./placement.ts";
+import { shareRefresh } from "./shared-refresh.ts";
+
+const intervalMs = 10_000;
+
+/** These neither return nor add data. Some are needed to resolve an interrupted restore's locks. */
+const alwaysServed: ReadonlySet<string> = new Set<CommandName | "SplitRegion">([
+  "batchRollback",
+  "checkSecondaryLocks",
+  "checkTxnStatus",
+  "cleanup",
+  "commit",
+  "empty",
+  "getHealthFeedback",
+  "pessimisticRollback",
+  "resolveLock",
+  "scanLock",
+  "SplitRegion",
+]);
+
+/** A restore's writes, and the request with which it notifies each store. */
+const signsOfRestore: ReadonlySet<string> = new Set<CommandName>([
+  "getHealthFeedback",
+  "prewrite",
+  "rawBatchPut",
+  "rawPut",
+]);
+
+interface Request {
+  readonly context?: Context | null;
+  readonly key?: Uint8Array;
+}
+
+type Handler = (request: Request, call: Call) => unknown;
+
+export class RestoreGate {
+  readonly #env: Env;
+  readonly #placement: Pick<PlacementDriver, "unfinishedRestore">;
+  /** The ID of the backup that is being restored, or null if the gate is open. */
+  #backupId: string | null = null;
+
+  constructor(env: Env, placement: Pick<PlacementDriver, "unfinishedRestore">) {
+    this.#env = env;
+    this.#placement = placement;
+  }
+
+  readonly refresh = shareRefresh(async (): Promise<void> => {
+    const backup = (await this.#placement.unfinishedRestore?.()) ?? null;
+    if (backup === this.#backupId) return;
+    this.#backupId = backup;
+    if (backup === null) this.#env.log.info("the restore has ended; serving clients");
+    else this.#env.log.info("rejecting clients until the restore has finished", { backup });
+  });
+
+  /** Polls PD until the signal is aborted. */
+  run(signal: AbortSignal): Promise<void> {
+    const run = async () => void (await this.#tryRefresh());
+    return runPeriodically(this.#env.clock, { intervalMs, delayMs: intervalMs, run }, signal);
+  }
+
+  /** Wraps handlers whose responses have a region error. */
+  guard<Handlers extends object>(handlers: Handlers): Handlers {
+    const guarded = Object.entries(handlers).map(([name, handle]) => {
+      const run = handle as Handler;
+      const isGated = !alwaysServed.has(name);
+      const isSign = signsOfRestore.has(name);
+      const guard: Handler = (request, call) => {
+        const isOfRestore = request.context?.requestSource === restoreSource;
+        if (this.#backupId === null) {
+          if (!isOfRestore || !isSign) return run(request, call);
+          return this.#tryRefresh().then((failure) => failure ?? run(request, call));
+        }
+        if (isOfRestore || !isGated || isProbe(name, request)) return run(request, call);
+        return this.#tryRefresh().then(() => this.#refusal() ?? run(request, call));
+      };
+      return [name, guard];
+    });
+    return Object.fromEntries(guarded);
+  }
+
+  /** Returns a retryable error if PD does not respond, and null otherwise. */
+  async #tryRefresh(): Promise<Rejected | null> {
+    try {
+      await this.refresh();
+      return null;
+    } catch (error) {
+      if (!(error instanceof IoError)) throw error;
+      const message = errorMessage(error);
+      return { regionError: { message, serverIsBusy: { reason: message } } };
+    }
+  }
+
+  /** TiKV's clients back off and retry after RecoveryInProgress. */
+  #refusal(): Rejected | null {
+    if (this.#backupId === null) return null;
+    const remedy = `sampan kv restore SOURCE --backup ${this.#backupId}`;
+    const message = `${unfinishedRestoreMessage}; wait for it, or resume it with \`${remedy}\``;
+    return { regionError: { message, recoveryInProgress: {} } };
+  }
+}
+
+/** A restore and `sampan kv status` send this request before any other. */
+function isProbe(name: string, { context, key }: Request): boolean {
+  if (name !== "rawGet" || key === undefined || context?.apiVersion !== APIVersion.v2) return false;
+  return apiVersionProbeKey.equals(key);
+}
