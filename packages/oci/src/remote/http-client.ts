@@ -11,6 +11,7 @@ import type { Clock, Timer } from "@sampan/env";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import { hostOf, mayUseProxy, type ProxyServer, proxyFor, refusalOf } from "./proxy-settings.ts";
 import type { Cancellable } from "./proxy-tunnel.ts";
+import { guardRequest } from "./socket-errors.ts";
 import {
   createContextFor,
   systemContext,
@@ -50,6 +51,7 @@ export interface HttpResponse {
   stream(): AsyncIterable<Uint8Array>;
   /** The whole body; IoError `too-large` above the limit. */
   bytes(limit: number): Promise<Uint8Array>;
+  /** Reads a short body, so that the connection can be reused, and closes it otherwise. */
   discard(): void;
 }
 
@@ -78,6 +80,8 @@ export interface HttpClient {
 export interface HttpEnv {
   readonly clock: Pick<Clock, "monotonic" | "timer">;
 }
+
+const discardedBytesMax = 64 * 1024;
 
 export function createHttpClient(env: HttpEnv, options: HttpClientOptions): HttpClient {
   const pool = { keepAlive: true, maxSockets: options.connectionsMax };
@@ -111,17 +115,17 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
   };
 
   const attempt = async (request: HttpRequest, route: Route): Promise<HttpResponse> => {
-    const stalled = route.type === "tunnel" ? new AbortController() : null;
+    const stalled = new AbortController();
     const context = request.url.protocol === "https:" ? contextFor(request.url) : null;
-    const outgoing = open(request, route, context, stalled?.signal);
+    const outgoing = open(request, route, context, stalled.signal);
     const what = `${routeName(request, route)}: timed out with no progress for ${options.stallMs} ms`;
     const watch = createStallWatch(env, options.stallMs, () => {
       watch.stalled = new IoError("stalled", what);
       outgoing.destroy(watch.stalled);
-      stalled?.abort();
+      stalled.abort();
     });
     try {
-      const incoming = await exchange(outgoing, request.body, watch);
+      const incoming = await exchange(outgoing, request.body, watch, stalled.signal);
       watch.stop();
       if (route.type === "forward" && incoming.statusCode === 407)
         throw refusalOf(route.proxy, 407);
@@ -172,7 +176,7 @@ function open(
   request: HttpRequest,
   route: Route,
   context: TlsContext | null,
-  stalled?: AbortSignal,
+  stalled: AbortSignal,
 ): http.ClientRequest {
   const { method, url, signal } = request;
   const bytes = request.body?.bytes;
@@ -202,8 +206,7 @@ function open(
     given.cancelled = AbortSignal.any([stalled, signal].filter((each) => each !== undefined));
   }
   const outgoing = (server.protocol === "https:" ? https : http).request(server, given);
-  // Errors are handled where they are awaited. A later one must not crash the process.
-  outgoing.on("error", () => {});
+  guardRequest(outgoing);
   return outgoing;
 }
 
@@ -236,25 +239,30 @@ function forbidden(name: string): IoError {
 }
 
 // If the response arrives before the body is sent, as with a rejection, sending stops.
-async function exchange(
+function exchange(
   outgoing: http.ClientRequest,
   body: HttpBody | undefined,
   watch: StallWatch,
+  stalled: AbortSignal,
 ): Promise<http.IncomingMessage> {
   watch.progress();
-  const answered = once(outgoing, "response").catch((error: unknown) => {
-    const stale = outgoing.reusedSocket && errorCode(error) === "ECONNRESET";
-    throw stale ? new StaleConnection("the connection was closed", { cause: error }) : error;
+  return new Promise((resolve, reject) => {
+    outgoing.once("response", resolve);
+    outgoing.once("error", (error) => {
+      const stale = outgoing.reusedSocket && errorCode(error) === "ECONNRESET";
+      reject(stale ? new StaleConnection("the connection was closed", { cause: error }) : error);
+    });
+    // Node emits no error for a destroyed request that still waits for a connection.
+    stalled.addEventListener("abort", () => reject(watch.stalled));
+    sendBody(outgoing, body, watch, stalled).catch(reject);
   });
-  const sent = sendBody(outgoing, body, watch);
-  const first: unknown[] = await Promise.race([answered, sent.then(() => answered)]);
-  return first[0] as http.IncomingMessage;
 }
 
 async function sendBody(
   outgoing: http.ClientRequest,
   body: HttpBody | undefined,
   watch: StallWatch,
+  stalled: AbortSignal,
 ): Promise<void> {
   if (body === undefined) {
     outgoing.end();
@@ -263,10 +271,13 @@ async function sendBody(
   const closed = new AbortController();
   outgoing.once("close", () => closed.abort());
   outgoing.once("response", () => closed.abort());
+  stalled.addEventListener("abort", () => closed.abort());
   for await (const chunk of body.open()) {
     if (closed.signal.aborted) return;
     const room = outgoing.write(chunk);
     if (!room) await once(outgoing, "drain", { signal: closed.signal }).catch(() => {});
+    // From here on the timer belongs to the response.
+    if (closed.signal.aborted) return;
     watch.progress();
   }
   if (!closed.signal.aborted) outgoing.end();
@@ -280,8 +291,14 @@ interface Answered {
 }
 
 function createResponse({ request, incoming, watch, outgoing }: Answered): HttpResponse {
+  let failure: Error | null = null;
+  outgoing.once("error", (error) => {
+    failure = error;
+  });
   const stream = async function* (): AsyncGenerator<Uint8Array> {
     try {
+      // Node drops the buffered body of an aborted request, which would then look complete.
+      request.signal?.throwIfAborted();
       watch.progress();
       for await (const chunk of incoming) {
         // A slow consumer does not count as a network stall.
@@ -289,6 +306,7 @@ function createResponse({ request, incoming, watch, outgoing }: Answered): HttpR
         yield chunk;
         watch.progress();
       }
+      if (failure !== null && endsWithConnection(request, incoming)) throw failure;
     } catch (error) {
       if (error instanceof IoError) throw error;
       // Once the response has started, its stream does not report why the request was destroyed.
@@ -307,10 +325,17 @@ function createResponse({ request, incoming, watch, outgoing }: Answered): HttpR
     stream,
     bytes: (limit) => readAll(stream(), limit),
     discard: () => {
-      if (outgoing.writableFinished) incoming.resume();
-      else outgoing.destroy();
+      if (!outgoing.writableFinished) outgoing.destroy();
+      else if (incoming.complete) incoming.resume();
+      else readAll(stream(), discardedBytesMax).catch(() => {});
     },
   };
+}
+
+/** Node reports such a body as complete even if the connection failed (RFC 9112, section 6.3). */
+function endsWithConnection({ method }: HttpRequest, incoming: http.IncomingMessage): boolean {
+  if (method === "HEAD" || incoming.statusCode === 204 || incoming.statusCode === 304) return false;
+  return !("content-length" in incoming.headers || "transfer-encoding" in incoming.headers);
 }
 
 function readHeader(incoming: http.IncomingMessage, name: string): string | null {

@@ -8,6 +8,7 @@ import { connect, type LookupFunction, type Socket } from "node:net";
 import { IoError } from "@sampan/env";
 import { checkLiteral, connectionMessage, guardedLookup } from "./http-client.ts";
 import { hostOf, type ProxyServer, proxyFor, refusalOf } from "./proxy-settings.ts";
+import { guardRequest, ignoreLateErrors } from "./socket-errors.ts";
 import { systemContext } from "./tls-settings.ts";
 
 /**
@@ -29,6 +30,7 @@ export async function openConnection(
       return await throughProxy(proxy, `${host}:${port}`, signal);
     }
     const socket = connect({ host: hostOf(url), port, lookup, signal, allowHalfOpen: true });
+    ignoreLateErrors(socket);
     await once(socket, "connect");
     return socket;
   } catch (error) {
@@ -68,6 +70,7 @@ async function throughProxy(
     proxy.url.protocol === "https:"
       ? https.request(proxy.url, secure())
       : http.request(proxy.url, options);
+  guardRequest(request);
   const connected = await once(request.end(), "connect");
   const [response, socket, head] = connected as [http.IncomingMessage, Socket, Buffer];
   if (response.statusCode !== 200) {

@@ -10,6 +10,7 @@ import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import { IoError } from "@sampan/env";
 import { HttpsProxyAgent } from "https-proxy-agent";
 import { type ProxyServer, refusalOf } from "./proxy-settings.ts";
+import { ignoreLateErrors } from "./socket-errors.ts";
 import { systemContext } from "./tls-settings.ts";
 
 export interface TunnelOptions {
@@ -66,6 +67,7 @@ export class TunnelAgent extends HttpsProxyAgent<string> {
       // The base class reads these options before its first await.
       this.connectOpts = Object.assign({}, this.connectOpts, { signal: connecting.signal });
       const socket = await super.connect(request, target);
+      ignoreLateErrors(socket);
       if (status === 200) return socket;
       // The base class would present the proxy's response as that of the server.
       socket.destroy();

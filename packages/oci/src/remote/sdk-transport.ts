@@ -1,9 +1,10 @@
 // Applies the proxy and CA settings to a library that sends its own requests, such as the AWS SDK.
 
-import type { ClientRequest } from "node:http";
+import http, { type ClientRequest } from "node:http";
 import https from "node:https";
 import { isIP } from "node:net";
 import { hostOf, proxyFor } from "./proxy-settings.ts";
+import { guardRequest } from "./socket-errors.ts";
 import { systemContext } from "./tls-settings.ts";
 
 /** Methods that Node's agents and requests use on each other, but that its types omit. */
@@ -20,6 +21,18 @@ export function createHttpsAgent(connectionsMax: number): https.Agent {
   return new RoutingAgent(connectionsMax);
 }
 
+/** Returns a keep-alive agent for `http://` requests. */
+export function createHttpAgent(connectionsMax: number): http.Agent {
+  const agent = new http.Agent({ keepAlive: true, maxSockets: connectionsMax });
+  const pool = agent as unknown as Pool;
+  const addRequest = pool.addRequest.bind(agent);
+  pool.addRequest = (request, options) => {
+    guardRequest(request);
+    addRequest(request, options);
+  };
+  return agent;
+}
+
 /** Passes each request to a pool of direct connections or to a pool of tunnels. */
 class RoutingAgent extends https.Agent {
   readonly #direct: Pool;
@@ -31,6 +44,7 @@ class RoutingAgent extends https.Agent {
   }
 
   addRequest(request: ClientRequest, options: https.RequestOptions): void {
+    guardRequest(request);
     this.#route(request, options).catch((error: unknown) => {
       (request as unknown as Waiting).onSocket(undefined, error);
     });

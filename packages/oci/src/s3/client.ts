@@ -11,6 +11,7 @@ import {
   type SdkRequest,
   viaHttpProxy,
 } from "../remote/index.ts";
+import { createHttpAgent } from "../remote/sdk-transport.ts";
 import { createRetries, type RetryPauses } from "./retries.ts";
 
 const connectTimeoutMs = 5_000;
@@ -55,7 +56,7 @@ export function createClient(env: Env, target: S3Target, options: ClientOptions)
       connectionTimeout: connectTimeoutMs,
       // The SDK's `requestTimeout` is a deadline, and must stay unset.
       socketTimeout: options.idleTimeoutMs,
-      httpAgent: { keepAlive: true, maxSockets: connectionsMax },
+      httpAgent: createHttpAgent(connectionsMax),
       httpsAgent: createHttpsAgent(connectionsMax),
     },
     customUserAgent: defaultUserAgent(),

@@ -1,5 +1,7 @@
 // Images for tests and benches, deterministic by seed. Imports nothing but Node and the model.
 
+export type { Fault } from "./faulty-server.ts";
+export { checkFaults, hurried, withFaultyServer } from "./faulty-server.ts";
 export type {
   Content,
   ImageOptions,
