@@ -70,6 +70,8 @@ export type { TagState } from "./tag-version.ts";
 export {
   isNewerTagState,
   parseTagVersion,
+  pushTimeHeader,
+  tagOriginHeader,
   tagVersionAheadMsMax,
   tagVersionHeader,
 } from "./tag-version.ts";

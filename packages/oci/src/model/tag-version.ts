@@ -3,6 +3,8 @@
 import type { Digest } from "./digest.ts";
 
 export const tagVersionHeader = "sampan-tag-version";
+export const tagOriginHeader = "sampan-tag-origin";
+export const pushTimeHeader = "sampan-push-time";
 
 /** How far a carried version may be ahead of the receiver's clock. */
 export const tagVersionAheadMsMax = 60 * 60 * 1000;

@@ -2,22 +2,23 @@
 
 import type { Result } from "@sampan/env";
 import { ok } from "@sampan/env";
-import { type Digest, isNewerTagState, type Reference } from "../model/index.ts";
+import { type Digest, isNewerTagState, type Reference, requiredManifests } from "../model/index.ts";
 import type { CopyTarget } from "./copy.ts";
 import type { CopyPlan, PlannedManifest } from "./copy-plan.ts";
 import type { RemoteFailure } from "./failure.ts";
 import { updateReferrersTag } from "./referrers-tag.ts";
-import { isSuperseded } from "./tag-versions.ts";
+import { isSuperseded, type WriteState } from "./tag-versions.ts";
 
 export interface ManifestWrite {
   readonly planned: PlannedManifest;
   readonly reference: Reference;
   readonly tagVersion: number | undefined;
-  /** True if the target has the content, so that the push only raises the tag's version. */
+  readonly pushedMs: number | undefined;
+  /** True if the target has the content, so that the push only corrects its version or time. */
   readonly isPresent: boolean;
 }
 
-/** What the target has under a reference. `outdated` is the same digest with an older version. */
+/** What the target has under a reference. `outdated` needs a new version or push time. */
 type Comparison = "missing" | "present" | "outdated" | "kept";
 
 /** Returns `kept` if the root's tag must stay as it is. */
@@ -33,12 +34,18 @@ export async function findWrites(
   if (!root.ok) return root;
   if (root.value === "kept") return ok("kept");
   const writes: ManifestWrite[] = [];
+  const hasChildren = target.assumeChildren === true && root.value !== "missing";
+  const children = hasChildren ? requiredManifests(plan.root.manifest) : [];
+  const assumed = new Set(children.map(({ digest }) => digest));
   for (const planned of plan.manifests) {
+    if (planned.tag === null && assumed.has(planned.digest)) continue;
     const write = writeOf(target, plan, planned);
     const found = planned === plan.root ? root : await compare(target, write, signal);
     if (!found.ok) return found;
     if (found.value === "missing") writes.push(write);
-    if (found.value === "outdated") writes.push({ ...write, isPresent: true });
+    // Only tags and the root are corrected: an untagged child or accessory is never listed by time.
+    const isListed = planned === plan.root || planned.tag !== null;
+    if (found.value === "outdated" && isListed) writes.push({ ...write, isPresent: true });
   }
   return ok(writes);
 }
@@ -49,40 +56,51 @@ function writeOf(target: CopyTarget, plan: CopyPlan, planned: PlannedManifest): 
   else if (planned.tag !== null) reference = { type: "tag", tag: planned.tag };
   const isCarried = target.carryTagVersion === true && reference.type === "tag";
   const tagVersion = isCarried ? planned.content.tagVersion : undefined;
-  return { planned, reference, tagVersion, isPresent: false };
+  const sourceMs = planned.content.pushedMs ?? plan.root.content.pushedMs;
+  const pushedMs = target.carryPushTime === true ? sourceMs : undefined;
+  return { planned, reference, tagVersion, pushedMs, isPresent: false };
 }
 
 async function compare(
   target: CopyTarget,
-  { planned, reference, tagVersion }: ManifestWrite,
+  write: ManifestWrite,
   signal: AbortSignal | undefined,
 ): Promise<Result<Comparison, RemoteFailure>> {
+  const { planned, reference, tagVersion } = write;
   const mustKeep = target.existing === "keep" && reference.type === "tag";
   const found = await readState(target, reference, signal);
   // Some registries reject a HEAD on a repository that does not exist yet. The push reports any
   // real error, but must not be risked if it could overwrite a tag that has to stay.
   if (!found.ok) return mustKeep && found.error.code !== "not-found" ? found : ok("missing");
-  const { digest, version } = found.value;
+  const { digest, tagVersion: version } = found.value;
   const isNewer =
     tagVersion === undefined || version === undefined
       ? null
       : isNewerTagState({ version: tagVersion, digest: planned.digest }, { version, digest });
-  if (digest === planned.digest) return ok(isNewer === true ? "outdated" : "present");
-  return ok(mustKeep || isNewer === false ? "kept" : "missing");
+  if (digest !== planned.digest) return ok(mustKeep || isNewer === false ? "kept" : "missing");
+  return ok(isNewer === true || hasWrongTime(write, found.value) ? "outdated" : "present");
+}
+
+/** A copy that was made without the push time has the time of its arrival. */
+function hasWrongTime(write: ManifestWrite, found: WriteState): boolean {
+  const { planned, reference, tagVersion, pushedMs } = write;
+  const isOwnTime = pushedMs === planned.content.pushedMs;
+  if (!isOwnTime || pushedMs === undefined || found.pushedMs === undefined) return false;
+  // Without versions, only the time shows that a tag has moved away and back.
+  if (reference.type === "tag" && tagVersion === undefined) return pushedMs !== found.pushedMs;
+  return tagVersion === found.tagVersion && pushedMs < found.pushedMs;
 }
 
 async function readState(
   { repository }: CopyTarget,
   reference: Reference,
   signal: AbortSignal | undefined,
-): Promise<Result<{ digest: Digest; version: number | undefined }, RemoteFailure>> {
+): Promise<Result<WriteState & { digest: Digest }, RemoteFailure>> {
   const head = await repository.headManifest(reference, signal);
   if (!head.ok) return head;
   const digest = reference.type === "digest" ? reference.digest : head.value.digest;
-  if (digest !== null) return ok({ digest, version: head.value.tagVersion });
-  const manifest = await repository.getManifest(reference, signal);
-  if (!manifest.ok) return manifest;
-  return ok({ digest: manifest.value.digest, version: manifest.value.tagVersion });
+  if (digest !== null) return ok({ ...head.value, digest });
+  return await repository.getManifest(reference, signal);
 }
 
 /** Returns `superseded` if the target has a newer version of the root's tag. */
@@ -113,11 +131,11 @@ export async function putManifests(
 
 async function putManifest(
   { repository }: CopyTarget,
-  { planned, reference, tagVersion }: ManifestWrite,
+  { planned, reference, tagVersion, pushedMs }: ManifestWrite,
   signal: AbortSignal | undefined,
 ): Promise<Result<"done" | "superseded", RemoteFailure>> {
   const content = { bytes: planned.content.bytes, mediaType: planned.manifest.mediaType };
-  const put = await repository.putManifest(reference, content, signal, { tagVersion });
+  const put = await repository.putManifest(reference, content, signal, { tagVersion, pushedMs });
   if (put.ok) return ok("done");
   return isSuperseded(put.error) ? ok("superseded") : put;
 }

@@ -157,6 +157,7 @@ async function addNeeds(draft: Draft, parent: PlannedManifest): Promise<Result<n
     // An index may list any content. Entries that are not manifests are copied as blobs.
     if (!isManifestMediaType(child.mediaType) || draft.seen.has(child.digest)) continue;
     const read = await readChild(draft, child);
+    if (!read.ok && read.error.code === "source-incomplete" && draft.source.sparse) continue;
     if (!read.ok) return read;
     const added = await add(draft, read.value);
     if (!added.ok) return added;

@@ -30,6 +30,8 @@ export interface CopySource {
   readonly tags?: ReadonlySet<string>;
   /** If true, the copy fails with `tag-moved` if the tag changes before the content has arrived. */
   readonly verifyTag?: boolean;
+  /** If true, the children of an index that the source lacks are left out. */
+  readonly sparse?: boolean;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -49,6 +51,10 @@ export interface CopyTarget {
   readonly existing?: "rewrite" | "replace" | "keep";
   /** If true, each tag is pushed with the version that it has at the source. */
   readonly carryTagVersion?: boolean;
+  /** If true, each manifest is pushed with the push time that it has at the source. */
+  readonly carryPushTime?: boolean;
+  /** If true and the target has the root index, it is not asked for each of the children. */
+  readonly assumeChildren?: boolean;
   /**
    * Other repositories of the target registry from which blobs can be mounted. Concurrent copies
    * that share `sessions` must share a mount cache too, or both may write to one upload.

@@ -12,6 +12,8 @@ import {
   manifestMediaTypes,
   parseDigest,
   parseTagVersion,
+  pushTimeHeader,
+  tagOriginHeader,
   tagVersionHeader,
   verifyDigest,
 } from "../model/index.ts";
@@ -20,7 +22,7 @@ import { repositoryScope, repositoryUrl } from "./endpoint.ts";
 import type { RemoteFailure } from "./failure.ts";
 import type { HttpResponse } from "./http-client.ts";
 import type { ManifestContent, ManifestHead, RemoteManifest } from "./remote.ts";
-import type { TagWriteOptions } from "./tag-versions.ts";
+import type { TagWriteOptions, WriteState } from "./tag-versions.ts";
 
 const accept = [...manifestMediaTypes, "*/*;q=0.5"].join(", ");
 
@@ -44,7 +46,7 @@ export async function getManifest(
     digest,
     mediaType: mediaTypeHeader(answer.value),
     bytes,
-    ...tagVersionOf(answer.value),
+    ...writeStateOf(answer.value),
   });
 }
 
@@ -61,7 +63,7 @@ export async function headManifest(
     mediaType: mediaTypeHeader(answer.value),
     digest: digestHeader(answer.value),
     size: length === null ? null : Number(length),
-    ...tagVersionOf(answer.value),
+    ...writeStateOf(answer.value),
   });
 }
 
@@ -124,7 +126,7 @@ function readManifest(
     method: read.method,
     url: manifestUrl(endpoint, read.reference),
     scope: repositoryScope(endpoint, "pull"),
-    headers: read.reference.type === "tag" ? { accept, [tagVersionHeader]: "?" } : { accept },
+    headers: { accept, [tagVersionHeader]: "?" },
     signal: read.signal,
     expect: [200],
   });
@@ -142,13 +144,22 @@ function digestHeader(response: HttpResponse): Digest | null {
   throw new IoError("protocol", `the registry returned an invalid digest: ${header}`);
 }
 
-function versionHeaders({ tagVersion }: TagWriteOptions): Record<string, string> {
-  return tagVersion === undefined ? {} : { [tagVersionHeader]: String(tagVersion) };
+function versionHeaders({ tagVersion, pushedMs }: TagWriteOptions): Record<string, string> {
+  return {
+    ...(tagVersion === undefined ? {} : { [tagVersionHeader]: String(tagVersion) }),
+    ...(pushedMs === undefined ? {} : { [pushTimeHeader]: String(pushedMs) }),
+  };
 }
 
-function tagVersionOf(response: HttpResponse): { readonly tagVersion?: number } {
+function writeStateOf(response: HttpResponse): WriteState {
   const tagVersion = parseTagVersion(response.header(tagVersionHeader) ?? "");
-  return tagVersion === null ? {} : { tagVersion };
+  const pushedMs = parseTagVersion(response.header(pushTimeHeader) ?? "");
+  const tagOrigin = response.header(tagOriginHeader);
+  return {
+    ...(tagVersion === null ? {} : { tagVersion }),
+    ...(pushedMs === null ? {} : { pushedMs }),
+    ...(tagOrigin === "local" || tagOrigin === "replicated" ? { tagOrigin } : {}),
+  };
 }
 
 function mediaTypeHeader(response: HttpResponse): string {

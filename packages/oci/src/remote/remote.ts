@@ -23,7 +23,7 @@ import type { PushOptions, PushOutcome } from "./push.ts";
 import { pushBlob } from "./push.ts";
 import { listReferrers } from "./referrers.ts";
 import { retriesDefault } from "./retries.ts";
-import type { TagWriteOptions } from "./tag-versions.ts";
+import type { TagWriteOptions, WriteState } from "./tag-versions.ts";
 import type { TlsOptions } from "./tls-settings.ts";
 import type { BlobSource, ChunkedOptions } from "./uploads.ts";
 import { putBlob, putBlobChunked } from "./uploads.ts";
@@ -157,20 +157,16 @@ export interface ManifestContent {
   readonly bytes: Uint8Array;
 }
 
-export interface RemoteManifest extends ManifestContent {
+export interface RemoteManifest extends ManifestContent, WriteState {
   readonly digest: Digest;
-  /** Set if a Sampan registry was asked for a tag (tag-versions.ts). */
-  readonly tagVersion?: number;
 }
 
-export interface ManifestHead {
+export interface ManifestHead extends WriteState {
   readonly mediaType: string;
   /** Null if the registry sent no Docker-Content-Digest header. */
   readonly digest: Digest | null;
   /** In bytes. Null if the registry sent no Content-Length header. */
   readonly size: number | null;
-  /** Set if a Sampan registry was asked for a tag (tag-versions.ts). */
-  readonly tagVersion?: number;
 }
 
 export interface RemoteBlob {
@@ -195,7 +191,7 @@ export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions)
         getManifest: (reference, signal) => getManifest(endpoint, reference, signal),
         headManifest: (reference, signal) => headManifest(endpoint, reference, signal),
         putManifest: (reference, manifest, signal, write) =>
-          putManifest(endpoint, reference, { ...manifest, signal, tagVersion: write?.tagVersion }),
+          putManifest(endpoint, reference, { ...manifest, ...write, signal }),
         deleteManifest: (reference, signal, write) =>
           deleteManifest(endpoint, reference, signal, write),
         headBlob: (digest, signal) => headBlob(endpoint, digest, signal),

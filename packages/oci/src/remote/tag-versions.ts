@@ -1,12 +1,13 @@
 // Tag versions order the writes to one tag across Sampan registries that replicate to each other. They
-// extend the distribution specification with one header, which other registries ignore.
+// extend the distribution specification with headers that other registries ignore.
 //
 // The state of a tag is a version and a digest, or a version alone after a deletion (a tombstone). The
 // higher version wins. At equal versions the higher digest wins, and any digest wins over a tombstone.
 //
 // A write without the header is a user's write. It always applies, and its version is the registry's
 // time in milliseconds, or the stored version plus one if that is higher. Pushing the digest that the
-// tag already has is not a write.
+// tag already has is not a write. A user's deletion gets the stored version plus one, so it supersedes
+// only the write that it deleted, and never a later one at another site.
 //
 //   HEAD, GET of a tag    `Sampan-Tag-Version: ?` asks for the version in the same response header.
 //   PUT of a tag          With `Sampan-Tag-Version: N`, a newer state is stored with version N. If the
@@ -19,20 +20,39 @@
 // more than `tagVersionAheadMsMax` ahead of the registry's clock gets 400 TAG_VERSION_INVALID.
 // Permissions, quotas and immutability apply as without the header.
 //
+// The response to `Sampan-Tag-Version: ?` has two more headers, which 0.2.0 does not send:
+//
+//   Sampan-Tag-Origin     `local` if a user of that registry wrote the tag, and otherwise `replicated`.
+//   Sampan-Push-Time      When the tag or digest was pushed, in milliseconds since the epoch. A PUT with
+//                         this header, or else with a version, is stored with that push time, so a
+//                         replica lists and retains artifacts in the order of its source.
+//
 // Sites converge if every replicator follows these rules:
 // 1. Read the digest and the version together, and send that pair.
 // 2. Skip a target that has the digest only if it reports no version or one that is at least as high.
 // 3. Treat `isSuperseded` as done. To override the target, send no version.
 // 4. Send a tombstone even if the target lacks the tag, and delete tags before their manifest.
 // 5. Replicate a tag after the event `tag.version-raised` too. It reports a change of the version alone.
-// Every change raises a tag's state, and a write that changes nothing emits no event, so there is no loop.
+// 6. To spare a tag from a newer tombstone, raise the tag to the tombstone's version.
+// Every change raises a tag's state or lowers its push time, and a write that changes nothing emits no
+// event, so there is no loop.
 
 import { distributionErrors } from "../model/index.ts";
 import type { RemoteFailure } from "./failure.ts";
 
+/** What a Sampan registry reports about a reference. */
+export interface WriteState {
+  /** Set only for a tag. */
+  readonly tagVersion?: number;
+  readonly tagOrigin?: "local" | "replicated";
+  readonly pushedMs?: number;
+}
+
 export interface TagWriteOptions {
   /** The version that the tag, or its tombstone, has at the source. */
   readonly tagVersion?: number | undefined;
+  /** When the tag or digest was pushed at the source. */
+  readonly pushedMs?: number | undefined;
 }
 
 /** Returns true if the target refused a write because its own state of the tag is newer. */

@@ -64,11 +64,11 @@ import type { SizeMismatch } from "./named-content.ts";
 import { missingDigests, rescueNamed, sizeMismatch } from "./named-content.ts";
 import { availableBlobs, awaitBlob, trackOptionalBlobs } from "./optional-blobs.ts";
 import { immutableAmong, isPushSuperseded, moveTags, type TagChanges } from "./push-tags.ts";
-import { putPushTime } from "./push-times.ts";
+import { lowerPushTime, putPushTime } from "./push-times.ts";
 import { encodeReferrer, referrerBytesMax } from "./referrers.ts";
 import { decodeRepository, encodeRepository } from "./repositories.ts";
 import { finishDeletion, isBeingDeleted, withReleasedQuota } from "./repository-removal.ts";
-import { recordRepush } from "./repushes.ts";
+import { putRepush, recordRepush } from "./repushes.ts";
 import { type TagSuperseded, tombstoneKey } from "./tag-versions.ts";
 
 export interface ManifestPush {
@@ -92,6 +92,8 @@ export interface ManifestPush {
   readonly nowMs: number;
   /** The version of a replicated write. The caller checks it against `tagVersionAheadMsMax`. */
   readonly tagVersion?: number | undefined;
+  /** The push time that a replicated write has at its source. The caller checks it likewise. */
+  readonly pushedMs?: number | undefined;
 }
 
 /** The maximum number of tags in one push (the `tag` parameters of a PUT by digest). */
@@ -245,7 +247,14 @@ async function runPush(
   if (linked && moved.length > 0) {
     await transaction.lock([manifestKey(push.repository, push.digest)]);
   }
-  if (!linked || moved.length > 0) await listManifest(transaction, plan, seen);
+  const isChanged = !linked || moved.length > 0;
+  if (isChanged) await listManifest(transaction, plan, seen);
+  const pushedMs = push.pushedMs;
+  if (pushedMs !== undefined && (isChanged || raised.length > 0 || push.tags.length === 0)) {
+    await lowerPushTime(transaction, { ...push, pushedMs });
+    // The grace periods of garbage collection and retention count from the arrival.
+    putRepush(transaction, push, push.nowMs);
+  }
   addEvents(transaction, plan, { isNew: !linked, moved, raised, charged: charged.value });
   return ok({ subject: outline.subject, surplus });
 }
@@ -357,7 +366,7 @@ function linkManifest(transaction: Transaction, plan: Plan, children: Values): v
   const record = encodeManifest({
     mediaType: manifest.mediaType,
     bytes: push.bytes,
-    pushedMs: push.nowMs,
+    pushedMs: push.pushedMs ?? push.nowMs,
     totalBytes: push.bytes + namedBytes(manifest, outline, children),
     artifactType: referrerArtifactType(manifest),
   });
@@ -401,7 +410,7 @@ async function listManifest(transaction: Transaction, plan: Plan, seen: Seen): P
   const { push, outline } = plan;
   const { repository, digest } = push;
   const link = seen.manifest[0] ?? null;
-  const pushedMs = link === null ? push.nowMs : decodeManifest(link).pushedMs;
+  const pushedMs = link === null ? (push.pushedMs ?? push.nowMs) : decodeManifest(link).pushedMs;
   const isArtifact = !outline.isAccessory;
   if (isArtifact && (push.tags.length > 0 || (await isListed(transaction, push)))) {
     putPushTime(transaction, { repository, digest, pushedMs });

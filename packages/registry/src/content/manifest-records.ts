@@ -2,7 +2,8 @@
 // of less than 255 bytes inline in its commit record, so reading it takes one seek.
 //
 //   tag             version ‖ digest ‖ media ‖ size:varint ‖ pushedMs:varint ‖
-//                   tagVersion:varint (only in version 2; in version 1 it equals pushedMs)
+//                   tagVersion:varint (only in version 2; version 1 is a user's write, whose
+//                   tagVersion equals pushedMs)
 //   manifest's tag  version ‖ pushedMs:varint, as the tag has it; empty in old rows
 //   manifest link   version ‖ media ‖ size:varint ‖ pushedMs:varint ‖ totalBytes:varint ‖
 //                   artifactType:text (may be empty)
@@ -27,6 +28,8 @@ export interface TagRecord {
   readonly pushedMs: number;
   /** Orders the writes to the tag across registries (tag-versions.ts). */
   readonly tagVersion: number;
+  /** True if replication wrote it, or if its version had to be ahead of the clock. */
+  readonly isReplicated?: boolean;
 }
 
 export interface ManifestRecord {
@@ -42,7 +45,7 @@ export interface ManifestRecord {
 }
 
 export function encodeTag(record: TagRecord): Uint8Array {
-  const isPlain = record.tagVersion === record.pushedMs;
+  const isPlain = record.tagVersion === record.pushedMs && record.isReplicated !== true;
   const writer = new RecordWriter(isPlain ? plainTagVersion : versionedTagVersion);
   writer.digest(record.digest);
   writer.media(record.mediaType);
@@ -59,8 +62,9 @@ export function decodeTag(bytes: Uint8Array): TagRecord {
   const mediaType = reader.media();
   const size = reader.varint();
   const pushedMs = reader.varint();
-  const tagVersion = reader.version === plainTagVersion ? pushedMs : reader.varint();
-  return { digest, mediaType, bytes: size, pushedMs, tagVersion };
+  const isReplicated = reader.version !== plainTagVersion;
+  const tagVersion = isReplicated ? reader.varint() : pushedMs;
+  return { digest, mediaType, bytes: size, pushedMs, tagVersion, isReplicated };
 }
 
 export function encodeTagTime({ pushedMs }: Pick<TagRecord, "pushedMs">): Uint8Array {

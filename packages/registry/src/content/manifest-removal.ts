@@ -39,7 +39,7 @@ import { decodeManifest, decodeTag } from "./manifest-records.ts";
 import { adoptBlobs } from "./optional-blobs.ts";
 import { deletePushTime } from "./push-times.ts";
 import {
-  nextTagVersion,
+  deletionVersion,
   putTombstones,
   readTagState,
   type TagSuperseded,
@@ -233,8 +233,8 @@ async function removeTags(
   if (tags.length === 0) return;
   const values = await transaction.getMany(tags.map((tag) => tagKey(repository, tag)));
   const tombstones = tags.map((tag, index) => {
-    const version = nextTagVersion(tagStateOf(values[index] ?? null, null), nowMs);
-    return { repository, tag, version };
+    const version = deletionVersion(tagStateOf(values[index] ?? null, null));
+    return { repository, tag, version, deletedMs: nowMs };
   });
   for (const tag of tags) removeTag(transaction, { repository, digest, tag });
   await putTombstones(transaction, tombstones);
@@ -287,12 +287,12 @@ export function deleteTagUnless(
     manifest = manifestKey(repository, digest);
     if ((what.digest ?? digest) !== digest) return err({ code: "tag-unknown" });
     const state = { version: record.tagVersion, digest };
-    const version = what.tagVersion ?? nextTagVersion(state, nowMs);
+    const version = what.tagVersion ?? deletionVersion(state);
     if (!isNewerTagState({ version, digest: null }, state)) return err({ code: "tag-superseded" });
     if (immutableTagsIn(repository, rules).has(tag)) return err({ code: "tag-immutable", tag });
     if (await isNeeded(transaction)) return ok(null);
     removeTag(transaction, { repository, digest, tag });
-    await putTombstones(transaction, [{ repository, tag, version }]);
+    await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs }]);
     await recordTagLoss(transaction, repository, { ...record, tag });
     await unlistUntagged(transaction, { repository, digest });
     createOutbox(transaction, { actor, occurredMs: nowMs }).add({
@@ -320,7 +320,7 @@ async function raiseTombstone(
   if ((await transaction.get(project)) === null) return false;
   // Conflicts with a deletion of the project and with a push of the tag.
   await transaction.lock([project, tagKey(repository, tag)]);
-  await putTombstones(transaction, [{ repository, tag, version }]);
+  await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs }]);
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "tag.version-raised", repository, tag });
   return true;

@@ -21,8 +21,11 @@ export interface ManifestStat {
   readonly digest: Digest;
   readonly mediaType: string;
   readonly bytes: number;
-  /** Set if the manifest was looked up by tag. */
+  /** The push time of the tag or digest. Absent if the manifest is not stored. */
+  readonly pushedMs?: number;
+  /** These are set if the manifest was looked up by tag. */
   readonly tagVersion?: number;
+  readonly isReplicated?: boolean;
 }
 
 export interface FoundManifest extends ManifestStat {
@@ -58,9 +61,9 @@ export async function findManifest(
   if (reference.type === "digest") return findByDigest(reader, repository, reference.digest);
   const value = await reader.get(tagKey(repository, reference.tag));
   if (value === null) return null;
-  const { digest, mediaType, bytes, tagVersion } = decodeTag(value);
+  const { digest, mediaType, bytes, pushedMs, tagVersion, isReplicated = false } = decodeTag(value);
   const content = contentOf(digest, await reader.get(contentKey(digest)));
-  return { digest, mediaType, bytes, content, tagVersion };
+  return { digest, mediaType, bytes, content, pushedMs, tagVersion, isReplicated };
 }
 
 async function findByDigest(
@@ -71,13 +74,13 @@ async function findByDigest(
   const keys = [manifestKey(repository, digest), contentKey(digest)];
   const [link = null, content = null] = await reader.getMany(keys);
   if (link === null) return null;
-  const { mediaType, bytes } = decodeManifest(link);
-  return { digest, mediaType, bytes, content: contentOf(digest, content) };
+  const { mediaType, bytes, pushedMs } = decodeManifest(link);
+  return { digest, mediaType, bytes, pushedMs, content: contentOf(digest, content) };
 }
 
 function statOf(digest: Digest, link: Uint8Array): ManifestStat {
-  const { mediaType, bytes } = decodeManifest(link);
-  return { digest, mediaType, bytes };
+  const { mediaType, bytes, pushedMs } = decodeManifest(link);
+  return { digest, mediaType, bytes, pushedMs };
 }
 
 // Condemned content is served too: garbage collection never deletes content that is linked.

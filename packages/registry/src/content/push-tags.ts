@@ -8,11 +8,12 @@ import {
   type TagImmutable,
 } from "../features/immutability/immutable-tags.store.ts";
 import type { Values } from "../meta/groups.ts";
-import { manifestTagKey, tagKey } from "../meta/keys.ts";
+import { manifestTagKey } from "../meta/keys.ts";
 import { recordTagLoss } from "./accessory-tags.ts";
 import { unlistUntagged } from "./listed.ts";
-import { decodeTag, encodeTag } from "./manifest-records.ts";
-import { nextTagVersion, tagStateOf, tombstoneKey } from "./tag-versions.ts";
+import { decodeTag, type TagRecord } from "./manifest-records.ts";
+import { decodeTagTimes, putTagPulls } from "./tag-times.ts";
+import { nextTagVersion, type TagName, tagStateOf, tombstoneKey } from "./tag-versions.ts";
 import { putTag } from "./tags.ts";
 
 export interface TagsPush {
@@ -24,6 +25,7 @@ export interface TagsPush {
   readonly bytes: number;
   readonly nowMs: number;
   readonly tagVersion?: number | undefined;
+  readonly pushedMs?: number | undefined;
 }
 
 /** The stored values of the push's tags, in the order of `tags`. */
@@ -68,7 +70,7 @@ export function immutableAmong(
 export interface TagChanges {
   /** The tags that were created or moved. */
   readonly moved: readonly Tag[];
-  /** The tags that already pointed at the manifest and got the higher version of the push. */
+  /** The tags that already pointed at the manifest and got the version or time of the push. */
   readonly raised: readonly Tag[];
 }
 
@@ -80,20 +82,21 @@ export async function moveTags(
 ): Promise<TagChanges> {
   const { repository, digest } = push;
   const { mediaType } = push.manifest;
-  const record = { digest, mediaType, bytes: push.bytes, pushedMs: push.nowMs };
+  const pushedMs = push.pushedMs ?? push.nowMs;
+  const isReplicated = (push.tagVersion ?? push.pushedMs) !== undefined;
+  const record = { digest, mediaType, bytes: push.bytes, pushedMs, isReplicated };
   const moved: Tag[] = [];
   const raised: Tag[] = [];
   for (const [index, tag] of push.tags.entries()) {
     const value = stored.tags[index] ?? null;
     const before = value === null ? null : decodeTag(value);
+    const tagVersion = push.tagVersion ?? nextTagVersion(stateAt(stored, index), push.nowMs);
     if (before?.digest === digest) {
-      const { tagVersion = 0 } = push;
-      if (tagVersion <= before.tagVersion) continue;
-      transaction.put(tagKey(repository, tag), encodeTag({ ...before, tagVersion }));
+      if (!updatesTag(push, before)) continue;
+      await rewriteTag(transaction, { repository, tag }, { ...record, tagVersion });
       raised.push(tag);
       continue;
     }
-    const tagVersion = push.tagVersion ?? nextTagVersion(stateAt(stored, index), push.nowMs);
     putTag(transaction, { repository, tag }, { ...record, tagVersion });
     if (stored.tombstones[index] !== null) transaction.delete(tombstoneKey({ repository, tag }));
     if (before !== null) {
@@ -104,4 +107,22 @@ export async function moveTags(
     moved.push(tag);
   }
   return { moved, raised };
+}
+
+/** Returns true if a push of the digest that the tag already has corrects its version or push time. */
+function updatesTag({ tagVersion, pushedMs }: TagsPush, stored: TagRecord): boolean {
+  if (tagVersion === undefined) return pushedMs !== undefined && pushedMs !== stored.pushedMs;
+  if (tagVersion !== stored.tagVersion) return tagVersion > stored.tagVersion;
+  return pushedMs !== undefined && pushedMs < stored.pushedMs;
+}
+
+/** Replaces the records of a tag that keeps its digest, and therefore its pull time. */
+async function rewriteTag(transaction: Transaction, name: TagName, record: TagRecord) {
+  const { repository, tag } = name;
+  const { digest } = record;
+  const row = await transaction.get(manifestTagKey(repository, digest, tag));
+  const pulledMs = row === null ? null : decodeTagTimes(row).pulledMs;
+  putTag(transaction, name, record);
+  if (pulledMs === null) return;
+  await putTagPulls(transaction, [{ repository, tags: new Map([[tag, { digest, pulledMs }]]) }]);
 }

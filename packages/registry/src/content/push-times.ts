@@ -13,7 +13,7 @@ import {
   pushTimesRange,
   readKey,
 } from "../meta/keys.ts";
-import { decodeManifest } from "./manifest-records.ts";
+import { decodeManifest, encodeManifest } from "./manifest-records.ts";
 import type { ListedManifest } from "./manifests.ts";
 
 export interface PushTime {
@@ -31,6 +31,18 @@ export function putPushTime(transaction: Transaction, of: PushTime): void {
 
 export function deletePushTime(transaction: Transaction, of: PushTime): void {
   for (const key of keysOf(of)) transaction.delete(key);
+}
+
+/** Moves the push time of a manifest back to `of.pushedMs`, unless it is already as early. */
+export async function lowerPushTime(transaction: Transaction, of: PushTime): Promise<void> {
+  const { repository, digest, pushedMs } = of;
+  const link = await transaction.get(manifestKey(repository, digest));
+  const record = link === null ? null : decodeManifest(link);
+  if (record === null || record.pushedMs <= pushedMs) return;
+  transaction.put(manifestKey(repository, digest), encodeManifest({ ...record, pushedMs }));
+  if ((await transaction.get(pushTimeKey(repository, record.pushedMs, digest))) === null) return;
+  deletePushTime(transaction, { repository, digest, pushedMs: record.pushedMs });
+  putPushTime(transaction, of);
 }
 
 function keysOf({ repository, digest, pushedMs }: PushTime) {

@@ -1,6 +1,7 @@
 // When a manifest that its repository already had was last pushed again by digest, or found by the HEAD
 // with which a client skips that push. The client is probably about to push an index over it, so garbage
 // collection treats it like a new manifest. The push time that the API shows does not change.
+// A replicated manifest has the push time of its source, and this record holds the time of its arrival.
 //
 //   repush   version ‖ atMs:varint
 
@@ -41,6 +42,10 @@ export async function recordRepush(
 ): Promise<void> {
   const lastMs = await lastPushMs(transaction, of);
   if (lastMs === null || nowMs - lastMs < resolutionMs) return;
+  putRepush(transaction, of, nowMs);
+}
+
+export function putRepush(transaction: Transaction, of: ManifestOf, nowMs: number): void {
   const writer = new RecordWriter(repushVersion);
   writer.varint(Math.floor(nowMs));
   // A deletion deletes this key, so one that has read the older time conflicts with the write.

@@ -1,7 +1,8 @@
 // Stores tag versions (the protocol is in @sampan/oci, remote/tag-versions.ts). The version of an
 // existing tag is in its record. A deleted tag leaves a tombstone until it is created again.
 //
-//   kind 1   project:text bucket:u32 repository:text tag:text   →   version ‖ tagVersion:varint
+//   kind 1   project:text bucket:u32 repository:text tag:text   →   version ‖ tagVersion:varint ‖
+//            deletedMs:varint (0.2.0 did not write it; its tagVersion is the time of the deletion)
 //
 // A project holds at most 65,536 tombstones: 64 in each of 1,024 hash buckets. A full bucket drops its
 // oldest, so the limit needs neither a counter on which deletions would conflict nor a background job.
@@ -29,6 +30,8 @@ export interface TagName {
 
 export interface Tombstone extends TagName {
   readonly version: number;
+  /** When this registry stored it. */
+  readonly deletedMs: number;
 }
 
 /** A write carried a version, and the stored state of the tag is newer. */
@@ -51,8 +54,10 @@ export function tombstoneKey(name: TagName): Key {
   return bytes(bucketPrefix(name) + textSegment(name.repository) + textSegment(name.tag));
 }
 
-function decodeTombstone(value: Uint8Array): number {
-  return new RecordReader(value, tombstoneVersion).varint();
+function decodeTombstone(value: Uint8Array): Pick<Tombstone, "version" | "deletedMs"> {
+  const reader = new RecordReader(value, tombstoneVersion);
+  const version = reader.varint();
+  return { version, deletedMs: reader.isAtEnd ? version : reader.varint() };
 }
 
 /** Returns the state that the values of a tag's record and of its tombstone describe. */
@@ -61,7 +66,9 @@ export function tagStateOf(
   tombstone: Uint8Array | null,
 ): TagState | null {
   if (record === null) {
-    return tombstone === null ? null : { version: decodeTombstone(tombstone), digest: null };
+    return tombstone === null
+      ? null
+      : { version: decodeTombstone(tombstone).version, digest: null };
   }
   const { tagVersion, digest } = decodeTag(record);
   return { version: tagVersion, digest };
@@ -80,6 +87,11 @@ export function nextTagVersion(stored: TagState | null, nowMs: number): number {
   return Math.max(Math.floor(nowMs), (stored?.version ?? 0) + 1);
 }
 
+/** Returns the version of a user's deletion, which must lose to any later write at another site. */
+export function deletionVersion(deleted: TagState | null): number {
+  return (deleted?.version ?? 0) + 1;
+}
+
 /** Stores the tombstones, and drops the oldest ones of each bucket that overflows. */
 export async function putTombstones(
   transaction: Transaction,
@@ -90,6 +102,7 @@ export async function putTombstones(
   for (const tombstone of tombstones) {
     const writer = new RecordWriter(tombstoneVersion);
     writer.varint(tombstone.version);
+    writer.varint(Math.floor(tombstone.deletedMs));
     const key = tombstoneKey(tombstone);
     transaction.put(key, writer.finish());
     added.add(Buffer.from(key).toString("latin1"));
@@ -101,7 +114,7 @@ export async function putTombstones(
     if (entries.length <= bucketTombstonesMax) continue;
     const oldest = entries
       .filter(({ key }) => !added.has(Buffer.from(key).toString("latin1")))
-      .sort((a, b) => decodeTombstone(a.value) - decodeTombstone(b.value))
+      .sort((a, b) => decodeTombstone(a.value).deletedMs - decodeTombstone(b.value).deletedMs)
       .slice(0, entries.length - bucketTombstonesMax);
     for (const { key } of oldest) transaction.delete(key);
   }
@@ -120,7 +133,7 @@ export async function listTombstones(
     segments.text();
     segments.u32();
     const repository = segments.text() as RepositoryName;
-    return { repository, tag: segments.text() as Tag, version: decodeTombstone(value) };
+    return { repository, tag: segments.text() as Tag, ...decodeTombstone(value) };
   });
 }
 

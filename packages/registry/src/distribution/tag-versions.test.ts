@@ -66,9 +66,14 @@ function tombstonesOf(world: RegistryWorld) {
   );
 }
 
-function storeTombstones(world: RegistryWorld, tags: readonly Tag[], firstVersion: number) {
+function storeTombstones(world: RegistryWorld, tags: readonly Tag[], firstMs: number) {
   return runTransaction(world.store, async (transaction) => {
-    const all = tags.map((tag, index) => ({ repository, tag, version: firstVersion + index }));
+    const all = tags.map((tag, index) => ({
+      repository,
+      tag,
+      version: 1,
+      deletedMs: firstMs + index,
+    }));
     return ok(await putTombstones(transaction, all));
   });
 }

@@ -1,6 +1,8 @@
 // The interface of a job type. Each feature provides its own in `jobKinds`.
 
-import type { Env } from "@sampan/env";
+import type { Env, Result } from "@sampan/env";
+import type { CommitFailure } from "../meta/outcome.ts";
+import type { Actor } from "./actor.ts";
 import type { JobLog } from "./job-log.ts";
 import type { Attributes } from "./records.ts";
 
@@ -20,6 +22,8 @@ export interface JobKind {
    * (`signal.throwIfAborted()`).
    */
   run(context: JobContext, parameters: Attributes, signal: AbortSignal): Promise<void>;
+  /** Called when its queue is stopped, for the work of this type that does not run as jobs. */
+  stopOtherWork?(by: Actor): Promise<Result<null, CommitFailure>>;
 }
 
 /** A job throws this to fail its task without further attempts. */

@@ -2,14 +2,16 @@
 // process is gone. Any number of processes may run one. An idle worker reads one empty range and
 // writes nothing.
 
-import { type Counter, type Env, errorMessage } from "@sampan/env";
+import { type Counter, type Env, errorMessage, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { isStoreFailure } from "../meta/outcome.ts";
+import { type CommitFailure, isStoreFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
+import type { Actor } from "./actor.ts";
 import { sweepExecutions } from "./executions.ts";
 import { queueRange, waitingRange } from "./job-keys.ts";
 import type { JobKind } from "./job-kind.ts";
 import { isFinal, judgeLease, type LeaseWatch } from "./jobs.core.ts";
+import { stopWaiting } from "./queues.ts";
 import { type Execution, findExecution, type Lease } from "./records.ts";
 import { runTask } from "./running.ts";
 import { claimTask, endRun, listLeases, type Run } from "./runs.ts";
@@ -29,6 +31,8 @@ export interface JobWorker {
   readonly startedMs: number;
   /** The job types that this worker can run. */
   readonly kinds: readonly string[];
+  /** Stops the pending work of a queue. */
+  stopQueue(kind: string, by: Actor): Promise<Result<null, CommitFailure>>;
 }
 
 export interface WorkerOptions {
@@ -86,6 +90,12 @@ class QueueWorker implements JobWorker {
       help: "Job runs in this process, by outcome.",
       labels: ["job", "ending"],
     });
+  }
+
+  async stopQueue(kind: string, by: Actor): Promise<Result<null, CommitFailure>> {
+    const stopped = await stopWaiting(this.#store, kind, by);
+    const job = this.#jobs.find(({ name }) => name === kind);
+    return stopped.ok && job?.stopOtherWork !== undefined ? await job.stopOtherWork(by) : stopped;
   }
 
   async run(signal: AbortSignal): Promise<void> {

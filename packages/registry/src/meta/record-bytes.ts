@@ -107,6 +107,11 @@ export class RecordReader {
     this.version = checkVersion(this.u8(), newestVersion);
   }
 
+  /** False if more fields follow. Older releases ignore a field that is appended to a record. */
+  get isAtEnd(): boolean {
+    return this.#offset >= this.#bytes.length;
+  }
+
   u8(): number {
     const value = this.#bytes[this.#offset];
     if (value === undefined) throw corrupt("a record is truncated");

@@ -231,6 +231,7 @@ export const replicationStatusSchema = {
       type: "string",
       enum: [
         "disabled",
+        "paused",
         "waiting_for_registry",
         "failing",
         "copying",

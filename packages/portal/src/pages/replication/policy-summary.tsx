@@ -64,6 +64,7 @@ export function Trigger({ policy }: { readonly policy: ApiReplicationPolicy }): 
 
 const stateColors = {
   disabled: "gray",
+  paused: "orange",
   never_run: "gray",
   waiting_for_registry: "orange",
   failing: "red",

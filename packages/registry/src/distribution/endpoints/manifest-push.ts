@@ -36,7 +36,7 @@ import {
 } from "../reply.ts";
 import { type Call, headerOf, queryOf, type RequestBody } from "../request.ts";
 import { repairManifest } from "../uploads/repair.ts";
-import { carriedVersionOf } from "./tag-versions.ts";
+import { carriedPushTimeOf, carriedVersionOf } from "./tag-versions.ts";
 
 /** What the path and query request: the tags to set, and the digest that the body must have. */
 interface Target {
@@ -133,6 +133,8 @@ async function push(
   }
   const tagVersion = carriedVersionOf(call, context.env.clock.now());
   if (typeof tagVersion === "object") return tagVersion;
+  const pushedMs = carriedPushTimeOf(call, context.env.clock.now());
+  if (typeof pushedMs === "object") return pushedMs;
   const content = await storeContent(context, bytes);
   const record: ManifestPush = {
     repository: call.repository,
@@ -145,6 +147,7 @@ async function push(
     actor: actorOf(call.identity),
     nowMs: context.env.clock.now(),
     tagVersion,
+    pushedMs: pushedMs ?? tagVersion,
   };
   const result = await putManifestRecord(context.store, record);
   if (result.ok) {

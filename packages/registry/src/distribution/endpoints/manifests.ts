@@ -32,7 +32,7 @@ import {
 import { type Call, headerOf } from "../request.ts";
 import { etagOf, isKnownToClient } from "./conditions.ts";
 import { pullDeniedReply } from "./pull-denial.ts";
-import { carriedVersionOf } from "./tag-versions.ts";
+import { carriedVersionOf, versionHeadersOf } from "./tag-versions.ts";
 
 export async function getManifest(context: DistributionContext, call: Call): Promise<Reply> {
   const reference = parseReference(call.argument);
@@ -97,8 +97,8 @@ async function mayPush({ auth }: DistributionContext, call: Call): Promise<boole
 
 export function manifestReply(call: Call, found: ManifestStat, body: Reply["body"]): Reply {
   const headers = ["Docker-Content-Digest", found.digest, "ETag", etagOf(found.digest)];
-  if (found.tagVersion !== undefined && headerOf(call.request, tagVersionHeader) !== null) {
-    headers.push(tagVersionHeader, String(found.tagVersion));
+  if (headerOf(call.request, tagVersionHeader) !== null) {
+    headers.push(...versionHeadersOf(found));
   }
   if (isKnownToClient(headerOf(call.request, "if-none-match"), found.digest)) {
     return bareReply(304, headers);

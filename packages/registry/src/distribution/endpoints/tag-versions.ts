@@ -1,6 +1,13 @@
-// The Sampan-Tag-Version header of manifest requests (@sampan/oci, remote/tag-versions.ts).
+// The Sampan-* headers of manifest requests (@sampan/oci, remote/tag-versions.ts).
 
-import { parseTagVersion, tagVersionAheadMsMax, tagVersionHeader } from "@sampan/oci/model";
+import {
+  parseTagVersion,
+  pushTimeHeader,
+  tagOriginHeader,
+  tagVersionAheadMsMax,
+  tagVersionHeader,
+} from "@sampan/oci/model";
+import type { ManifestStat } from "../../content/manifests.ts";
 import { failureReply, type Reply } from "../reply.ts";
 import { type Call, headerOf } from "../request.ts";
 
@@ -17,4 +24,26 @@ export function carriedVersionOf(call: Call, nowMs: number): number | undefined 
       `the tag version is ${seconds} s ahead of this registry's clock, and the limit is ` +
       `${tagVersionAheadMsMax / 1000} s; check the clocks of both registries`,
   });
+}
+
+/**
+ * Returns the push time that a write carries, undefined if it has none, or the error response. A time that
+ * is too far ahead is ignored, because the artifact would stay the newest one until then.
+ */
+export function carriedPushTimeOf(call: Call, nowMs: number): number | undefined | Reply {
+  const text = headerOf(call.request, pushTimeHeader);
+  if (text === null) return undefined;
+  const pushedMs = parseTagVersion(text);
+  if (pushedMs !== null) return pushedMs <= nowMs + tagVersionAheadMsMax ? pushedMs : undefined;
+  return failureReply("tag-version-invalid", {
+    message: "the Sampan-Push-Time header must be a whole number of milliseconds since the epoch",
+  });
+}
+
+/** Returns the names and values of the headers for a read that has asked for the version. */
+export function versionHeadersOf({ pushedMs, tagVersion, isReplicated }: ManifestStat): string[] {
+  const time = pushedMs === undefined ? [] : [pushTimeHeader, String(pushedMs)];
+  if (tagVersion === undefined) return time;
+  const origin = isReplicated === true ? "replicated" : "local";
+  return [...time, tagVersionHeader, String(tagVersion), tagOriginHeader, origin];
 }

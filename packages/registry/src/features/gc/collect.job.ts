@@ -18,6 +18,7 @@ import {
   readWork,
   type WorkRow,
 } from "../../content/collection-records.ts";
+import { isPaused } from "../../jobs/queues.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { resumeDeletion } from "../artifacts/artifact-removal.store.ts";
@@ -27,6 +28,7 @@ import { CollectionAgenda } from "./collection-agenda.core.ts";
 import { itemsTogetherMax } from "./collection-items.store.ts";
 import { deleteCondemned } from "./delete-phase.store.ts";
 import { Disposal } from "./disposal.job.ts";
+import { garbageCollection } from "./garbage-collection.job.ts";
 import { condemnUnneeded } from "./mark-phase.store.ts";
 
 export interface CollectorOptions {
@@ -141,7 +143,9 @@ class QueueCollector implements Collector {
     while (!signal.aborted) {
       let waitMs = idleMs;
       try {
-        if (await this.round(signal)) waitMs = breathMs;
+        // An operator who pauses the queue expects that nothing is collected.
+        const isHeld = await withSnapshot(this.#store, (at) => isPaused(at, garbageCollection));
+        if (!isHeld && (await this.round(signal))) waitMs = breathMs;
       } catch (error) {
         if (!isStoreFailure(error)) throw error;
         this.#env.log.warn("garbage collection failed; retrying later", {

@@ -78,7 +78,7 @@ test("Docker Hub: short names, and the Hub API with its own token", async (conte
     },
   );
   assert.deepEqual(value(await client.listArtifacts(repository("alpine"))), [
-    { tags: ["3"], labels: [] },
+    { reference: "3", digest: null, pushedMs: null, labels: [] },
   ]);
   assert.deepEqual(value(await client.listRepositories("acme/a*")), ["acme/api", "acme/app"]);
   assert.deepEqual(value(await client.listRepositories("*/web")), ["acme/web"]);
@@ -120,11 +120,11 @@ test("Harbor: projects, labels, project creation and tag deletion", async (conte
   const name = repository("acme/a/b");
   assert.deepEqual(value(await client.listRepositories("")), [name]);
   assert.deepEqual(value(await client.listArtifacts(name)), [
-    { tags: ["v1"], labels: ["stable"] },
-    { tags: ["v2"], labels: [] },
+    { reference: "v1", digest: null, pushedMs: null, labels: ["stable"] },
+    { reference: "v2", digest: null, pushedMs: null, labels: [] },
   ]);
   seen.length = 0;
-  value(await client.listArtifacts(name, undefined, { withLabels: false }));
+  value(await client.listArtifacts(name, undefined, { selects: (tag) => tag === "v1" }));
   assert.equal(seen.length, 1);
   assert.deepEqual(value(await client.listArtifacts(app)), []);
   value(await client.prepareRepository(name));
@@ -264,7 +264,9 @@ test("ACR: the scope from the challenge, and its own tag deletion", async (conte
     },
   );
   assert.deepEqual(value(await client.listRepositories("**")), [app]);
-  assert.deepEqual(value(await client.listArtifacts(app)), [{ tags: [v1], labels: [] }]);
+  assert.deepEqual(value(await client.listArtifacts(app)), [
+    { reference: v1, digest: null, pushedMs: null, labels: [] },
+  ]);
   value(await client.repository(app).deleteManifest({ type: "tag", tag: v1 }));
 });
 

@@ -12,6 +12,7 @@ import {
   type Remote,
   type RemoteRepository,
 } from "@sampan/oci/remote";
+import { listArtifacts } from "./artifact-list.job.ts";
 import type { RegistryConnection } from "./connection.job.ts";
 import { parseNameFilter } from "./name-filter.core.ts";
 import { createAzureProvider } from "./providers/azure.job.ts";
@@ -20,6 +21,7 @@ import { createDockerHubProvider } from "./providers/docker-hub.job.ts";
 import { createEcrProvider } from "./providers/ecr.job.ts";
 import { createGithubProvider } from "./providers/github.job.ts";
 import { createGitlabProvider } from "./providers/gitlab.job.ts";
+import { createGoogleProvider } from "./providers/google.job.ts";
 import { createHarborProvider } from "./providers/harbor.job.ts";
 import {
   type Answer,
@@ -61,7 +63,7 @@ const providers: Readonly<Record<RegistryType, (env: Env, deps: ProviderDeps) =>
   "docker-registry": () => ({}),
   "github-ghcr": createGithubProvider,
   gitlab: createGitlabProvider,
-  "google-gcr": () => ({ deleteTag: ({ standard }) => standard() }),
+  "google-gcr": createGoogleProvider,
   harbor: createHarborProvider,
   quay: createQuayProvider,
 };
@@ -130,12 +132,15 @@ export function openClient(env: Env, target: RemoteTarget, options: ClientOption
       // A name that is invalid in /v2/ cannot be pulled.
       return ok(names.map(parseRepositoryName).flatMap((name) => (name.ok ? [name.value] : [])));
     },
-    async listArtifacts(name, signal, { withLabels = true } = {}) {
-      const tags = await repository(name).listTags(signal && { signal });
-      if (!tags.ok) return tags.error.code === "not-found" ? ok([]) : tags;
-      const labels = withLabels ? await provider.listTagLabels?.(name, signal) : undefined;
-      if (labels?.ok === false) return labels;
-      return ok(tags.value.map((tag) => ({ tags: [tag], labels: labels?.value.get(tag) ?? [] })));
+    async listArtifacts(given, signal, options = {}) {
+      const tags = await repository(given).listTags(signal && { signal });
+      if (!tags.ok && tags.error.code !== "not-found") return tags;
+      const name = type === "docker-hub" ? withLibrary(given) : given;
+      return await listArtifacts(
+        provider,
+        { name, tags: tags.ok ? tags.value : null, signal },
+        options,
+      );
     },
     listLabels: async (signal) => provider.listLabels?.(signal) ?? ok([]),
     prepareRepository: async (name, signal) =>

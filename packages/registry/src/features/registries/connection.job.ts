@@ -3,7 +3,7 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { RepositoryName, Tag } from "@sampan/oci/model";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { openClient, type RegistryClient } from "./client.job.ts";
@@ -38,13 +38,13 @@ export interface RegistryConnection {
     signal?: AbortSignal,
   ): Promise<Result<RepositoryName[], RemoteFailure>>;
   /**
-   * Returns the repository's tags, or an empty list if it does not exist. `withLabels: false` saves
-   * the requests for Harbor's labels, and the permission to list artifacts.
+   * Returns the repository's tags and, if the provider lists them, its untagged artifacts. The list is
+   * empty if the repository does not exist.
    */
   listArtifacts(
     name: RepositoryName,
     signal?: AbortSignal,
-    options?: { readonly withLabels?: boolean },
+    options?: ArtifactListOptions,
   ): Promise<Result<ListedArtifact[], RemoteFailure>>;
   /** Creates what a push needs, if it is missing: a Harbor project or an ECR repository. */
   prepareRepository(
@@ -61,9 +61,21 @@ export interface RegistryConnection {
   close(): void;
 }
 
+export interface ArtifactListOptions {
+  /** If true, the list fails unless the provider's API can be read. */
+  readonly withLabels?: boolean;
+  /** Returns true for the tags that the caller wants. The empty tag stands for untagged artifacts. */
+  selects?(tag: string): boolean;
+  /** Called if the provider's API cannot be read, so that only the tags are listed. */
+  warn?(message: string): void;
+}
+
 export interface ListedArtifact {
-  /** Never empty. Tags of one artifact may be in separate entries. */
-  readonly tags: readonly Tag[];
+  /** A tag, or the digest of an untagged artifact. */
+  readonly reference: Tag | Digest;
+  /** These are null if the provider does not list them. */
+  readonly digest: Digest | null;
+  readonly pushedMs: number | null;
   /** The names of its Harbor labels. Empty for other providers. */
   readonly labels: readonly string[];
 }

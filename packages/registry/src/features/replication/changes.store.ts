@@ -13,6 +13,8 @@ export interface NewChange {
   readonly reference: string;
   /** Wall clock time of the latest change, milliseconds since the epoch. */
   readonly changedMs: number;
+  /** Set by a comparison, whose `changedMs` does not show the order of the pushes. */
+  readonly pushedMs?: number;
   /** The artifact that the reference pointed to when it was last deleted, if that is known. */
   readonly deleted?: { readonly digest: Digest; readonly tags: readonly string[] };
   /** The digest of a tagged push. It matters only if the tag moves on before it is copied. */

@@ -30,22 +30,31 @@ export class Semaphores {
   }
 
   async hold<Value>(name: string, signal: AbortSignal, run: () => Promise<Value>): Promise<Value> {
+    const release = await this.acquire(name, signal);
+    try {
+      return await run();
+    } finally {
+      release();
+    }
+  }
+
+  /** Returns the function that releases it, which must be called once. */
+  async acquire(name: string, signal: AbortSignal): Promise<() => void> {
     signal.throwIfAborted();
     const held = this.#held.get(name) ?? { count: 0, waiting: new Set<() => void>() };
     this.#held.set(name, held);
     if (held.count < this.#limit) held.count += 1;
     else await waitIn(held.waiting, signal);
-    try {
-      return await run();
-    } finally {
+    return () => {
       const [next] = held.waiting;
       if (next !== undefined) next();
       else if (--held.count === 0) this.#held.delete(name);
-    }
+    };
   }
 }
 
-function waitIn(waiting: Set<() => void>, signal: AbortSignal): Promise<void> {
+/** Waits until the function that it adds to `waiting` is called. */
+export function waitIn(waiting: Set<() => void>, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const leave = () => {
       waiting.delete(leave);

@@ -10,6 +10,7 @@ import { destinationOf } from "./filters.core.ts";
 import { type CopyItem, referenceOf } from "./item.core.ts";
 import type { DryRun, DryRunItem, Outcome } from "./replication.job.ts";
 import type { Attempted, Sides } from "./sides.job.ts";
+import { isImageManifest, preferringLocal } from "./sources.job.ts";
 
 const referencesMax = 10_000;
 const requestsAtOnce = 16;
@@ -41,18 +42,32 @@ async function compareAll(
   const compared = selected.slice(0, referencesMax);
   const results = new Map<CopyItem, DryRunItem | null>();
   await forEachAtOnce(compared, requestsAtOnce, async (item) => {
+    if (!(await isSelected(item, { sides, remote, signal }))) return;
     results.set(item, await compare(item, { sides, remote, signal }));
   });
   const items = compared.flatMap((item) => results.get(item) ?? []);
   const isTruncated = selected.length > referencesMax;
-  return ok({ items, upToDate: compared.length - items.length, isTruncated });
+  return ok({ items, upToDate: results.size - items.length, isTruncated });
+}
+
+interface Comparing {
+  readonly sides: Sides;
+  readonly remote: RegistryConnection;
+  readonly signal: AbortSignal;
+}
+
+/** Applies the resource filter to an item of a remote source, whose list does not show the type. */
+async function isSelected(item: CopyItem, { sides, remote, signal }: Comparing): Promise<boolean> {
+  const destination = destinationOf(sides.policy, item.repository);
+  if (!sides.filters.imagesOnly || item.isImage !== null || !destination.ok) return true;
+  const local = sides.destination(remote, destination.value);
+  const source = preferringLocal(sides.source(remote, item.repository), local);
+  const found = await source.getManifest(referenceOf(item.reference), signal);
+  return !found.ok || isImageManifest(found.value);
 }
 
 /** Returns null if the destination has the reference. */
-async function compare(
-  item: CopyItem,
-  at: { readonly sides: Sides; readonly remote: RegistryConnection; readonly signal: AbortSignal },
-): Promise<DryRunItem | null> {
+async function compare(item: CopyItem, at: Comparing): Promise<DryRunItem | null> {
   const { sides, remote, signal } = at;
   const { repository, reference } = item;
   const destination = destinationOf(sides.policy, repository);

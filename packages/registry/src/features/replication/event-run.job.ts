@@ -11,7 +11,7 @@ import type { Change, ChangeFailure, Comparison, NewChange } from "./changes.sto
 import { findComparison, queueChanges, settleChange } from "./changes.store.ts";
 import { forEachAtOnce } from "./concurrency.job.ts";
 import { addExecution, endExecution } from "./executions.store.ts";
-import { type Item, nameOf } from "./item.core.ts";
+import { byPushTime, type Item, nameOf } from "./item.core.ts";
 import { comparisonKey } from "./keys.store.ts";
 import { createSharingCheck, selectChange } from "./local-source.store.ts";
 import type { ItemResult, PolicyContext } from "./tasks.job.ts";
@@ -57,11 +57,13 @@ export async function retryBatch(
 ): Promise<void> {
   const work = await select(context, changes, hooks);
   const recovered = new Map<Item, ItemResult>();
-  await forEachAtOnce([...work], transfersAtOnce / 4, async ([item, change]) => {
+  const ordered = [...work].sort(([a], [b]) => byPushTime(a, b));
+  const release = context.transfers.announce(ordered.map(([item]) => item));
+  await forEachAtOnce(ordered, transfersAtOnce / 4, async ([item, change]) => {
     const result = await runItem(context, item, { signal: hooks.signal, startedMs: null });
     if (result.ok) recovered.set(item, result);
     await settle(context, { change, item, result }, hooks);
-  });
+  }).finally(release);
   if (recovered.size === 0) return;
   const { executionId, tasks } = await begin(context, [...recovered.keys()]);
   hooks.onStarted(executionId);
@@ -185,9 +187,9 @@ export async function runComparison(
     page = [];
     await lease.write((transaction) => queueChanges(transaction, id, changes));
   };
-  const queue = async (repository: RepositoryName, reference: string) => {
+  const queue = async (repository: RepositoryName, reference: string, pushedMs = 0) => {
     signal.throwIfAborted();
-    page.push({ repository, reference, changedMs: comparison.sinceMs });
+    page.push({ repository, reference, pushedMs, changedMs: comparison.sinceMs });
     if (page.length >= pageSize) await flush();
   };
   const repositories = await sides.listRepositories(signal);
@@ -195,7 +197,8 @@ export async function runComparison(
   for (const repository of repositories.value) {
     const items = await sides.listItems(repository, signal);
     if (!items.ok) throw new Error(items.error.message);
-    for (const { reference } of items.value) await queue(repository, reference);
+    for (const { reference, pushedMs } of items.value)
+      await queue(repository, reference, pushedMs ?? 0);
   }
   if (comparison.withDeletions) {
     for await (const { repository, tag } of deletedTags(context)) await queue(repository, tag);
@@ -214,8 +217,8 @@ async function* deletedTags({ store, sides }: PolicyContext): AsyncGenerator<Tag
       const from: { after: TagName | null; limit: number } = { after, limit: pageSize };
       const page = await withSnapshot(store, (reader) => listTombstones(reader, project, from));
       yield* page.filter(
-        ({ repository, version }) =>
-          version >= sides.policy.createdMs && sides.filters.repository(repository),
+        ({ repository, deletedMs }) =>
+          deletedMs >= sides.policy.createdMs && sides.filters.repository(repository),
       );
       after = page[pageSize - 1] ?? null;
       if (after === null) break;

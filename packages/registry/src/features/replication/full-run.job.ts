@@ -75,7 +75,8 @@ async function plan(
   await forEachAtOnce(repositories, listingsAtOnce, async (repository) => {
     const before = earlier.get(repository);
     if (total > itemsMax || (before !== undefined && hasEnded(before.status))) return;
-    const list = () => sides.listItems(repository, signal);
+    const warnings = new Set<string>();
+    const list = () => sides.listItems(repository, signal, (message) => warnings.add(message));
     const found = selected.has(repository)
       ? await (isLocal ? list() : retries.run(list, { ...options, repository }))
       : null;
@@ -87,6 +88,7 @@ async function plan(
       before && (await withSnapshot(store, (at) => readLogPieces(at, executionId, id)));
     const task = newTask(context, { executionId, id, repository }, items);
     const run = new TaskRun(context, task, items, pieces?.length);
+    for (const warning of warnings) run.log("warn", warning);
     if (found?.ok === false) run.fail(`cannot list ${repository}: ${found.error.message}`);
     if (items.length === 0) run.end();
     run.save().catch(() => {});

@@ -4,7 +4,13 @@ import type { Store } from "@sampan/kv/txn";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { hasEnded, type ReplicationExecution } from "./execution.core.ts";
 import { deleteExecution, listExecutions } from "./executions.store.ts";
-import { changesRange, comparisonKey, uploadsRange } from "./keys.store.ts";
+import {
+  changesRange,
+  comparisonKey,
+  copiesRange,
+  queueStopKey,
+  uploadsRange,
+} from "./keys.store.ts";
 import type { PolicyLease } from "./lease.job.ts";
 import { findPolicy } from "./policies.store.ts";
 import { followsEvents } from "./policy.core.ts";
@@ -35,6 +41,7 @@ export async function clearQueue({ lease }: Holder, policyId: number): Promise<v
       const policy = await findPolicy(transaction, policyId);
       if (policy !== null && followsEvents(policy)) return false;
       transaction.delete(comparisonKey(policyId));
+      transaction.delete(queueStopKey(policyId));
       return (
         (await deletePage(transaction, changesRange(policyId, "pending"))) ||
         (await deletePage(transaction, changesRange(policyId, "failing")))
@@ -47,8 +54,8 @@ export async function clearQueue({ lease }: Holder, policyId: number): Promise<v
 export async function purgePolicy(holder: Holder, policyId: number): Promise<void> {
   await clearQueue(holder, policyId);
   await deleteAll(holder, await allOf(holder, policyId));
-  for (let more = true; more; ) {
-    more = await holder.lease.write((at) => deletePage(at, uploadsRange(policyId)));
+  for (const range of [uploadsRange(policyId), copiesRange(policyId)]) {
+    for (let more = true; more; ) more = await holder.lease.write((at) => deletePage(at, range));
   }
 }
 

@@ -14,7 +14,10 @@ export interface CopyItem extends Named {
   readonly digest: Digest | null;
   /** The selected artifact that this one is, or belongs to. Null if it is unknown. */
   readonly root: Digest | null;
-  readonly isImage: boolean;
+  /** When it was pushed at the source, or null if the source's list has no times. */
+  readonly pushedMs: number | null;
+  /** Null if only its manifest can show this. */
+  readonly isImage: boolean | null;
   /** The repository's accessory tags, if they are known. */
   readonly accessoryTags: ReadonlySet<string> | null;
 }
@@ -23,8 +26,8 @@ export interface DeletionItem extends Named {
   readonly operation: "deletion";
   readonly version: number;
   /**
-   * `always` deletes whatever the destination has. If the policy may not have put it there, `same`
-   * deletes only `digest`, and `accessory` only an artifact that has a subject.
+   * `always` also deletes an older copy of the tag that came by way of another site. If the policy
+   * would not have replaced that, `same` does not. `accessory` deletes only an artifact with a subject.
    */
   readonly when: "always" | "same" | "accessory";
   readonly digest: Digest | null;
@@ -33,6 +36,20 @@ export interface DeletionItem extends Named {
 }
 
 export type Item = CopyItem | DeletionItem;
+
+/** Compares items by push time. Deletions and items without a time come first. */
+export function byPushTime(a: Item, b: Item): number {
+  const timeOf = (item: Item) => (item.operation === "copy" ? (item.pushedMs ?? 0) : 0);
+  return timeOf(a) - timeOf(b);
+}
+
+/** Guesses the order of tags that have no push time: numbers by their value, and `latest` last. */
+export function compareTags(a: string, b: string): number {
+  const keyOf = (tag: string) =>
+    tag === "latest" ? "~" : tag.replace(/\d+/g, (digits) => digits.padStart(20, "0"));
+  const [first, second] = [keyOf(a), keyOf(b)];
+  return first < second ? -1 : Number(first > second);
+}
 
 export const isDigest = (reference: string): reference is Digest => reference.includes(":");
 

@@ -4,12 +4,12 @@ import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { decodeOutline } from "../../content/content.ts";
 import { isChild, listParents } from "../../content/listed.ts";
-import { decodeManifest, type ManifestOf } from "../../content/manifest-records.ts";
+import { decodeManifest, decodeTag, type ManifestOf } from "../../content/manifest-records.ts";
 import { listManifests } from "../../content/manifests.ts";
 import { listRepositoryNames } from "../../content/repositories.ts";
 import { readTagState } from "../../content/tag-versions.ts";
 import { listTagsOf } from "../../content/tags.ts";
-import { manifestKey, outlineKey, tagsRange } from "../../meta/keys.ts";
+import { manifestKey, outlineKey, tagKey, tagsRange } from "../../meta/keys.ts";
 import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";
 import type { NewChange } from "./changes.store.ts";
 import { destinationOf, type Filters, isImageType, subjectOfTag } from "./filters.core.ts";
@@ -52,7 +52,10 @@ export async function listLocalItems(
     if (artifact === null) return [];
     const { references, isImage } = artifact;
     const item = { operation: "copy", repository, digest, root: digest, isImage } as const;
-    return references.map((reference) => ({ ...item, reference, accessoryTags }));
+    const times = await readPushTimes(reader, repository, references);
+    return references.map((reference, index) => {
+      return { ...item, reference, pushedMs: times[index] ?? null, accessoryTags };
+    });
   });
   const next = more ? (manifests.at(-1)?.digest ?? null) : null;
   return { items: (await Promise.all(found)).flat(), next };
@@ -86,7 +89,24 @@ export async function selectChange(
   if (root === null) return null;
   const accessoryTags = await knownAccessoryTags(reader, repository);
   const { isImage } = artifact;
-  return { operation: "copy", repository, reference, digest, root, isImage, accessoryTags };
+  const [pushedMs = null] = await readPushTimes(reader, repository, [reference]);
+  const item = { operation: "copy", repository, reference, digest, root } as const;
+  return { ...item, pushedMs, isImage, accessoryTags };
+}
+
+async function readPushTimes(
+  reader: Reader,
+  repository: RepositoryName,
+  references: readonly string[],
+): Promise<(number | null)[]> {
+  if (references.length === 0) return [];
+  const keys = references.map((reference) =>
+    isDigest(reference) ? manifestKey(repository, reference) : tagKey(repository, reference as Tag),
+  );
+  return (await reader.getMany(keys)).map((value, index) => {
+    const decode = isDigest(references[index] ?? "") ? decodeManifest : decodeTag;
+    return value === null ? null : decode(value).pushedMs;
+  });
 }
 
 function deletionOf(

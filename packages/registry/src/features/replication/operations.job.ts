@@ -30,6 +30,7 @@ import {
   updatePolicy,
 } from "./policies.job.ts";
 import { findPolicy, listPolicies } from "./policies.store.ts";
+import { stopQueue } from "./queue.job.ts";
 import type { Outcome, Replication, ReplicationFailure } from "./replication.job.ts";
 import { type ReplicationDeps, Sides } from "./sides.job.ts";
 import { readStatus } from "./status.job.ts";
@@ -92,6 +93,7 @@ export function createScheduledReplication({ store, wake }: OperationDeps): JobK
     runsMax: 4,
     triesMax: 3,
     kept: 10,
+    stopOtherWork: (by) => stopQueue(store, by).finally(wake),
     async run({ env, log }, parameters) {
       const request = { policyId: Number(parameters["policyId"]), trigger: "scheduled" } as const;
       const started = await start(store, request, { actor: "", nowMs: env.clock.now() });

@@ -46,6 +46,7 @@ export function createPolicy(store: Store, fields: PolicyFields, by: Actor): Out
       createdMs: by.nowMs,
       updatedMs: by.nowMs,
       changeTs: String(transaction.startTs),
+      hasCopyRecords: true,
     };
     await save(transaction, policy);
     addEvent(transaction, by, { operation: "create", name: policy.name });
@@ -69,7 +70,8 @@ export function updatePolicy(
     // Taking a number makes this conflict with any other transaction that claims the same name.
     if (fields.name !== found.name) await nextNumber(transaction, policySequence);
     const changeTs = String(transaction.startTs);
-    const policy: Policy = { ...found, ...fields, updatedMs: by.nowMs, changeTs };
+    const hasCopyRecords = found.hasCopyRecords === true || fields.registryId !== found.registryId;
+    const policy: Policy = { ...found, ...fields, updatedMs: by.nowMs, changeTs, hasCopyRecords };
     await save(transaction, policy);
     signalWork(transaction, id);
     addEvent(transaction, by, { operation: "update", name: policy.name });

@@ -52,6 +52,8 @@ export interface Policy extends PolicyFields {
   readonly updatedMs: number;
   /** The start timestamp of the transaction that wrote the fields. */
   readonly changeTs: string;
+  /** Absent if 0.2.0 created it, so that the destination may hold copies without a record. */
+  readonly hasCopyRecords?: boolean;
 }
 
 export function followsEvents(policy: PolicyFields): boolean {

@@ -50,6 +50,8 @@ export interface PolicyStatus {
   readonly unreadEvents: number;
   /** A full comparison is queued, so `pending` is still incomplete. */
   readonly isComparing: boolean;
+  /** The job queue REPLICATION is paused. */
+  readonly isPaused: boolean;
   /** Why the remote registry is unavailable, or empty. */
   readonly error: string;
   readonly lastExecution: ReplicationExecution | null;

@@ -158,6 +158,7 @@ const outcomes = { Succeed: "succeeded", Failed: "failed", Stopped: "stopped" } 
 function stateOf(status: PolicyStatus): ApiReplicationStatus["state"] {
   const { policy, lastExecution: last } = status;
   if (!policy.enabled) return "disabled";
+  if (status.isPaused) return "paused";
   if (status.error !== "") return "waiting_for_registry";
   if (status.failing > 0) return "failing";
   if (status.pending > 0 || status.isComparing || last?.status === "InProgress") return "copying";

@@ -2,17 +2,17 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { parseManifest } from "@sampan/oci/model";
+import { type Digest, type RepositoryName, tagVersionAheadMsMax } from "@sampan/oci/model";
 import type { CopyFailure, RemoteRepository } from "@sampan/oci/remote";
 import type { OpenLocalRepository } from "../../content/local-repository.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { createProject, findProject } from "../projects/projects.store.ts";
+import { proxyNamesOf } from "../proxy-cache/names.core.ts";
 import type { Connect, RegistryConnection } from "../registries/connection.job.ts";
-import { compileFilters, type Filters, isImageType, subjectOfTag } from "./filters.core.ts";
-import { type CopyItem, referenceOf } from "./item.core.ts";
+import { compileFilters, type Filters, subjectOfTag } from "./filters.core.ts";
+import { type CopyItem, compareTags, isDigest } from "./item.core.ts";
 import { listLocalItems, listLocalRepositories } from "./local-source.store.ts";
 import type { Policy } from "./policy.core.ts";
 
@@ -60,6 +60,25 @@ export class Sides {
     return this.#isPush ? remote.repository(name) : this.#deps.localRepository(name, actor);
   }
 
+  /** Passes the upstream repository if the local one belongs to a proxy cache project, or else null. */
+  async withUpstream<Value>(
+    name: RepositoryName,
+    use: (upstream: RemoteRepository | null) => Attempted<Value>,
+  ): Attempted<Value> {
+    const project = projectOf(name);
+    const found =
+      project && (await withSnapshot(this.#deps.store, (at) => findProject(at, project)));
+    const registryId = found?.registryId;
+    const upstream = registryId === undefined ? null : await this.#deps.connect(registryId);
+    if (!upstream?.ok) return await use(null);
+    try {
+      const names = proxyNamesOf(name, upstream.value.registry.type);
+      return await use(names && upstream.value.repository(names.remote));
+    } finally {
+      upstream.value.close();
+    }
+  }
+
   get #isPush(): boolean {
     return this.policy.direction === "push";
   }
@@ -103,9 +122,16 @@ export class Sides {
     });
   }
 
-  async listItems(repository: RepositoryName, signal: AbortSignal): Attempted<CopyItem[]> {
+  /** `warn` is called if the list of a remote repository may be incomplete. */
+  async listItems(
+    repository: RepositoryName,
+    signal: AbortSignal,
+    warn: (message: string) => void = () => {},
+  ): Attempted<CopyItem[]> {
     if (!this.#isPush) {
-      return await this.connected((remote) => this.#listRemoteItems(remote, repository, signal));
+      return await this.connected((remote) =>
+        this.#listRemoteItems(remote, repository, { signal, warn }),
+      );
     }
     const items: CopyItem[] = [];
     let after: Digest | null = null;
@@ -124,40 +150,30 @@ export class Sides {
   async #listRemoteItems(
     remote: RegistryConnection,
     repository: RepositoryName,
-    signal: AbortSignal,
+    { signal, warn }: { readonly signal: AbortSignal; warn(message: string): void },
   ): Attempted<CopyItem[]> {
     const { filters } = this;
-    const withLabels = filters.hasLabels;
-    const artifacts = await remote.listArtifacts(repository, signal, { withLabels });
-    if (!artifacts.ok) return artifacts;
-    const allTags = artifacts.value.flatMap(({ tags }) => tags);
-    const accessoryTags = new Set(allTags.filter((tag) => /^sha\d+-/.test(tag)));
-    const items: CopyItem[] = [];
-    for (const { tags, labels } of artifacts.value) {
-      if (!filters.labels(labels)) continue;
-      for (const reference of tags.filter((tag) => filters.tag(tag))) {
-        let digest: Digest | null = null;
-        if (filters.imagesOnly) {
-          const found = await remote
-            .repository(repository)
-            .getManifest(referenceOf(reference), signal);
-          if (!found.ok && found.error.code !== "not-found") return found;
-          if (!found.ok || !isImageManifest(found.value)) continue;
-          digest = found.value.digest;
-        }
-        const root = subjectOfTag(reference) ?? digest;
-        const item = { operation: "copy", repository, reference, isImage: true } as const;
-        items.push({ ...item, digest, root, accessoryTags });
-      }
-    }
-    return ok(items);
+    const options = { withLabels: filters.hasLabels, selects: filters.tag, warn };
+    const listed = await remote.listArtifacts(repository, signal, options);
+    if (!listed.ok) return listed;
+    const references = listed.value.map(({ reference }) => reference);
+    const accessoryTags = new Set(references.filter((tag) => /^sha\d+-/.test(tag)));
+    const latestMs = this.#env.clock.now() + tagVersionAheadMsMax;
+    const items = listed.value
+      .filter(({ reference }) => filters.tag(isDigest(reference) ? "" : reference))
+      .filter(({ labels }) => filters.labels(labels))
+      .map(
+        ({ reference, digest, pushedMs }): CopyItem => ({
+          operation: "copy",
+          repository,
+          reference,
+          digest,
+          root: subjectOfTag(reference) ?? digest,
+          pushedMs: pushedMs !== null && pushedMs <= latestMs ? pushedMs : null,
+          isImage: null,
+          accessoryTags,
+        }),
+      );
+    return ok(items.sort((a, b) => compareTags(a.reference, b.reference)));
   }
-}
-
-function isImageManifest(content: { bytes: Uint8Array; mediaType: string }): boolean {
-  const parsed = parseManifest(content.bytes, content.mediaType);
-  if (!parsed.ok) return false;
-  const manifest = parsed.value;
-  const configType = manifest.type === "image" ? manifest.config.mediaType : null;
-  return isImageType(manifest.artifactType ?? configType);
 }

@@ -14,6 +14,7 @@ import { changesRange } from "./keys.store.ts";
 import { findLease } from "./lease.job.ts";
 import { cursorName, listPolicies } from "./policies.store.ts";
 import { followsEvents, type Policy } from "./policy.core.ts";
+import { isQueuePaused } from "./queue.job.ts";
 import { scanRecords } from "./records.store.ts";
 import type { FailingReference, PolicyStatus } from "./replication.job.ts";
 
@@ -53,6 +54,7 @@ export async function readStatus(
     lagMs: nowMs - sinceMs,
     unreadEvents: unread.count,
     isComparing: comparison !== null,
+    isPaused: await isQueuePaused(reader),
     error: (await findLease(reader, id))?.error ?? "",
     lastExecution,
   };
@@ -73,6 +75,16 @@ async function readUnread(
   const wanted = events.filter((event) => wantsEvent({ policy, filters }, event));
   const unexamined = ((await readLag(reader, cursorName(policy.id))) ?? 0) - events.length;
   return { count: wanted.length + unexamined, firstMs: wanted[0]?.occurredMs ?? null };
+}
+
+/** Returns true if the policy's cursor has not passed all of the events up to `untilMs`. */
+export async function hasUnreadEvents(
+  reader: Reader,
+  policy: Policy,
+  untilMs: number,
+): Promise<boolean> {
+  const { count, firstMs } = await readUnread(reader, policy);
+  return count > 0 && (firstMs ?? 0) <= untilMs;
 }
 
 /** Publishes the lag of the event-based policies. Every process reports the same values. */

@@ -29,6 +29,7 @@ export class Supervisor {
   readonly #alarm: Alarm;
   readonly #counters: PolicyContext["counters"];
   readonly #workers = new Map<number, { readonly alarm: Alarm; readonly ended: Promise<void> }>();
+  readonly #storingPushTimes = new Set<number>();
   /** The leases of other processes, by policy. */
   #watches = new Map<number, LeaseWatch>();
   #failure: { readonly error: unknown } | null = null;
@@ -152,7 +153,12 @@ export class Supervisor {
       lease.error = error;
       lease.write(() => {}).catch(() => {});
     });
-    const transfers = new Transfers(env, { store: this.#deps.store, sides, lease });
+    const transfers = new Transfers(env, {
+      store: this.#deps.store,
+      sides,
+      lease,
+      storingPushTimes: this.#storingPushTimes,
+    });
     return { ...this.#deps, env, sides, lease, retries, transfers, counters: this.#counters };
   }
 }

@@ -8,7 +8,7 @@ import { forEachAtOnce } from "./concurrency.job.ts";
 import { type ReplicationTask, referencesShownMax } from "./execution.core.ts";
 import { saveTask } from "./executions.store.ts";
 import { destinationOf } from "./filters.core.ts";
-import { type Item, isDigest, nameOf } from "./item.core.ts";
+import { byPushTime, type Item, isDigest, nameOf } from "./item.core.ts";
 import { logKey } from "./keys.store.ts";
 import type { PolicyLease } from "./lease.job.ts";
 import type { Retries } from "./retries.job.ts";
@@ -56,6 +56,7 @@ export async function runItem(
     const error = { retryable: false, message: destination.error, retryAfterMs: null };
     result = { ok: false, error };
   }
+  transfers.finish(item);
   const outcome = result.ok ? "success" : "failure";
   counters.references.add(1, { policy: policy.name, outcome });
   if (result.ok) counters.bytes.add(result.value.bytes, { policy: policy.name });
@@ -68,7 +69,7 @@ export function newTask(
   items: readonly Item[],
 ): ReplicationTask {
   const destination = destinationOf(sides.policy, of.repository);
-  const isImage = items.every((item) => item.operation === "deletion" || item.isImage);
+  const isImage = items.every((item) => item.operation === "deletion" || item.isImage !== false);
   return {
     id: of.id,
     executionId: of.executionId,
@@ -167,13 +168,15 @@ export class TaskRun {
   }
 }
 
-/** Runs all items of the tasks, several at once. If the signal is aborted, it rejects. */
+/** Runs the items of the tasks oldest first, several at once. If the signal is aborted, it rejects. */
 export async function runTasks(
   context: PolicyContext,
   tasks: readonly TaskRun[],
   options: RunOptions,
 ): Promise<void> {
   const work = tasks.flatMap((task) => task.items.map((item) => ({ task, item })));
+  work.sort((a, b) => byPushTime(a.item, b.item));
+  const release = context.transfers.announce(work.map(({ item }) => item));
   // A manifest is deleted only after its tags have been deleted or moved.
   const isLast = ({ item }: { item: Item }) =>
     item.operation === "deletion" && isDigest(item.reference);
@@ -193,6 +196,7 @@ export async function runTasks(
       });
     }
   } finally {
+    release();
     await Promise.all(settling);
   }
 }

@@ -3,24 +3,20 @@
 
 import { type Env, err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { parseManifest } from "@sampan/oci/model";
+import { type Digest, formatReference, type RepositoryName, verifyDigest } from "@sampan/oci/model";
 import type {
   BandwidthLimiter,
-  CopyObserver,
   CopyReport,
   RemoteRepository,
   UploadSessionStore,
 } from "@sampan/oci/remote";
-import {
-  copyArtifact,
-  createBandwidthLimiter,
-  createMountCache,
-  isSuperseded,
-} from "@sampan/oci/remote";
+import { copyArtifact, createBandwidthLimiter, createMountCache } from "@sampan/oci/remote";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { RegistryConnection } from "../registries/connection.job.ts";
 import { Semaphores } from "./concurrency.job.ts";
+import { CopyRecords } from "./copy-records.job.ts";
+import { replicateDeletion } from "./deletion.job.ts";
+import { destinationOf } from "./filters.core.ts";
 import {
   type CopyItem,
   type DeletionItem,
@@ -31,8 +27,14 @@ import {
 } from "./item.core.ts";
 import { uploadKey } from "./keys.store.ts";
 import type { PolicyLease } from "./lease.job.ts";
+import { lookUp } from "./lookups.job.ts";
+import type { Found } from "./ownership.core.ts";
+import { PushOrder } from "./push-order.job.ts";
+import { isQueuePaused } from "./queue.job.ts";
 import { findRecord, putRecord } from "./records.store.ts";
 import type { Attempted, Sides } from "./sides.job.ts";
+import { preferringLocal, selecting, withKnownReferrers, withUpstream } from "./sources.job.ts";
+import { TagSurvey } from "./tag-survey.job.ts";
 
 export interface TransferRequest {
   readonly destination: RepositoryName;
@@ -53,6 +55,20 @@ interface TransferDeps {
   readonly store: Store;
   readonly sides: Sides;
   readonly lease: PolicyLease;
+  /** The IDs of the remote registries that were last seen to store push times. */
+  readonly storingPushTimes: Set<number>;
+}
+
+type Copied = Pick<CopyReport, "outcome" | "digest" | "blobs" | "bytes">;
+
+/** One attempt to transfer an item. */
+interface Transfer extends TransferRequest {
+  readonly remote: RegistryConnection;
+  /**
+   * Waits without any lock until the queue is running and `isReady` returns true. Returns false if there
+   * was no need to wait.
+   */
+  wait(isReady: () => boolean): Promise<boolean>;
 }
 
 /** The references of one policy that are transferred at once. */
@@ -61,138 +77,303 @@ const blobsAtOnce = 3;
 /** Harbor's chunk size. */
 const chunkBytes = 10 * 1024 * 1024;
 const preparedMax = 10_000;
-const unobserved: CopyObserver = { planned() {}, moved() {}, finished() {} };
+const pausedPollMs = 500;
+/** Keeps the arrival times of two artifacts apart at a destination that counts milliseconds. */
+const arrivalGapMs = 2;
 
 const done = (summary: string) => ok<Transferred>({ summary, digest: null, bytes: 0 });
 
 export class Transfers {
+  readonly #env: Env;
   readonly #deps: TransferDeps;
   readonly #limiter: BandwidthLimiter | null;
   readonly #mounts = createMountCache();
   readonly #locks = new Semaphores(1);
   readonly #slots = new Semaphores(transfersAtOnce);
   readonly #prepared = new Set<RepositoryName>();
+  readonly #order = new PushOrder();
+  readonly #manifestReads = new Semaphores(1);
+  readonly #withoutReferrersApi = new WeakSet<ReadonlySet<string>>();
+  /** By the signal of a run, and then by repository. */
+  readonly #surveys = new WeakMap<AbortSignal, Map<RepositoryName, TagSurvey>>();
+  #hasProbed = false;
 
   constructor(env: Env, deps: TransferDeps) {
+    this.#env = env;
     this.#deps = deps;
     const { speed } = deps.sides.policy;
     this.#limiter = speed > 0 ? createBandwidthLimiter(env, speed * 1024) : null;
   }
 
   /**
+   * Call it with the items of a run, in the order in which they will start. Returns the function to call
+   * when the run has ended.
+   */
+  announce(items: readonly Item[]): () => void {
+    this.#order.add(
+      items.flatMap((item) => {
+        const destination = destinationOf(this.#deps.sides.policy, item.repository);
+        const isArtifact = item.operation === "copy" && item.root === item.digest;
+        return isArtifact && destination.ok ? [{ item, destination: destination.value }] : [];
+      }),
+    );
+    return () => {
+      for (const item of items) this.finish(item);
+    };
+  }
+
+  /** Call it after the last attempt, so that newer artifacts can follow. */
+  finish(item: Item): void {
+    this.#order.finish(item);
+  }
+
+  /**
    * Transfers of one reference run one after the other. So do those of one image, because each of
    * them also writes the image's accessory tags.
    */
-  run(item: Item, request: TransferRequest): Attempted<Transferred> {
+  async run(item: Item, request: TransferRequest): Attempted<Transferred> {
+    const { store, sides } = this.#deps;
     const { destination, signal } = request;
     const name = nameOf({ repository: destination, reference: item.reference });
     const root = (item.operation === "copy" ? item.root : item.digest) ?? item.reference;
-    const transfer = (remote: RegistryConnection) =>
-      item.operation === "copy"
-        ? this.#copy(remote, item, request)
-        : this.#delete(remote, item, request);
-    return this.#locks.hold(name, signal, () =>
-      this.#locks.hold(`${destination} ${root}`, signal, () =>
-        this.#slots.hold("", signal, () => this.#deps.sides.connected(transfer)),
-      ),
-    );
+    const held: (() => void)[] = [];
+    const unlock = () => {
+      for (const release of held.splice(0).reverse()) release();
+    };
+    const lock = async () => {
+      held.push(await this.#locks.acquire(name, signal));
+      held.push(await this.#locks.acquire(`${destination} ${root}`, signal));
+      held.push(await this.#slots.acquire("", signal));
+    };
+    const wait: Transfer["wait"] = async (isReady) => {
+      for (let hasWaited = false; ; hasWaited = true) {
+        const isPaused = await withSnapshot(store, isQueuePaused);
+        if (!isPaused && isReady()) return hasWaited;
+        unlock();
+        if (isPaused) await this.#env.clock.sleep(pausedPollMs, signal);
+        while (!isReady()) await this.#order.awaitProgress(item, signal);
+        await lock();
+      }
+    };
+    try {
+      await lock();
+      await wait(() => true);
+      return await sides.connected((remote) =>
+        item.operation === "copy"
+          ? this.#copy(item, { ...request, remote, wait })
+          : this.#delete(item, { ...request, remote, wait }),
+      );
+    } finally {
+      unlock();
+    }
   }
 
-  async #copy(
-    remote: RegistryConnection,
-    item: CopyItem,
-    { destination, overridesNewer, signal }: TransferRequest,
-  ): Attempted<Transferred> {
+  async #copy(item: CopyItem, transfer: Transfer): Attempted<Transferred> {
     const { sides } = this.#deps;
-    const { policy, filters } = sides;
+    const { remote, destination, signal } = transfer;
     if (!this.#prepared.has(destination)) {
       const prepared = await sides.prepare(remote, destination, signal);
       if (!prepared.ok) return prepared;
       if (this.#prepared.size >= preparedMax) this.#prepared.clear();
       this.#prepared.add(destination);
     }
-    const reference = referenceOf(item.reference);
-    const source = sides.source(remote, item.repository);
-    const isPinned = filters.hasLabels || filters.imagesOnly;
-    const copy = (carryTagVersion: boolean) =>
-      copyArtifact(
-        {
-          repository: isPinned ? pinned(source, item) : source,
-          reference,
-          platform: null,
-          referrers: true,
-          ...(item.accessoryTags === null ? {} : { tags: item.accessoryTags }),
-          signal,
-        },
-        {
-          repository: sides.destination(remote, destination),
-          reference,
-          mountFrom: null,
-          blobsAtOnce,
-          existing: policy.override ? "replace" : "keep",
-          carryTagVersion,
-          mounts: this.#mounts.forRepository(destination),
-          sessions: this.#sessions(remote, destination),
-          ...(this.#limiter === null ? {} : { limiter: this.#limiter }),
-          ...(policy.copyByChunk ? { chunkBytes } : {}),
-        },
-        unobserved,
-      );
-    let copied = await copy(true);
-    if (copied.ok && copied.value.outcome === "kept" && overridesNewer) {
-      copied = await copy(false);
-    }
+    const copied = await (sides.policy.direction === "push"
+      ? this.#push(item, transfer)
+      : this.#pull(item, transfer));
     if (copied.ok) {
       const { digest, bytes } = copied.value;
-      return ok({ summary: summaryOf(copied.value, policy.override), digest, bytes });
+      return ok({ summary: summaryOf(copied.value, sides.policy.override), digest, bytes });
     }
     const { code, side } = copied.error;
-    if (code === "not-found" && side === "source")
-      return done("skipped: it has changed at the source");
+    if (code === "not-found" && side === "source") {
+      return done("skipped: the source no longer has it, or the filters do not select it");
+    }
     // The project may have been deleted since it was prepared.
     this.#prepared.delete(destination);
     return copied;
   }
 
+  #push(item: CopyItem, transfer: Transfer): Attempted<Copied> {
+    const { sides } = this.#deps;
+    const { remote, destination, signal } = transfer;
+    const read = new Map<string, Found>();
+    const plain = remote.repository(destination);
+    const target = this.#recordsOf(destination).recording(
+      this.#inOrder(plain, item, transfer),
+      read,
+    );
+    const source = sides.source(remote, item.repository);
+    return sides.withUpstream(item.repository, async (upstream) => {
+      if (upstream === null) return await this.#send(item, transfer, { source, target, read });
+      // An index that has already arrived must not cost the upstream's pull limit again.
+      const found = await lookUp(plain, item.reference, signal);
+      const hasArrived = found.ok && found.value !== null && found.value.digest === item.digest;
+      const from = hasArrived
+        ? { source, sparse: true }
+        : { source: withUpstream(source, upstream, item) };
+      return await this.#send(item, transfer, { ...from, target, read });
+    });
+  }
+
+  async #pull(item: CopyItem, transfer: Transfer): Attempted<Copied> {
+    const { sides } = this.#deps;
+    const { remote, destination, signal } = transfer;
+    const local = sides.destination(remote, destination);
+    // One copy at a time fetches manifests. Otherwise a pull limit could end in the middle of every
+    // index, and no run would make progress. Harbor and Sampan have no such limit.
+    const releases: (() => void)[] = [];
+    const onPlanned = () => releases.pop()?.();
+    const beforeGet = async () => {
+      if (releases.length > 0 || remote.registry.type === "harbor") return;
+      releases.push(await this.#manifestReads.acquire("", signal));
+    };
+    let source = preferringLocal(remote.repository(item.repository), local, beforeGet);
+    if (item.accessoryTags !== null) {
+      source = withKnownReferrers(source, item.accessoryTags, this.#withoutReferrersApi);
+    }
+    if (!sides.policy.override && !isDigest(item.reference)) {
+      const head = await source.headManifest(referenceOf(item.reference), signal);
+      const found = await lookUp(local, item.reference, signal);
+      const digest = head.ok ? head.value.digest : null;
+      if (digest !== null && found.ok && (found.value?.digest ?? digest) !== digest) {
+        return ok({
+          outcome: "kept",
+          digest,
+          blobs: { copied: 0, mounted: 0, present: 0 },
+          bytes: 0,
+        });
+      }
+    }
+    const target = this.#inOrder(local, item, transfer);
+    try {
+      return await this.#send(item, transfer, { source, target, read: new Map(), onPlanned });
+    } finally {
+      onPlanned();
+    }
+  }
+
+  async #send(
+    item: CopyItem,
+    { remote, destination, overridesNewer, signal }: Transfer,
+    ends: {
+      readonly source: RemoteRepository;
+      readonly target: RemoteRepository;
+      readonly read: Map<string, Found>;
+      readonly sparse?: boolean;
+      onPlanned?(): void;
+    },
+  ): Attempted<Copied> {
+    const { policy, filters } = this.#deps.sides;
+    const { imagesOnly } = filters;
+    const isPinned = filters.hasLabels || (imagesOnly && item.isImage !== null);
+    const reference = referenceOf(item.reference);
+    const copy = (carryTagVersion: boolean) =>
+      copyArtifact(
+        {
+          repository: selecting(ends.source, item, { isPinned, imagesOnly, read: ends.read }),
+          reference,
+          platform: null,
+          referrers: true,
+          sparse: ends.sparse === true,
+          ...(item.accessoryTags === null ? {} : { tags: item.accessoryTags }),
+          signal,
+        },
+        {
+          repository: ends.target,
+          reference,
+          mountFrom: null,
+          blobsAtOnce,
+          existing: policy.override ? "replace" : "keep",
+          carryTagVersion,
+          carryPushTime: true,
+          assumeChildren: policy.direction === "push",
+          mounts: this.#mounts.forRepository(destination),
+          sessions: this.#sessions(remote, destination),
+          ...(this.#limiter === null ? {} : { limiter: this.#limiter }),
+          ...(policy.copyByChunk ? { chunkBytes } : {}),
+        },
+        { planned: () => ends.onPlanned?.(), moved() {}, finished() {} },
+      );
+    const copied = await copy(true);
+    const isForced = copied.ok && copied.value.outcome === "kept" && overridesNewer;
+    return isForced && policy.override ? await copy(false) : copied;
+  }
+
+  /**
+   * Returns a target that holds back the item's own manifest, which is pushed last, while the queue is
+   * paused. If the push time cannot be stored with it, it also waits for the older artifacts.
+   */
+  #inOrder(target: RemoteRepository, item: CopyItem, transfer: Transfer): RemoteRepository {
+    const { sides, storingPushTimes } = this.#deps;
+    const { policy } = sides;
+    const { signal } = transfer;
+    const isPull = policy.direction === "pull";
+    let wasMissing = true;
+    const headManifest: RemoteRepository["headManifest"] = async (reference, abort) => {
+      const head = await target.headManifest(reference, abort);
+      if (!head.ok || isPull) return head;
+      this.#hasProbed = true;
+      if (head.value.pushedMs === undefined) storingPushTimes.delete(policy.registryId);
+      else storingPushTimes.add(policy.registryId);
+      return head;
+    };
+    return {
+      ...target,
+      async headManifest(reference, abort) {
+        const head = await headManifest(reference, abort);
+        if (formatReference(reference) === item.reference) wasMissing = !head.ok;
+        return head;
+      },
+      putManifest: async (reference, content, abort, options) => {
+        const put = () => target.putManifest(reference, content, abort, options);
+        if (formatReference(reference) !== item.reference) return await put();
+        const storesTime = () =>
+          options?.pushedMs !== undefined && (isPull || storingPushTimes.has(policy.registryId));
+        const hasWaited = await transfer.wait(() => storesTime() || this.#order.isNext(item));
+        if (hasWaited && reference.type === "tag") {
+          // Another run or a user may have written the tag in the meantime.
+          const source = sides.source(transfer.remote, item.repository);
+          const current = await lookUp(source, item.reference, signal);
+          if (!current.ok) return current;
+          const hasMoved =
+            current.value === null || !verifyDigest(current.value.digest, content.bytes);
+          const mustBeFree = !policy.override && wasMissing;
+          if (hasMoved || (mustBeFree && (await target.headManifest(reference, signal)).ok)) {
+            const message = `${nameOf(item)} changed while it was being copied`;
+            return err({ code: "refused", status: 409, errors: [], message, retryAfterMs: null });
+          }
+        }
+        const pushed = await put();
+        if (pushed.ok && !isPull && !this.#hasProbed) await headManifest(reference, signal);
+        if (!storesTime()) await this.#env.clock.sleep(arrivalGapMs, signal);
+        return pushed;
+      },
+    };
+  }
+
   async #delete(
-    remote: RegistryConnection,
     item: DeletionItem,
-    { destination, signal }: TransferRequest,
+    { remote, destination, signal }: Transfer,
   ): Attempted<Transferred> {
     const { sides } = this.#deps;
-    const reference = referenceOf(item.reference);
-    const current = await sides.source(remote, item.repository).headManifest(reference, signal);
-    if (current.ok) return done("skipped: it exists again at the source");
-    if (current.error.code !== "not-found") return current;
-    const target = sides.destination(remote, destination);
-    const remove = () => target.deleteManifest(reference, signal, { tagVersion: item.version });
-    const found = await target.headManifest(reference, signal);
-    if (!found.ok) {
-      if (found.error.code !== "not-found") return found;
-      // A Sampan stores the tombstone. Other registries reject the request in various ways.
-      const needsTombstone = !isDigest(item.reference) && item.sharedDigests.length === 0;
-      const noted = needsTombstone ? await remove() : null;
-      if (noted?.ok === false && noted.error.code === "too-many-requests") return noted;
-      return done("skipped: the destination does not have it");
-    }
-    if (item.sharedDigests.some((digest) => digest === (found.value.digest ?? digest))) {
-      return done("skipped: another source repository with this destination still has it");
-    }
-    if (item.when === "same" && found.value.digest !== item.digest) {
-      return done("skipped: the destination has another digest");
-    }
-    if (item.when === "accessory") {
-      const content = await target.getManifest(reference, signal);
-      if (!content.ok) return content;
-      const manifest = parseManifest(content.value.bytes, content.value.mediaType);
-      if (!manifest.ok || manifest.value.subject === null) return done("skipped by the tag filter");
-    }
-    const deleted =
-      isDigest(item.reference) || found.value.tagVersion !== undefined
-        ? await remove()
-        : await remote.deleteTag(destination, item.reference as Tag, signal);
-    if (deleted.ok || deleted.error.code === "not-found") return done("deleted");
-    return isSuperseded(deleted.error) ? done("skipped: the destination has a newer tag") : deleted;
+    const surveys = this.#surveys.get(signal) ?? new Map<RepositoryName, TagSurvey>();
+    const survey = surveys.get(destination) ?? new TagSurvey(this.#env.clock);
+    this.#surveys.set(signal, surveys.set(destination, survey));
+    const deletion = {
+      policy: sides.policy,
+      source: sides.source(remote, item.repository),
+      target: sides.destination(remote, destination),
+      records: this.#recordsOf(destination),
+      survey,
+      signal,
+    };
+    const deleted = await replicateDeletion(deletion, item);
+    return deleted.ok ? done(deleted.value) : deleted;
+  }
+
+  #recordsOf(destination: RepositoryName): CopyRecords {
+    const { store, lease, sides } = this.#deps;
+    return new CopyRecords({ store, lease, policy: sides.policy }, destination);
   }
 
   #sessions(remote: RegistryConnection, destination: RepositoryName): UploadSessionStore {
@@ -213,23 +394,7 @@ export class Transfers {
   }
 }
 
-/** Hides the tag if it has moved to an artifact that the filters have not seen. */
-function pinned(source: RemoteRepository, item: CopyItem): RemoteRepository {
-  return {
-    ...source,
-    async getManifest(reference, signal) {
-      const found = await source.getManifest(reference, signal);
-      const isItem = reference.type === "tag" && reference.tag === item.reference;
-      if (!found.ok || !isItem || (item.digest ?? found.value.digest) === found.value.digest) {
-        return found;
-      }
-      const message = `${nameOf(item)} has moved`;
-      return err({ code: "not-found", status: 404, errors: [], message, retryAfterMs: null });
-    },
-  };
-}
-
-function summaryOf({ outcome, digest, blobs, bytes }: CopyReport, overrides: boolean): string {
+function summaryOf({ outcome, digest, blobs, bytes }: Copied, overrides: boolean): string {
   switch (outcome) {
     case "copied":
       return (

@@ -13,10 +13,12 @@ import { listExecutions } from "./executions.store.ts";
 import { abandon, runFull } from "./full-run.job.ts";
 import { clearQueue, sweepExecutions } from "./history.job.ts";
 import { isDigest, nameOf } from "./item.core.ts";
-import { activityKey, changesRange, type Queue } from "./keys.store.ts";
+import { activityKey, changesRange, type Queue, queueStopKey } from "./keys.store.ts";
 import { findPolicy } from "./policies.store.ts";
 import { followsEvents } from "./policy.core.ts";
+import { isQueuePaused, type QueueStop } from "./queue.job.ts";
 import { findRecord, listRecords, scanRecords } from "./records.store.ts";
+import { hasUnreadEvents } from "./status.job.ts";
 import type { PolicyContext } from "./tasks.job.ts";
 
 /** Work that another process has queued is found within this time. */
@@ -35,6 +37,9 @@ interface Run {
   isStopped: boolean;
   ended: Promise<void>;
 }
+
+const isSelecting = ({ kind, executionId }: Run): boolean =>
+  kind === "pending" && executionId === null;
 
 export class PolicyWorker {
   readonly #context: PolicyContext;
@@ -110,15 +115,22 @@ export class PolicyWorker {
     this.#seenStamp = stamp;
     if ((await findPolicy(reader, this.#id))?.changeTs !== sides.policy.changeTs) return false;
     const open = await listExecutions(reader, this.#id, { index: "open" });
-    for (const execution of open.reverse()) this.#attend(execution);
+    const isPaused = await isQueuePaused(reader);
+    for (const execution of open.reverse()) this.#attend(execution, isPaused);
+    // Resuming the queue does not signal any work, so the worker has to keep looking.
+    if (isPaused && open.length > 0) this.#seenStamp = null;
     if (!followsEvents(sides.policy)) {
       this.#retryAtMs = Number.POSITIVE_INFINITY;
       return true;
     }
     const comparison = this.#has("comparison") ? null : await findComparison(reader, this.#id);
     if (comparison !== null) this.#compare(comparison);
-    // During an outage the changes stay in the queue instead of piling up as executions.
-    if (retries.isWaiting) {
+    const stop = await findRecord<QueueStop>(reader, queueStopKey(this.#id));
+    if (stop !== null) this.#stopChanges(stop);
+    // During a pause or an outage the changes stay in the queue instead of piling up as executions. The
+    // order of the pushes is known only after a comparison, and a batch must join it before the next.
+    const isHeld = isPaused || stop !== null || retries.isWaiting;
+    if (isHeld || this.#has("comparison") || [...this.#runs].some(isSelecting)) {
       this.#seenStamp = null;
       return true;
     }
@@ -131,7 +143,7 @@ export class PolicyWorker {
     return [...this.#runs].some((run) => run.kind === kind);
   }
 
-  #attend({ id, trigger, isStopping }: ReplicationExecution): void {
+  #attend({ id, trigger, isStopping }: ReplicationExecution, isPaused: boolean): void {
     const context = this.#context;
     const runs = [...this.#runs];
     const run = runs.find(({ executionId }) => executionId === id);
@@ -148,7 +160,7 @@ export class PolicyWorker {
     if (isStopping || trigger === "event_based" || !context.sides.policy.enabled) {
       const text = isStopping ? "stopped" : this.#interruption();
       this.#start("cleanup", id, () => abandon(context, id, { status: "Stopped", text }));
-    } else if (runs.filter(({ kind }) => kind === "full").length < fullRunsMax) {
+    } else if (!isPaused && runs.filter(({ kind }) => kind === "full").length < fullRunsMax) {
       this.#start("full", id, async ({ abort }) => {
         await runFull(context, id, abort.signal);
         // It has probably replicated the failing changes, which a new attempt confirms.
@@ -185,6 +197,7 @@ export class PolicyWorker {
       const onStarted = (executionId: number) => {
         run.executionId = executionId;
         this.#seenStamp = null;
+        this.#alarm.ring();
       };
       const hooks = { signal: run.abort.signal, onStarted, onSettled };
       try {
@@ -198,6 +211,10 @@ export class PolicyWorker {
 
   async #pick(reader: Reader, queue: Queue): Promise<Change[]> {
     const room = Math.min(batchChangesMax, activeChangesMax - this.#active.size);
+    if (room <= 0) {
+      this.#seenStamp = null;
+      return [];
+    }
     const nowMs = this.#context.env.clock.now();
     const busy = new Set<string>();
     for (const { repository, reference } of this.#active.values()) {
@@ -206,6 +223,11 @@ export class PolicyWorker {
     const picked: Change[] = [];
     let retryAtMs = Number.POSITIVE_INFINITY;
     for await (const change of scanRecords<Change>(reader, changesRange(this.#id, queue))) {
+      // The oldest pushes of a repository can be anywhere in its range, so that is read to its end.
+      if (picked.length >= room && change.repository !== picked.at(-1)?.repository) {
+        this.#seenStamp = null;
+        break;
+      }
       // A manifest is deleted after the tags of its repository, which sort before it.
       const isBlocked =
         this.#active.has(nameOf(change)) ||
@@ -214,15 +236,44 @@ export class PolicyWorker {
       if (dueMs === null) continue;
       if (dueMs <= nowMs && !isDigest(change.reference)) busy.add(change.repository);
       if (dueMs > nowMs) retryAtMs = Math.min(retryAtMs, dueMs);
-      else if (!isBlocked && picked.length < room) picked.push(change);
-      else if (this.#active.get(nameOf(change))?.stamp !== change.stamp) {
-        // It may become available before any run ends.
-        this.#seenStamp = null;
-        if (picked.length >= room) break;
-      }
+      else if (!isBlocked) picked.push(change);
+      // It may become available before any run ends.
+      else if (this.#active.get(nameOf(change))?.stamp !== change.stamp) this.#seenStamp = null;
     }
+    if (picked.length > room) this.#seenStamp = null;
     if (queue === "failing") this.#retryAtMs = retryAtMs;
-    return picked;
+    const timeOf = ({ pushedMs, changedMs }: Change) => pushedMs ?? changedMs;
+    return picked.sort((a, b) => timeOf(a) - timeOf(b)).slice(0, room);
+  }
+
+  /** Parks the changes up to a stop of the job queue, once nothing else is working on them. */
+  #stopChanges(stop: QueueStop): void {
+    const { store, lease } = this.#context;
+    for (const run of this.#runs) {
+      if (run.kind !== "pending" && run.kind !== "failing") continue;
+      run.isStopped = true;
+      run.abort.abort(new Error("the queue was stopped"));
+    }
+    if ([...this.#runs].some(({ kind }) => kind !== "full")) return;
+    this.#start("cleanup", null, async ({ abort }) => {
+      // The events up to the stop must have been queued first.
+      const { env, sides } = this.#context;
+      while (await withSnapshot(store, (at) => hasUnreadEvents(at, sides.policy, stop.atMs))) {
+        await env.clock.sleep(pollMs, abort.signal);
+      }
+      for (const queue of ["failing", "pending"] as const) {
+        const range = changesRange(this.#id, queue);
+        const all = await withSnapshot(store, (reader) => listRecords<Change>(reader, range));
+        const changes = all.filter(({ changedMs }) => changedMs <= stop.atMs);
+        for (let start = 0; start < changes.length; start += batchChangesMax) {
+          await this.#park(changes.slice(start, start + batchChangesMax));
+        }
+      }
+      await lease.write(async (transaction) => {
+        const found = await findRecord<QueueStop>(transaction, queueStopKey(this.#id));
+        if (found?.atMs === stop.atMs) transaction.delete(queueStopKey(this.#id));
+      });
+    });
   }
 
   /** A stopped change stays visible, and waits for its next event, a comparison or a full run. */

@@ -80,7 +80,11 @@ export function retainedBy(rule: Rule, selected: readonly Item[], nowMs: number)
       return latest(({ candidate, pushedMs }) => Math.max(candidate.pulledMs, pushedMs));
     case "nDaysSinceLastPush":
     case "lastXDays":
-      return selected.filter(({ pushedMs }) => pushedMs >= sinceMs);
+      // A replicated artifact has the push time of its source, but its days count from its arrival.
+      return selected.filter(
+        ({ pushedMs, candidate: { createdMs, repushedMs } }) =>
+          pushedMs >= sinceMs || (repushedMs > createdMs && repushedMs >= sinceMs),
+      );
     case "nDaysSinceLastPull":
       return selected.filter(({ candidate: { pulledMs } }) => pulledMs > 0 && pulledMs >= sinceMs);
   }

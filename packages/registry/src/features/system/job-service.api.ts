@@ -4,13 +4,7 @@
 import { hostname } from "node:os";
 import type { XStatic } from "typebox/schema";
 import { listRecentTasks, stopTasks } from "../../jobs/executions.ts";
-import {
-  isPaused,
-  queueStatus,
-  schedulerQueue,
-  setPaused,
-  stopWaiting,
-} from "../../jobs/queues.ts";
+import { isPaused, queueStatus, schedulerQueue, setPaused } from "../../jobs/queues.ts";
 import { findTask, type Lease, type Task } from "../../jobs/records.ts";
 import { listLeases, readLog } from "../../jobs/runs.ts";
 import { listSchedules } from "../../jobs/schedules.ts";
@@ -290,7 +284,7 @@ async function actOnQueue(
   for (const kind of queues) {
     const done =
       body.action === "stop"
-        ? await stopWaiting(store, kind, by)
+        ? await jobs.stopQueue(kind, by)
         : await setPaused(store, kind, { ...by, paused: body.action === "pause" });
     if (!done.ok) return commitFailed(done.error);
   }

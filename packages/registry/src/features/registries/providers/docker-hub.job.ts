@@ -8,6 +8,7 @@ import {
   type Answer,
   arrayIn,
   bearer,
+  detailsOf,
   fieldOf,
   listEach,
   namesIn,
@@ -63,6 +64,22 @@ export function createDockerHubProvider(env: Env, deps: ProviderDeps): Provider 
           next: (page) => textIn(fieldOf(page, "next") ?? "") || null,
         }),
       );
+    },
+    listDetails(name, signal) {
+      const [namespace, ...rest] = name.split("/");
+      return api.list({
+        path: `/v2/namespaces/${namespace}/repositories/${rest.join("/")}/tags?page_size=100`,
+        signal,
+        items: (page) =>
+          arrayIn(fieldOf(page, "results")).flatMap((tag) =>
+            detailsOf(
+              fieldOf(tag, "digest"),
+              [fieldOf(tag, "name")],
+              fieldOf(tag, "tag_last_pushed"),
+            ),
+          ),
+        next: (page) => textIn(fieldOf(page, "next") ?? "") || null,
+      });
     },
     deleteTag: ({ name, tag, signal }) =>
       api.call({ method: "DELETE", path: `/v2/repositories/${name}/tags/${tag}/`, signal }),

@@ -5,7 +5,11 @@ import type { Env } from "@sampan/env";
 import { namespacesOf } from "../name-filter.core.ts";
 import { githubRegistryUrl } from "../registry-type.core.ts";
 import {
+  type ArtifactDetail,
+  arrayIn,
   bearer,
+  detailsOf,
+  fieldOf,
   listEach,
   namesIn,
   openVendorApi,
@@ -36,8 +40,23 @@ export function createGithubProvider(env: Env, deps: ProviderDeps): Provider {
         return api.list({ path: `/users/${path}`, signal, items });
       });
     },
+    async listDetails(name, signal) {
+      if (deps.credentials === null) return refusal(401, "GitHub lists versions only with a login");
+      const [owner, ...rest] = name.split("/");
+      const path = `${owner}/packages/container/${rest.join("%2F")}/versions?per_page=100`;
+      const listed = await api.list({ path: `/orgs/${path}`, signal, items: versionsIn });
+      if (listed.ok || listed.error.code !== "not-found") return listed;
+      return api.list({ path: `/users/${path}`, signal, items: versionsIn });
+    },
     deleteTag,
   };
+}
+
+function versionsIn(page: unknown): ArtifactDetail[] {
+  return arrayIn(page).flatMap((version) => {
+    const tags = fieldOf(fieldOf(fieldOf(version, "metadata"), "container"), "tags");
+    return detailsOf(fieldOf(version, "name"), tags, fieldOf(version, "created_at"));
+  });
 }
 
 /** GitHub deletes only whole package versions, which other tags and indexes may still need. */

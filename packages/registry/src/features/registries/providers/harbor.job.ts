@@ -4,6 +4,7 @@
 import { type Env, ok } from "@sampan/env";
 import { namespacesOf } from "../name-filter.core.ts";
 import {
+  type ArtifactDetail,
   arrayIn,
   fieldOf,
   isUnsupported,
@@ -13,6 +14,8 @@ import {
   type Provider,
   type ProviderDeps,
   type Signal,
+  textIn,
+  timeIn,
 } from "./provider.job.ts";
 
 const projects = "/api/v2.0/projects";
@@ -38,10 +41,9 @@ export function createHarborProvider(env: Env, deps: ProviderDeps): Provider {
       );
     },
 
-    async listTagLabels(name, signal) {
+    listDetails(name, signal) {
       const path = `${artifactsPath(name)}?with_tag=true&with_label=true&${page}`;
-      const listed = await api.list({ path, signal, items: tagLabelsIn });
-      return listed.ok ? ok(new Map(listed.value)) : listed;
+      return api.list({ path, signal, items: detailsIn });
     },
 
     listLabels: (signal) => listNames(`/api/v2.0/labels?scope=g&${page}`, signal),
@@ -76,10 +78,20 @@ function artifactsPath(name: string): string {
   return `${projects}/${project}/repositories/${rest.join("%252F")}/artifacts`;
 }
 
-function tagLabelsIn(artifacts: unknown): [tag: string, labels: string[]][] {
-  return arrayIn(artifacts).flatMap((artifact) => {
+/** The list has neither accessories nor the untagged children of indexes. */
+function detailsIn(artifacts: unknown): ArtifactDetail[] {
+  return arrayIn(artifacts).flatMap((artifact): ArtifactDetail[] => {
     const labels = namesIn(fieldOf(artifact, "labels") ?? null);
-    const tags = labels.length === 0 ? [] : namesIn(fieldOf(artifact, "tags") ?? null);
-    return tags.map((tag): [string, string[]] => [tag, labels]);
+    const digest = textIn(fieldOf(artifact, "digest") ?? "");
+    const pushedMs = timeIn(fieldOf(artifact, "push_time"));
+    const tags = arrayIn(fieldOf(artifact, "tags") ?? null).map((tag) => ({
+      tag: textIn(fieldOf(tag, "name")),
+      pushedMs: timeIn(fieldOf(tag, "push_time")) ?? pushedMs,
+    }));
+    return (tags.length === 0 ? [{ tag: null, pushedMs }] : tags).map((each) => ({
+      ...each,
+      digest,
+      labels,
+    }));
   });
 }

@@ -30,12 +30,34 @@ export interface Provider {
   readonly http?: HttpClient;
   /** Lists at least the repositories below `parents` (name-filter.core.ts). */
   readonly listRepositories?: (parents: readonly string[], signal: Signal) => Answer<string[]>;
-  /** Returns the label names of each tag that has labels. */
-  readonly listTagLabels?: (name: RepositoryName, signal: Signal) => Answer<Map<string, string[]>>;
+  /** Lists the tags with their push times, and the untagged artifacts if the API has them. */
+  readonly listDetails?: (name: RepositoryName, signal: Signal) => Answer<ArtifactDetail[]>;
   readonly listLabels?: (signal: Signal) => Answer<string[]>;
   readonly prepareRepository?: (name: RepositoryName, signal: Signal) => Answer<null>;
   /** Returns `not-found` if there is no such tag. */
   readonly deleteTag?: (deletion: TagDeletion) => Answer<unknown>;
+}
+
+export interface ArtifactDetail {
+  /** Null for an untagged artifact. */
+  readonly tag: string | null;
+  /** As the API returned it; empty if it is missing. */
+  readonly digest: string;
+  readonly pushedMs: number | null;
+  readonly labels?: readonly string[];
+}
+
+/** Returns the details of a manifest whose tags have no push times of their own. */
+export function detailsOf(digest: unknown, tags: unknown, time: unknown): ArtifactDetail[] {
+  const names = arrayIn(tags ?? null).map(textIn);
+  const detail = { digest: textIn(digest ?? ""), pushedMs: timeIn(time) };
+  return (names.length === 0 ? [null] : names).map((tag) => ({ ...detail, tag }));
+}
+
+/** Reads an RFC 3339 time or milliseconds since the epoch. Returns null for Go's zero time too. */
+export function timeIn(json: unknown): number | null {
+  const ms = typeof json === "string" ? Date.parse(json) : json;
+  return typeof ms === "number" && ms > 0 ? Math.floor(ms) : null;
 }
 
 export interface TagDeletion {

@@ -10,13 +10,16 @@ import { createNodeEnv } from "@sampan/env/node";
 import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { computeDigest, mediaTypes } from "@sampan/oci/model";
+import { computeDigest, mediaTypes, pushTimeHeader, tagVersionHeader } from "@sampan/oci/model";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import type { OpenLocalRepository } from "../../../content/local-repository.ts";
 import { createDistributionServices } from "../../../distribution/create.ts";
 import { install } from "../../../features/system/installation.store.ts";
+import { outboxRange } from "../../../meta/keys.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
 import { createHttpServer, createRegistry, type HttpHandler } from "../../../registry.ts";
 import { referenceOf } from "../item.core.ts";
+import { changesRange } from "../keys.store.ts";
 import type { PolicyFields } from "../policy.core.ts";
 
 export type Site = Awaited<ReturnType<typeof openSite>>;
@@ -69,6 +72,17 @@ export async function openPeer(t: Pick<TestContext, "after">) {
   return { ...served, store };
 }
 
+/** A registry that ignores Sampan's headers, as any other product does. */
+export async function openPlainPeer(t: Pick<TestContext, "after">) {
+  const peer = await openPeer(t);
+  const faults: typeof peer.faults = { intercept: null };
+  peer.faults.intercept = (request, response) => {
+    for (const name of [tagVersionHeader, pushTimeHeader]) delete request.headers[name];
+    return faults.intercept?.(request, response) ?? false;
+  };
+  return { ...peer, faults };
+}
+
 export async function openSite(t: Pick<TestContext, "after">) {
   const { env, store, blobs } = await openStorage();
   const stops: (() => Promise<void>)[] = [];
@@ -112,11 +126,14 @@ export async function openSite(t: Pick<TestContext, "after">) {
 
   let policies = 0;
   /** Registers the other site and creates a policy, by default an event-based one that pushes. */
-  async function link(other: { readonly url: string }, given: Partial<PolicyFields> = {}) {
+  async function link(
+    other: { readonly url: string; readonly type?: string },
+    given: Partial<PolicyFields> = {},
+  ) {
     const name = `policy-${++policies}`;
     const registryId = await api("POST", "/registries", {
       name,
-      type: "docker-registry",
+      type: other.type ?? "docker-registry",
       url: other.url,
     });
     const fields: PolicyFields = {
@@ -201,6 +218,23 @@ async function serve(t: Pick<TestContext, "after">, env: Env, served: Served) {
     return { mediaType, digest, size: bytes.length };
   }
 
+  /** `name` is as for `push`. */
+  async function pushIndex(name: string, manifests: readonly Pushed[]): Promise<Pushed> {
+    const [path = "", tag] = name.split(":");
+    const mediaType = mediaTypes.ociIndex;
+    const bytes = Buffer.from(JSON.stringify({ schemaVersion: 2, mediaType, manifests }));
+    const digest = computeDigest(bytes);
+    assert.ok(
+      (await repository(path).putManifest(referenceOf(tag ?? digest), { mediaType, bytes })).ok,
+    );
+    return { mediaType, digest, size: bytes.length };
+  }
+
+  async function pushTimeOf(path: string, reference: string): Promise<number> {
+    const head = await repository(path).headManifest(referenceOf(reference));
+    return (head.ok ? head.value.pushedMs : null) ?? assert.fail(`${reference} is missing`);
+  }
+
   async function digestOf(path: string, reference: string): Promise<Digest | null> {
     const head = await repository(path).headManifest(referenceOf(reference));
     return head.ok ? head.value.digest : null;
@@ -210,7 +244,7 @@ async function serve(t: Pick<TestContext, "after">, env: Env, served: Served) {
     assert.ok((await repository(path).deleteManifest(referenceOf(reference))).ok);
   }
 
-  return { url, faults, requests, push, digestOf, remove };
+  return { url, faults, requests, push, pushIndex, pushTimeOf, digestOf, remove };
 }
 
 /** Waits until `read` returns a truthy value. */
@@ -241,4 +275,15 @@ export async function startPolicy(site: Site, policyId: number): Promise<number>
 
 export async function runPolicy(site: Site, policyId: number) {
   return await ended(site, await startPolicy(site, policyId));
+}
+
+/** Waits until an event-based policy has replicated everything that was written before the call. */
+export async function caughtUp(site: Site, policyId: number): Promise<void> {
+  await until(async () => {
+    const outbox = await withSnapshot(site.store, (at) => at.scan(outboxRange(0n), { limit: 1 }));
+    const status = outbox.length === 0 ? await site.replication.status(policyId) : null;
+    if (status === null || status.isComparing || status.unreadEvents > 0) return false;
+    const range = changesRange(policyId, "pending");
+    return (await withSnapshot(site.store, (at) => at.scan(range, { limit: 1 }))).length === 0;
+  });
 }
