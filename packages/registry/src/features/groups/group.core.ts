@@ -9,6 +9,8 @@ export type GroupType = keyof typeof groupTypeIds;
 
 /** Harbor's limit. */
 export const groupNameCharsMax = 255;
+/** The most entries of a provider's list of a user's groups that are considered. */
+export const reportedGroupsMax = 10_000;
 
 /** A group as its provider names it. An LDAP group's name defaults to the first value of its DN. */
 export type ProviderGroup =

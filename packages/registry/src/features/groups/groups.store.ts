@@ -11,7 +11,13 @@ import { lineUpForNumber, nextNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { groupMembershipKeys } from "../members/member-keys.store.ts";
 import { listGroupMemberships } from "../members/members.store.ts";
-import { type GroupFields, identityOf, type ProviderGroup, parseGroup } from "./group.core.ts";
+import {
+  type GroupFields,
+  identityOf,
+  type ProviderGroup,
+  parseGroup,
+  reportedGroupsMax,
+} from "./group.core.ts";
 import { groupCountKey, groupIdentityKey, groupKey } from "./group-keys.store.ts";
 import {
   decodeId,
@@ -27,8 +33,6 @@ const groupSequence = "group-id";
 export const groupsMax = 50_000;
 /** The most groups that count for one user. */
 export const groupsPerUserMax = 1_000;
-/** The most entries of a provider's list that are considered. */
-const reportedMax = 10_000;
 /** Groups created per transaction. Each costs three keys. */
 const createdTogetherMax = 250;
 
@@ -49,7 +53,7 @@ export async function ensureGroups(
   by: GroupActor,
 ): Promise<Result<number[], CommitFailure>> {
   const distinct = new Map<string, GroupFields>();
-  for (const group of reported.slice(0, reportedMax)) {
+  for (const group of reported.slice(0, reportedGroupsMax)) {
     const fields = parseGroup(group);
     if (fields.ok) distinct.set(identityOf(fields.value), fields.value);
   }

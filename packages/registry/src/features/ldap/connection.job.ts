@@ -142,15 +142,19 @@ async function runSearch(client: Client, search: Search): Promise<Entry[]> {
   return entries.slice(0, entriesMax);
 }
 
-function entryOf({ dn, ...raw }: RawEntry): Entry {
+export function entryOf({ dn, ...raw }: RawEntry): Entry {
   const attributes = new Map<string, Buffer[]>();
+  const nextRanges = new Map<string, number>();
   for (const [description, value] of Object.entries(raw)) {
     const values = [value].flat().map((each) => Buffer.from(each));
     // Active Directory returns the first part of a long list as `memberOf;range=0-1499`.
-    const name = description.toLowerCase().replace(/;range=.*$/, "");
-    if (values.length > 0) attributes.set(name, values);
+    const [name = "", range = ""] = description.toLowerCase().split(";range=");
+    if (values.length === 0) continue;
+    attributes.set(name, values);
+    const last = /^\d+-(\d+)$/.exec(range)?.[1];
+    if (last !== undefined) nextRanges.set(name, Number(last) + 1);
   }
-  return { dn, attributes };
+  return { dn, attributes, nextRanges };
 }
 
 const causeCharsMax = 300;

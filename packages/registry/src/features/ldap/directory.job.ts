@@ -4,6 +4,7 @@
 import type { Env } from "@sampan/env";
 import type { Filter } from "ldapts";
 import { isSameDn } from "../../core/distinguished-name.ts";
+import { reportedGroupsMax } from "../groups/group.core.ts";
 import { type Connection, resultCodes, type Search, withConnection } from "./connection.job.ts";
 import {
   type DirectoryUser,
@@ -26,10 +27,16 @@ export interface Member extends DirectoryUser {
   readonly isAdmin: boolean;
 }
 
-/** The most users or groups that a search returns, and the most groups of one user. */
+/** The most users or groups that a search returns. */
 export const entriesMax = 1000;
-/** The lookups in flight if `ldap_group_attach_parallel` is set. */
-const parallelLookups = 8;
+/**
+ * The group lookups in flight on one connection, without and with `ldap_group_attach_parallel`. OpenLDAP
+ * closes a connection with more than 100 pending requests, or 1,000 if it is not anonymous.
+ */
+const lookupsAtOnce = { usual: 64, parallel: 256 } as const;
+
+/** The most values of a user's membership attribute that are read, within the groups' base or not. */
+const listedGroupsMax = 50_000;
 
 /** With these results, a server refuses the user's password or account; others are its failures. */
 const refusals: readonly (number | null)[] = [
@@ -126,15 +133,14 @@ export class Directory {
   /** Returns the groups with this name, or any groups if the name is empty. */
   searchGroups(name: string): Promise<DirectoryGroup[]> {
     const { nameAttribute } = this.#settings.groups;
-    return this.#searchGroups(name === "" ? present(nameAttribute) : equals(nameAttribute, name));
+    const filter = name === "" ? present(nameAttribute) : equals(nameAttribute, name);
+    return this.#searchGroups(filter, entriesMax);
   }
 
   /** Returns null if there is no such entry within the groups' base, scope and filter. */
   async findGroup(dn: string): Promise<DirectoryGroup | null> {
-    const { baseDn, scope, nameAttribute } = this.#settings.groups;
-    if (!isInScope(dn, baseDn, scope)) return null;
-    const entry = await this.#read(dn, this.#groupFilter, [nameAttribute]);
-    return entry === null ? null : this.#groupOf(entry);
+    const { baseDn, scope } = this.#settings.groups;
+    return isInScope(dn, baseDn, scope) ? this.#readGroup(dn) : null;
   }
 
   #userSearch(filter: Filter): Search {
@@ -184,28 +190,55 @@ export class Directory {
   }
 
   async #withGroups({ entry, user }: Found): Promise<Member> {
-    const { membershipAttribute, adminDn, isParallel, baseDn, scope } = this.#settings.groups;
+    const { membershipAttribute, adminDn } = this.#settings.groups;
     if (membershipAttribute === "") {
       const filter = hasMember(user);
       const isAdmin = adminDn !== "" && (await this.#read(adminDn, filter, ["cn"])) !== null;
-      return { ...user, groups: await this.#searchGroups(filter), isAdmin };
+      return { ...user, groups: await this.#searchGroups(filter, reportedGroupsMax), isAdmin };
     }
-    const dns = textsOf(entry, membershipAttribute);
-    const wanted = dns.filter((dn) => isInScope(dn, baseDn, scope)).slice(0, entriesMax);
-    const width = isParallel ? parallelLookups : 1;
-    const groups: DirectoryGroup[] = [];
-    for (let start = 0; start < wanted.length; start += width) {
-      const lookups = wanted.slice(start, start + width).map((dn) => this.findGroup(dn));
-      groups.push(...(await Promise.all(lookups)).filter((group) => group !== null));
-    }
-    return { ...user, groups, isAdmin: dns.some((dn) => isSameDn(dn, adminDn)) };
+    const dns = await this.#allValues(entry, membershipAttribute);
+    const isAdmin = dns.some((dn) => isSameDn(dn, adminDn));
+    return { ...user, groups: await this.#findGroups(dns), isAdmin };
   }
 
-  async #searchGroups(condition: Filter): Promise<DirectoryGroup[]> {
+  /** Active Directory returns a long list in ranges, usually of 1,500 values. */
+  async #allValues(entry: Entry, attribute: string): Promise<string[]> {
+    const values: string[] = [];
+    for (let part: Entry | null = entry, start = 0; part !== null; ) {
+      values.push(...textsOf(part, attribute).slice(0, listedGroupsMax));
+      const next = part.nextRanges?.get(attribute.toLowerCase()) ?? 0;
+      if (next <= start || next >= listedGroupsMax) break;
+      start = next;
+      part = await this.#read(entry.dn, present("objectClass"), [`${attribute};range=${start}-*`]);
+    }
+    return values;
+  }
+
+  /** Sends many lookups at a time, so that a distant server costs few round trips. */
+  async #findGroups(dns: readonly string[]): Promise<DirectoryGroup[]> {
+    const { searchDn, groups: settings } = this.#settings;
+    const wanted = dns
+      .filter((dn) => isInScope(dn, settings.baseDn, settings.scope))
+      .slice(0, reportedGroupsMax);
+    const width = lookupsAtOnce[settings.isParallel && searchDn !== "" ? "parallel" : "usual"];
+    const groups: DirectoryGroup[] = [];
+    for (let start = 0; start < wanted.length; start += width) {
+      const lookups = wanted.slice(start, start + width).map((dn) => this.#readGroup(dn));
+      groups.push(...(await Promise.all(lookups)).filter((group) => group !== null));
+    }
+    return groups;
+  }
+
+  async #readGroup(dn: string): Promise<DirectoryGroup | null> {
+    const entry = await this.#read(dn, this.#groupFilter, [this.#settings.groups.nameAttribute]);
+    return entry === null ? null : this.#groupOf(entry);
+  }
+
+  async #searchGroups(condition: Filter, limit: number): Promise<DirectoryGroup[]> {
     const { baseDn: base, scope, nameAttribute } = this.#settings.groups;
     if (base === "") throw new SettingsError("ldap_base_dn is not set");
     const filter = both(this.#groupFilter, condition);
-    const search = { base, scope, filter, attributes: [nameAttribute], entriesMax };
+    const search = { base, scope, filter, attributes: [nameAttribute], entriesMax: limit };
     return (await this.#connection.search(search)).map((entry) => this.#groupOf(entry));
   }
 

@@ -4,6 +4,8 @@ export interface Entry {
   readonly dn: string;
   /** The values by attribute name in lower case. */
   readonly attributes: ReadonlyMap<string, readonly Buffer[]>;
+  /** For each attribute of which the server sent only a part, the index of the next value. */
+  readonly nextRanges?: ReadonlyMap<string, number>;
 }
 
 export interface DirectoryUser {
