@@ -16,7 +16,7 @@ export type Identity =
        */
       readonly admin: boolean;
       readonly limit?: Limit & { readonly admin: boolean };
-      /** When the access token expires, in milliseconds since the epoch. Absent if it never does. */
+      /** When the access token or ID token expires, in milliseconds since the epoch, if it does. */
       readonly expiresMs?: number;
       /** Set for an external user, whom the provider must confirm (external-rechecks.ts). */
       readonly externalUserId?: number;
@@ -88,8 +88,16 @@ export function accountIdentity(
   credentialRef: CredentialRef,
 ): Identity & { readonly type: "user" } {
   const { id, name } = user;
-  const identity = { type: "user", name, id, admin: isAdministrator(user), credentialRef } as const;
+  const expiry = credentialRef.type === "id-token" ? { expiresMs: credentialRef.expiresMs } : {};
+  const admin = isAdministrator(user);
+  const identity = { type: "user", name, id, admin, credentialRef, ...expiry } as const;
   return user.external === undefined ? identity : { ...identity, externalUserId: id };
+}
+
+/** Returns true for a login with an outside issuer's token: a user's ID token, or a workload's. */
+export function usesOidcToken(identity: Identity): boolean {
+  const ref = identity.type === "anonymous" ? undefined : identity.credentialRef;
+  return ref?.type === "id-token" || (ref?.type === "robot" && "expiresMs" in ref);
 }
 
 /** Returns the id of the external user behind an identity, or null if there is none. */

@@ -1,10 +1,11 @@
-// Limits on what an access token or a robot can hand out. A credential that expires must not be
+// Limits on what a token or a robot can hand out. A credential that expires must not be
 // exchanged for one that lasts longer: a robot, a password or a new administrator. The exception is
 // a robot that was given `user:create` or `user:update`: it can manage users who administer nothing.
 // Permissions that are given to robots and members are checked in robot-grants.ts and members.ts.
 
 import type { Reader } from "@sampan/kv/txn";
 import { actorOf, type Identity } from "../auth/auth.ts";
+import { usesOidcToken } from "../auth/identity.ts";
 import { isAdmin, subjectIn } from "../auth/permissions.ts";
 import { missingForRole } from "../core/robot-permissions.ts";
 import { listRoles } from "../features/members/roles.store.ts";
@@ -31,23 +32,39 @@ function expiryMsOf(identity: Identity): number | null {
 export function denyIfExpiring(identity: Identity, action: string): ApiReply | null {
   const expiresMs = expiryMsOf(identity);
   if (expiresMs === null) return null;
-  const isRobot = identity.type === "robot";
-  const remedy = isRobot
-    ? "ask an administrator to do it, or to run: sampan robot renew NAME --expires never"
-    : "log in with your password, or use a token from: sampan token create NAME --expires never";
+  const [credential, remedy] = describeCredential(identity);
   return failed(
     "forbidden",
-    `cannot ${action}: the result would outlive this ${isRobot ? "robot" : "access token"}, ` +
+    `cannot ${action}: the result would outlive this ${credential}, ` +
       `which expires at ${isoTime(expiresMs)}; ${remedy}`,
   );
 }
 
+function describeCredential(identity: Identity): readonly [name: string, remedy: string] {
+  if (usesOidcToken(identity)) {
+    return identity.type === "robot"
+      ? ["OIDC token", "log in with the robot's secret, or ask an administrator to do it"]
+      : ["ID token", "use the portal, or log in with your CLI secret"];
+  }
+  if (identity.type === "robot") {
+    return [
+      "robot",
+      "ask an administrator to do it, or to run: sampan robot renew NAME --expires never",
+    ];
+  }
+  return [
+    "access token",
+    "log in with your password, or use a token from: sampan token create NAME --expires never",
+  ];
+}
+
 /**
- * Like `denyIfExpiring`, but allows every robot. A robot manages users only if it was given that
- * permission by name, whereas an administrator's token has it implicitly.
+ * Like `denyIfExpiring`, but allows a robot that logged in with its secret. A robot manages users only
+ * if it was given that permission by name, whereas an administrator's token has it implicitly.
  */
 export function denyIfExpiringToken(identity: Identity, action: string): ApiReply | null {
-  return identity.type === "robot" ? null : denyIfExpiring(identity, action);
+  const isRobotSecret = identity.type === "robot" && !usesOidcToken(identity);
+  return isRobotSecret ? null : denyIfExpiring(identity, action);
 }
 
 /** Returns a 403 reply if the robot expires later than the caller's credential, and null otherwise. */

@@ -7,6 +7,7 @@ import { makeAccessToken } from "../../auth/access-token-login.ts";
 import { actorOf } from "../../auth/auth.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import type { Limit } from "../../core/rbac.ts";
+import { denyIfExpiring } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
@@ -107,6 +108,8 @@ async function create(
       "an access token cannot create access tokens; log in with your password",
     );
   }
+  const denied = denyIfExpiring(identity, "create an access token");
+  if (denied !== null) return denied;
   const limit = limitOf(body);
   if (!limit.ok) return failed("bad-request", limit.error);
   const { expires_in_days: days = daysDefault } = body;

@@ -68,7 +68,7 @@ async function setCliSecret(
 
 /**
  * Returns the user's CLI secret, and generates one the first time. Returns null unless the caller is
- * that user and logged in at the provider: an access token must not reveal a stronger credential.
+ * that user in a browser session: a token must not reveal a credential that outlasts it.
  */
 export async function ownCliSecret(
   context: Context,
@@ -76,9 +76,8 @@ export async function ownCliSecret(
   user: User,
 ): Promise<string | null> {
   if (identity.type !== "user" || identity.id !== user.id) return null;
-  const credential = identity.credentialRef?.type;
   if (user.external?.provider !== "oidc") return null;
-  if (credential !== "password" && credential !== "id-token") return null;
+  if (identity.credentialRef?.type !== "password") return null;
   let { cliSecret } = user.external;
   if (cliSecret === undefined) {
     const setting = { id: user.id, actor: user.name, onlyIfMissing: true };

@@ -65,6 +65,28 @@ check("a job's token has the robot's permissions until it expires", async (api) 
   ok(!api.lines.some((line) => line.includes(token)));
 });
 
+check("a job's token cannot create a user or set a password", async (api) => {
+  await using issuer = await startIssuer(api.env.clock.now);
+  const rights = ["create", "update"].map((action) => ({ resource: "user", action }));
+  const permissions = [{ kind: "system", namespace: "/", access: rights }];
+  const robot = { name: "accounts", level: "system", permissions };
+  const { id, secret } = (await api.call("POST /api/v2.0/robots", { body: robot })).json;
+  const body = { ...rule, issuer: issuer.url };
+  await api.call(`PUT /api/v2.0/robots/${id}/workload-identities/main`, { body });
+  const bob = await api.addUser("bob");
+  const password = "Another-123";
+  const statuses = async (credential: string) => {
+    const authorization = basic("robot$accounts", credential);
+    const eve = { username: "eve", email: "eve@example.com", realname: "Eve", password };
+    const created = await api.call("POST /api/v2.0/users", { authorization, body: eve });
+    const change = { authorization, body: { new_password: password } };
+    const changed = await api.call(`PUT /api/v2.0/users/${bob.id}/password`, change);
+    return [created.status, changed.status];
+  };
+  deepEqual(await statuses(await issuer.sign(job)), [403, 403]);
+  deepEqual(await statuses(secret), [201, 200]);
+});
+
 check("access ends when the rule changes or goes, or the robot does", async (api) => {
   await using issuer = await startIssuer(api.env.clock.now);
   const robot = await createRobot(api);
