@@ -156,15 +156,13 @@ function accountChecks(site: Site): Check[] {
         for (const name of ["admin", "ADMIN", "local"]) expectStatus(await as(name)(me), 401);
         // The directory ignores the space, so this name reaches the entry `admin`.
         match(expectStatus(await as("admin ")(me), 401).text, /another account has this name/);
-        match(expectStatus(await as("frank")(me), 401).text, /the same email address/);
+        const frank = expectStatus(await as("frank")(me), 200).json;
+        deepEqual([frank.username, frank.email], ["frank", ""]);
         equal(expectStatus(await as("local", local.password)(me), 200).json.realname, "Local");
         const names = { ldap_uid_list: ["local", "frank", "nobody", "", "user1"] };
         const { json } = expectStatus(await admin("POST /ldap/users/import", names), 404);
         const errors = json.map(({ uid, error }: Record<string, string>) => `${uid}: ${error}`);
-        match(
-          errors.join("\n"),
-          /^local: .*name.*\nfrank: .*email.*\nnobody: unknown_user\n: empty_uid$/,
-        );
+        match(errors.join("\n"), /^local: .*name.*\nnobody: unknown_user\n: empty_uid$/);
         equal((await admin("GET /users?q=username=user1")).json.length, 1);
       },
     },

@@ -24,7 +24,7 @@ import { userIdentity } from "./revalidation.ts";
 export interface AccountRefused {
   readonly code: "account-refused";
   /** With `name`, another user name may work. `provider`: it is not the one in use. */
-  readonly field: "name" | "email" | "provider";
+  readonly field: "name" | "provider";
   readonly message: string;
 }
 
@@ -188,21 +188,10 @@ function creationFailure(
   failure: UserCreationFailure | CommitFailure,
   name: string,
 ): AccountRefused | CommitFailure {
-  const start = `cannot create the account ${name}: another account has`;
-  switch (failure.code) {
-    case "user-exists":
-    case "name-too-similar":
-      return refused(
-        "name",
-        `${start} this name or one that looks like it; ` +
-          "use another name, or ask an administrator to delete that account",
-      );
-    case "email-taken":
-      return refused(
-        "email",
-        `${start} the same email address; ask an administrator to change or delete that account`,
-      );
-    default:
-      return failure;
-  }
+  if (failure.code === "contended" || failure.code === "undetermined") return failure;
+  return refused(
+    "name",
+    `cannot create the account ${name}: another account has this name or one that looks like it; ` +
+      "use another name, or ask an administrator to delete that account",
+  );
 }

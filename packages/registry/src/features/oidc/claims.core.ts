@@ -38,7 +38,7 @@ export function profileOf(subject: string, claims: Claims, settings: ClaimSettin
   return {
     subject,
     name: name.replace(/\s+/g, "_"),
-    // An unverified address could be another person's, and would block that person's sign-in.
+    // An unverified address could be another person's, whose account would then get none.
     email: String(claims["email_verified"]) === "false" ? "" : text("email"),
     realName: text("name"),
     groups: groups

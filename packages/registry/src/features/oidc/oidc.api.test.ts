@@ -153,7 +153,8 @@ checkOidc("onboarding asks for a free name, and never takes over an account", as
   equal(await onboard("robert"), 412);
 
   world.provider.accounts.set("same-email", { name: "rob", email: "bob@example.com" });
-  equal(errorOf(await world.visitor().signIn("same-email")), "email");
+  const rob = world.visitor();
+  deepEqual([await rob.signIn("same-email"), await rob.userName()], ["/projects", "rob"]);
   equal((await world.call(current, local)).json.user_id, local.id);
 
   await world.configure({ oidc_auto_onboard: false });

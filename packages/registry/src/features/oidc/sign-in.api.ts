@@ -98,7 +98,7 @@ export async function callback(
     return signInFailed(context, "unavailable", next, storeBusy);
   }
   if (error.field === "name") return askForName();
-  return signInFailed(context, error.field === "email" ? "email" : "rejected", next, error.message);
+  return signInFailed(context, "rejected", next, error.message);
 }
 
 export async function onboard(

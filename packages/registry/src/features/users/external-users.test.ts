@@ -4,10 +4,13 @@ import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
 import { outageMsMax, recheckMsDefault } from "../../auth/external-rechecks.ts";
 import type { ExternalProfile } from "../../auth/login-provider.ts";
 import { clientGuessesMax } from "../../auth/login-throttle.ts";
+import { revalidateMs } from "../../auth/revalidation.ts";
 import { csrfTokenOf } from "../../auth/sessions.ts";
 import { basic } from "../../auth/testing/auth-world.ts";
 import { directoryPassword, useMemoryProvider } from "../../auth/testing/memory-provider.ts";
 import { type Api, check, type Given } from "../../management/testing/api-world.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { findLogin } from "./users.store.ts";
 
 const users = "/api/v2.0/users";
 const current = `GET ${users}/current`;
@@ -55,7 +58,6 @@ check("an outside identity never gets a local account's name or address", async 
   };
   match(await refusal("ADMIN"), /another account has this name or one that looks like it/);
   match(await refusal("adrnin"), /another account has this name or one that looks like it/);
-  match(await refusal("eve", { email: "BOB@example.com" }), /the same email address/);
   match(await refusal("host"), /reserved/);
   await api.call(configure, { body: { robot_name_prefix: "bot-" } });
   const source = { provider: "ldap", issuer: "first" } as const;
@@ -76,6 +78,62 @@ check("an outside identity never gets a local account's name or address", async 
   match(await refusal("Ann", { subject: "another person" }), /another account has this name/);
   equal((await api.call(`DELETE ${users}/${id}`)).status, 200);
   notEqual((await api.call(current, as("Ann"))).json.user_id ?? id, id);
+});
+
+check("directory users with similar names or one mailbox each get an account", async (api) => {
+  const directory = await useMemoryProvider(api, "ldap");
+  const local = await api.addUser("melson");
+  const people = [
+    ["ILee", "lee@example.com", "lee@example.com"],
+    ["LLee", "LEE@example.com", ""],
+    ["rnelson", "melson@example.com", ""],
+    ["adm@example.com", "ann@example.com", "ann@example.com"],
+    // This name is the address of the account before it.
+    ["ann@example.com", "ann@example.com", "ann@example.com"],
+  ] as const;
+  for (const [name, email, stored] of people) {
+    directory.put(name, { email });
+    const { json } = await api.call(current, as(name));
+    deepEqual([json.username, json.email], [name, stored]);
+  }
+  api.pass(recheckMsDefault);
+  for (const [name] of people) equal((await api.call(current, as(name))).json.username, name);
+  equal((await api.call(current, as("adm@example.com"))).json.email, "");
+
+  // Deleting an account leaves the address with its holder.
+  const { user_id: id } = (await api.call(current, as("rnelson"))).json;
+  equal((await api.call(`DELETE ${users}/${id}`)).status, 200);
+  const holder = await withSnapshot(api.store, (reader) => findLogin(reader, "melson@example.com"));
+  equal(holder?.id, local.id);
+});
+
+check("an ID token creates nothing that outlasts it", async (api) => {
+  const provider = await useMemoryProvider(api, "oidc");
+  await signIn(api, "oidc", provider.put("ann", { admin: true }));
+  const bob = await api.addUser("bob");
+  const idToken = { authorization: "Bearer id:id-ann" };
+  const { user_id: id } = (await api.call(current, idToken)).json;
+  const password = "Another-123";
+  const access = [{ resource: "repository", action: "pull" }];
+  const permissions = [{ kind: "project", namespace: "team", access }];
+  const requests: Record<string, object> = {
+    [`POST ${users}/current/tokens`]: { name: "laptop", expires_in_days: 1 },
+    [`PUT ${users}/${id}/cli_secret`]: { secret: password },
+    [`POST ${users}`]: { username: "eve", email: "eve@example.com", realname: "Eve", password },
+    [`PUT ${users}/${bob.id}/password`]: { new_password: password },
+    [`PUT ${users}/${bob.id}/sysadmin`]: { sysadmin_flag: true },
+    "POST /api/v2.0/robots": { name: "ci", level: "project", permissions },
+    "POST /api/v2.0/projects/team/members": { role_id: 1, member_user: { username: "bob" } },
+    [configure]: { oidc_admin_group: "everyone" },
+  };
+  // The second round uses the revalidated identity.
+  for (const waitMs of [0, revalidateMs]) {
+    api.pass(waitMs);
+    for (const [what, body] of Object.entries(requests)) {
+      const { status, text } = await api.call(what, { ...idToken, body });
+      match(`${what} ${status} ${text}`, / 403 .*would outlive this ID token/);
+    }
+  }
 });
 
 check("an external user's password and profile cannot be changed here", async (api) => {
@@ -201,7 +259,7 @@ check("a CLI secret is shown only to its owner, and opens no browser session", a
   const session = await signIn(api, "oidc", profile);
   const metaFor = async (caller: Given) => (await api.call(current, caller)).json.oidc_user_meta;
   const { secret, user_id: id, subiss } = await metaFor(session);
-  deepEqual([subiss, (await metaFor(idToken)).secret], ["id-annfirst", secret]);
+  deepEqual([subiss, (await metaFor(idToken)).secret], ["id-annfirst", undefined]);
   const token = await accessToken(api, session);
   const first = as("ann", secret);
   deepEqual([(await metaFor(token)).secret, (await metaFor(first)).secret], [undefined, undefined]);

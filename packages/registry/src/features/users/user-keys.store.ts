@@ -24,10 +24,14 @@ export function usersRange(after: string | null): Range {
 }
 
 // Kind 1: digest of a skeleton of the name, id:u32 → (empty). The digest bounds the key's length. The ID
-// is part of the key because users of earlier releases may share a skeleton.
+// is part of the key because directory users and users of earlier releases may share a skeleton.
 
 export function lookAlikeKeys(name: string, id: number): Key[] {
   return lookAlikePrefixes(name).map((prefix) => bytes(prefix + u32Segment(id)));
+}
+
+export function lookAlikeId(key: Key): number {
+  return Buffer.from(key).readUInt32BE(key.length - 4);
 }
 
 /** Returns the ranges that contain a key for each user whose name looks like `name`. */

@@ -19,6 +19,7 @@ import {
 } from "../../meta/settings.ts";
 import {
   externalUserKey,
+  lookAlikeId,
   lookAlikeKeys,
   lookAlikeRanges,
   userEmailKey,
@@ -220,7 +221,10 @@ export function createUser(
   );
 }
 
-/** Adds the user if its name and email address are free. */
+/**
+ * Adds the user if its name and email address are free. An external user cannot choose the address,
+ * and gets an account without one if it is taken.
+ */
 export async function insertUser(
   transaction: Transaction,
   attempt: Attempt,
@@ -233,15 +237,42 @@ export async function insertUser(
     const isOurs = found.birthTs !== undefined && attempt.isOurs(BigInt(found.birthTs));
     return isOurs ? ok(found) : err({ code: "user-exists" });
   }
-  if (await hasLookAlike(transaction, creation.name)) return err({ code: "name-too-similar" });
-  const taken = await findTaken(transaction, creation);
+  const { name, external, actor, nowMs } = creation;
+  const isFromDirectory = external?.provider === "ldap";
+  const lookAlikes = await findLookAlikes(transaction, name);
+  if (lookAlikes.some((other) => !isFromDirectory || blocksDirectoryName(other, name))) {
+    return err({ code: "name-too-similar" });
+  }
+  if (isFromDirectory) await releaseExternalEmail(transaction, name);
+  const mustDropEmail =
+    external !== undefined && (await findTaken(transaction, creation)) === "email-taken";
+  const email = mustDropEmail ? "" : creation.email;
+  const taken = await findTaken(transaction, { name, email });
   if (taken !== null) return err({ code: taken });
-  const { actor, nowMs } = creation;
-  const user = await addUser(transaction, creation);
+  const user = await addUser(transaction, { ...creation, email });
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
-  const { name } = user;
   outbox.add({ type: "managed", resource: "user", operation: "create", name, project: null });
   return ok(user);
+}
+
+/**
+ * A directory user cannot choose another name, so it may resemble other names, except that of a local
+ * administrator. A directory ignores case, so names that differ only in case are one name.
+ */
+function blocksDirectoryName(lookAlike: User, name: string): boolean {
+  if (lookAlike.admin && !isExternal(lookAlike)) return true;
+  return lookAlike.name.toLowerCase() === name.toLowerCase();
+}
+
+/**
+ * Removes this address from an external user's account, so that it can be a name. In a directory whose
+ * user names are addresses, one entry's name may be the mailbox of another.
+ */
+async function releaseExternalEmail(transaction: Transaction, email: string): Promise<void> {
+  const holder = await findUserByEmail(transaction, email);
+  if (holder === null || !isExternal(holder)) return;
+  moveEmail(transaction, holder, "");
+  putUser(transaction, { ...holder, email: "" });
 }
 
 /**
@@ -288,12 +319,19 @@ export function putLookAlikeKeys(transaction: Transaction, { name, id }: User): 
   for (const key of lookAlikeKeys(name, id)) transaction.put(key, Buffer.alloc(0));
 }
 
+/** The most users that are read for one skeleton of a name. */
+const lookAlikesMax = 100;
+
 /** This needs no lock: concurrent creations conflict on the sequence of user IDs. */
-async function hasLookAlike(reader: Reader, name: string): Promise<boolean> {
+async function findLookAlikes(reader: Reader, name: string): Promise<User[]> {
+  const found: User[] = [];
   for (const range of lookAlikeRanges(name)) {
-    if ((await reader.scan(range, { limit: 1, keysOnly: true })).length > 0) return true;
+    for (const { key } of await reader.scan(range, { limit: lookAlikesMax, keysOnly: true })) {
+      const user = await findUserById(reader, lookAlikeId(key));
+      if (user !== null) found.push(user);
+    }
   }
-  return false;
+  return found;
 }
 
 export function putUser(transaction: Transaction, record: UserRecord): void {
