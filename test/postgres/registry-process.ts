@@ -11,7 +11,7 @@ import { freeAddress } from "@sampan/env/testing/ports";
 import { startDaemon, tryRun } from "../clients/command.ts";
 
 const program = fileURLToPath(new URL("../../packages/cli/bin/sampan.cjs", import.meta.url));
-const adminPassword = "correct-horse";
+export const adminPassword = "correct-horse";
 const waitMsMax = 120_000;
 const pollMs = 50;
 const root = mkdtempSync(join(tmpdir(), "sampan-on-postgres-"));

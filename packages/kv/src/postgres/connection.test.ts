@@ -150,7 +150,15 @@ test("a server without TLS is refused if TLS is required, as is a standby", { sk
   const store = await openForTest(t, { url });
   const [row] = await server.query("SHOW data_directory");
   writeFileSync(join(String(row?.["data_directory"]), "standby.signal"), "");
+  const snapshot = await store.snapshot();
   await server.restart();
-  await assert.rejects(openForTest(t, { url }), { code: "read-only", message: /standby/ });
-  await assert.rejects(store.snapshot(), { code: "read-only", message: /standby/ });
+  const refusal = { code: "unavailable", message: /standby/ };
+  await assert.rejects(openForTest(t, { url }), refusal);
+  await assert.rejects(store.snapshot(), refusal);
+  await assert.rejects(snapshot.get(Buffer.from("a")), refusal);
+  await assert.rejects(
+    store.transact(async () => {}),
+    { code: "unavailable" },
+  );
+  snapshot.release();
 });

@@ -31,6 +31,8 @@ export interface PostgresStore extends Store, LongSnapshots {
    * a dump and restore, `pg_upgrade` or `CREATE DATABASE … TEMPLATE`.
    */
   readonly fingerprint: string;
+  /** The server's timeline when the store was opened, which every promotion raises. Null if unknown. */
+  readonly timeline: number | null;
   /** `postgres://HOST:PORT/DATABASE?schema=NAME`, without credentials, for messages. */
   readonly address: string;
   /** Runs MVCC garbage collection until the signal is aborted. */

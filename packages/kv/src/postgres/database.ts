@@ -7,7 +7,7 @@ import { Semaphore } from "@sampan/env/async";
 import pg from "pg";
 import type { ConnectionSettings } from "./connection-settings.ts";
 import { readPassword, readTlsOptions } from "./credentials.ts";
-import { connectError, lacksTls, NoReplyError, queryError } from "./errors.ts";
+import { connectError, lacksTls, NoReplyError, queryError, readOnlyState } from "./errors.ts";
 
 export interface DatabaseOptions {
   readonly connectionsMax: number;
@@ -104,7 +104,8 @@ export class Database {
       const failure = queryError(this.address, error);
       this.#discard(client);
       // The other connections lead to the same server, which may be gone or no longer the primary.
-      if (failure instanceof NoReplyError || failure.code === "read-only") this.#discardIdle();
+      if (failure instanceof NoReplyError || errorCode(error) === readOnlyState)
+        this.#discardIdle();
       throw failure;
     }
   }

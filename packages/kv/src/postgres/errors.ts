@@ -3,6 +3,9 @@
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import pg from "pg";
 
+/** The SQLSTATE with which a standby or a read-only database refuses a write. */
+export const readOnlyState = "25006";
+
 /** A request was sent and no result came back, so it may or may not take effect. */
 export class NoReplyError extends IoError {}
 
@@ -38,9 +41,10 @@ export function queryError(address: string, error: unknown): IoError {
     return new NoReplyError("unavailable", message, error);
   }
   switch (state) {
-    case "25006":
+    case readOnlyState:
+      // This is usually a failover in progress, so callers should retry.
       return new IoError(
-        "read-only",
+        "unavailable",
         `${message}; the database is read-only: connect to the primary, and check its free space`,
         error,
       );

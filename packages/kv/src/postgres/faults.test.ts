@@ -114,7 +114,7 @@ test("a read-only database serves reads and explains why it refuses writes", {
   const variables = { PGOPTIONS: "-c default_transaction_read_only=on" };
   const store = await openForTest(t, { url, variables });
   assert.equal(await contents(store), "a=1");
-  await assert.rejects(commit(store, "a=2"), { code: "read-only", message: /the primary/ });
+  await assert.rejects(commit(store, "a=2"), { code: "unavailable", message: /the primary/ });
 });
 
 test("a full disk is reported as such, and the commit writes nothing", { skip }, async (t) => {

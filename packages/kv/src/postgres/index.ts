@@ -11,7 +11,7 @@ export type { PostgresOptions, PostgresStore, PostgresStoreStats } from "./contr
 
 /**
  * Connects, and creates the schema if it is missing. Fails with an `IoError`: `unavailable`, which
- * is worth a retry, or `invalid`, `denied`, `read-only`, `disk-full` or `incompatible`.
+ * is worth a retry, or `invalid`, `denied`, `disk-full` or `incompatible`.
  */
 export async function openPostgresStore(
   env: Env,

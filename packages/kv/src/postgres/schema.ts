@@ -1,13 +1,14 @@
 // Checks the server, and creates the store's schema if it is missing.
 
 import { errorCode, IoError } from "@sampan/env";
+import pg from "pg";
 import type { PostgresStore } from "./contract.ts";
 import type { Database } from "./database.ts";
 import { advisoryClass, schemaSql, schemaVersion } from "./schema-sql.ts";
 
 const serverVersionMin = 130_000;
 
-export type Identity = Pick<PostgresStore, "id" | "fingerprint">;
+export type Identity = Pick<PostgresStore, "id" | "fingerprint" | "timeline">;
 
 /** Any number of processes may call this at once. */
 export async function openSchema(database: Database, name: string): Promise<Identity> {
@@ -21,7 +22,7 @@ export async function openSchema(database: Database, name: string): Promise<Iden
   }
   if (server.is_standby) {
     throw new IoError(
-      "read-only",
+      "unavailable",
       `cannot use ${address}: the server is a read-only standby; connect to the primary`,
     );
   }
@@ -38,7 +39,21 @@ export async function openSchema(database: Database, name: string): Promise<Iden
         `version ${schemaVersion}; upgrade Sampan`,
     );
   }
-  return { id: store.id, fingerprint: await readFingerprint(database) };
+  const fingerprint = await readFingerprint(database);
+  return { id: store.id, fingerprint, timeline: await readTimeline(database) };
+}
+
+async function readTimeline(database: Database): Promise<number | null> {
+  try {
+    const [log] = await database.query<{ file: string }>(
+      "SELECT pg_walfile_name(pg_current_wal_lsn()) AS file",
+    );
+    return log === undefined ? null : Number.parseInt(log.file.slice(0, 8), 16);
+  } catch (error) {
+    // A hosted service may refuse these functions.
+    if (error instanceof IoError && error.cause instanceof pg.DatabaseError) return null;
+    throw error;
+  }
 }
 
 async function readFingerprint(database: Database): Promise<string> {

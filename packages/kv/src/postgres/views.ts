@@ -33,15 +33,17 @@ const noBytes = new Uint8Array(0);
 const afterAllKeys = Buffer.alloc(keyBytesMax + 1, 0xff);
 
 export function createViews(clock: Clock, database: Database): ViewAt {
+  // A standby may lack commits below the timestamp, which came from the primary. `now_ts` fails there.
+  const refuseStandby = `SELECT ${database.schema}.now_ts() WHERE pg_is_in_recovery()`;
+  const select = <Row>(invocation: string) =>
+    database.query<Row>(`${refuseStandby}; SELECT * FROM ${database.schema}.${invocation}`);
   const pointReads = new Batcher<PointReads, Found[]>(clock, database, {
     batchesInFlightMax: 2,
     weightMax: batchKeysMax,
     async send(requests) {
       const keys = bytesArrayLiteral(requests.flatMap((request) => request.keys));
       const timestamps = requests.flatMap((request) => request.keys.map(() => request.readTs));
-      const rows = await database.query<Found>(
-        `SELECT * FROM ${database.schema}.get(${keys}, '{${timestamps.join(",")}}')`,
-      );
+      const rows = await select<Found>(`get(${keys}, '{${timestamps.join(",")}}')`);
       return requests.map((request) => rows.splice(0, request.keys.length));
     },
   });
@@ -62,7 +64,7 @@ export function createViews(clock: Clock, database: Database): ViewAt {
     const bounds = [range.start, range.end ?? afterAllKeys].map(bytesLiteral);
     const values = [readTs, ...bounds, ...rest].join(", ");
     try {
-      return await database.query<Row>(`SELECT * FROM ${database.schema}.${name}(${values})`);
+      return await select<Row>(`${name}(${values})`);
     } catch (error) {
       const isCollected = error instanceof IoError && errorCode(error.cause) === collectedState;
       throw isCollected ? collected(readTs) : error;

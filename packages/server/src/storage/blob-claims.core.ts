@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { err, ok, type Result } from "@sampan/env";
-import type { BlobOwnership } from "@sampan/registry/meta";
+import type { BlobOwnership, CurrentClaim } from "@sampan/registry/meta";
 
 /** What a starting registry is configured with. */
 export interface Claimant {
@@ -13,6 +13,8 @@ export interface Claimant {
   /** Identifies the physical metadata store. */
   readonly fingerprint: string;
   readonly directoryFingerprint: string;
+  /** PostgreSQL's timeline, which every promotion of a standby raises. */
+  readonly timeline?: number | undefined;
   readonly takeOverCode: string | null;
 }
 
@@ -71,13 +73,25 @@ function ownClaims(claimant: Claimant, { claims, current }: BlobOwnership): read
   return inherited?.fingerprint === directoryFingerprint ? [...claims, inherited.id] : claims;
 }
 
+/** Returns true if the database is a standby that was promoted after the current claim was made. */
+export function hasFailedOver(claimant: Claimant, current: CurrentClaim | null): boolean {
+  if (current?.fingerprint !== claimant.fingerprint || current.place !== claimant.place)
+    return false;
+  return (claimant.timeline ?? 1) > (current.timeline ?? 1);
+}
+
 /** Returns the cause, the usual remedy, and the condition under which a take-over is right. */
 function findRefusal(
-  { place, name }: Claimant,
+  claimant: Claimant,
   { ownership: { current }, listed, sample }: Findings,
   hasForeign: boolean,
 ): string | null {
+  const { place, name } = claimant;
   if (current?.place === place && listed.includes(current.id)) return null;
+  // The failover may have lost the commits of the last start. That start's claim then counts as
+  // foreign, so no blob is deleted until the operator has given up the old primary.
+  const hasBlobs = sample.size === 0 || sample.found > 0;
+  if (hasFailedOver(claimant, current) && listed.length > 0 && hasBlobs) return null;
   const moved = `If you have moved the blobs to ${name}, or they are lost`;
   if (current?.isConfirmed === true && current.place !== place) {
     const isInFiles = current.place === "filesystem";

@@ -327,6 +327,29 @@ test("an idle registry writes a new claim when a clone has replaced its own", as
   await world.drive(run());
 });
 
+test("only a promoted standby may start without the last claim, and it deletes nothing", async (t) => {
+  const world = await createWorld(t);
+  const [standby, primary] = [await world.newStore(), await world.newStore()];
+  const ids = new Set<string>();
+  const claims = {
+    list: async () => [...ids],
+    add: async (id: string) => void ids.add(id),
+    remove: async (id: string) => void ids.delete(id),
+  };
+  const blobs = createMemoryBlobs(world.env);
+  const start = (store: Store, timeline: number) =>
+    claimBlobs(world.env, { store, blobs, claims }, { ...sharedClaimant, timeline });
+  ok((await start(standby, 2)).ok);
+  ids.clear();
+  ok((await start(primary, 2)).ok);
+  match(JSON.stringify(await start(standby, 2)), /a later state of this one/);
+  const promoted = await start(standby, 3);
+  deepEqual(
+    [promoted.ok && (await promoted.value.mayDelete()), promoted.ok, ids.size],
+    [false, true, 2],
+  );
+});
+
 test("a start that fails at any write leaves nothing that hinders the next", async (t) => {
   const world = await createWorld(t);
   for (const isFirst of [true, false]) {

@@ -13,7 +13,7 @@
 // A copy is noticed in one of three ways. If the original has started since, the copy's claim is gone
 // and it is refused. Otherwise, if its fingerprint differs, it leaves the old claim in place. If even
 // the fingerprint was copied, it replaces the claim; a running original then writes a new one, and a
-// stopped original is refused.
+// stopped original is refused. A promoted standby that lacks the last claim starts, and leaves it in place.
 
 import { type Env, err, errorMessage, type Gauge, IoError, ok, type Result } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
@@ -32,6 +32,7 @@ import {
   admit,
   type Claimant,
   type Findings,
+  hasFailedOver,
   takeOverCode,
 } from "./blob-claims.core.ts";
 
@@ -75,7 +76,7 @@ export async function claimBlobs(
   deps: ClaimDeps,
   options: ClaimOptions,
 ): Promise<Result<HeldClaim, string>> {
-  const { place, owner, fingerprint, name } = options;
+  const { place, owner, fingerprint, name, timeline } = options;
   for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
     if (attempt > 0) await env.clock.sleep(env.random.int(retryPauseMsMax));
     const findings = await inspect(deps, options);
@@ -89,7 +90,8 @@ export async function claimBlobs(
       findings.sample.size > 0 ||
       (await isNew(deps.store));
     const inherited = inheritedClaim(current, fingerprint);
-    const next = { id: env.random.uuid(), place, owner, fingerprint, isConfirmed, inherited };
+    const claim = { id: env.random.uuid(), place, owner, fingerprint, isConfirmed, inherited };
+    const next = timeline === undefined ? claim : { ...claim, timeline };
     if (!(await replaceClaim(deps, current, next, admitted.value))) continue;
     if (admitted.value.isTakeOver) env.log.warn("took over the blob store", { place: name });
     const held = holdClaim(env, deps, name, next.id);
@@ -101,13 +103,15 @@ export async function claimBlobs(
 }
 
 /** Returns null if another registry replaced the claim meanwhile. */
-async function inspect(deps: ClaimDeps, { isShared }: ClaimOptions): Promise<Findings | null> {
+async function inspect(deps: ClaimDeps, options: ClaimOptions): Promise<Findings | null> {
   const before = await readBlobOwnership(deps.store);
   const listed = await deps.claims.list();
   // Read after the listing, so that it knows every listed claim of this installation.
   const ownership = await readBlobOwnership(deps.store);
   if (ownership.current?.id !== before.current?.id) return null;
-  const needsSample = isShared && ownership.current?.isConfirmed !== true;
+  const { current } = ownership;
+  const needsSample =
+    options.isShared && (current?.isConfirmed !== true || hasFailedOver(options, current));
   const locations = needsSample ? await sampleLocations(deps.store, sampleSize) : [];
   const stats = await Promise.all(locations.map((location) => deps.blobs.stat(location)));
   const sample = { size: stats.length, found: stats.filter((stat) => stat !== null).length };
@@ -198,7 +202,7 @@ function holdClaim(env: Env, deps: ClaimDeps, name: string, first: string): Held
     if (foreign.length === 0) return report(null);
     if (foreign.length === listed.length) await reclaim(ownership, foreign);
     return report(
-      `${name} is also claimed by a copy of this installation, or by this one before it was moved. ` +
+      `${name} is also claimed by a copy of this installation, or by this one before a move or failover. ` +
         "When no other copy needs these blobs, stop the others and restart this registry once with " +
         `--blobs-take-over ${takeOverCode(name, ownership, foreign)}`,
     );

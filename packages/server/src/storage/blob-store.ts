@@ -36,7 +36,7 @@ export interface OpenBlobs {
 }
 
 export interface BlobStoreOptions {
-  readonly records: Pick<Records, "directory" | "store" | "sharedBy" | "fingerprint">;
+  readonly records: Pick<Records, "directory" | "store" | "sharedBy" | "fingerprint" | "database">;
   readonly config: Config;
   /** Refuses a blob store that holds any blob, before anything is written. */
   readonly mustBeEmpty?: boolean;
@@ -179,6 +179,7 @@ async function describeClaimant(
     ...where,
     fingerprint: records.fingerprint ?? records.sharedBy ?? directoryFingerprint,
     directoryFingerprint,
+    timeline: records.database?.timeline ?? undefined,
     isShared: records.sharedBy !== null,
     takeOverCode: config.blobsTakeOver,
   };

@@ -22,7 +22,7 @@ export interface Records {
   /** Queries PD. Null unless the store is a cluster. */
   readonly clusterHealth: (() => Promise<ClusterHealth>) | null;
   /** Set only for PostgreSQL. */
-  readonly database?: Pick<PostgresStore, "address" | "stats">;
+  readonly database?: Pick<PostgresStore, "address" | "stats" | "timeline">;
   /** Returns rows for the debug page. */
   describe(): RecordRows;
   /** Waits for open transactions, then releases the directory. Idempotent. */

@@ -15,10 +15,13 @@ export interface Relay {
   readonly port: number;
   /** Resolves when the fault has happened. */
   inject(fault: Fault): Promise<void>;
+  /** Closes all connections, and leads new ones to this port. */
+  redirect(port: number): void;
   close(): void;
 }
 
-export async function startRelay(serverPort: number): Promise<Relay> {
+export async function startRelay(firstPort: number): Promise<Relay> {
+  let serverPort = firstPort;
   const sockets = new Set<Socket>();
   let next: Fault | null = null;
   let onFault = (): void => undefined;
@@ -62,6 +65,10 @@ export async function startRelay(serverPort: number): Promise<Relay> {
       return new Promise((resolve) => {
         onFault = resolve;
       });
+    },
+    redirect(port) {
+      serverPort = port;
+      for (const socket of sockets) socket.destroy();
     },
     close() {
       relay.close();

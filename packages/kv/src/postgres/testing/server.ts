@@ -16,6 +16,8 @@ export interface PostgresOptions {
   readonly password?: string;
   /** Accepts only TLS, with a self-signed certificate for 127.0.0.1. URLs have no `sslmode`. */
   readonly tls?: boolean;
+  /** Starts as an asynchronous standby of this server, which must need no password or TLS. */
+  readonly standbyOf?: TestPostgres;
   /** Overrides postgresql.conf. `fsync` is off by default, which is safe against `kill`. */
   readonly settings?: Readonly<Record<string, string>>;
 }
@@ -67,13 +69,22 @@ export async function startPostgres(options: PostgresOptions = {}): Promise<Test
   let server: ChildProcess | null = null;
 
   async function initialize(): Promise<void> {
+    if (options.standbyOf !== undefined) {
+      const source = ["-h", host, "-p", String(options.standbyOf.port), "-U", "postgres"];
+      await run(
+        `${bin}/pg_basebackup`,
+        ["-D", data, "-R", "-N", "-c", "fast", ...source],
+        asServer,
+      );
+      return;
+    }
     const passwordFile = join(root, "password");
     writeFileSync(passwordFile, options.password ?? "unused");
     const flags = ["-D", data, "-U", "postgres", "-E", "UTF8", "--pwfile", passwordFile];
     await run(`${bin}/initdb`, [...flags, "--no-sync", "-A", "trust"], asServer);
     const method = options.password === undefined ? "trust" : "scram-sha-256";
     const rule = `${options.tls ? "hostssl" : "host"} all all ${host}/32 ${method}\n`;
-    writeFileSync(join(data, "pg_hba.conf"), rule);
+    writeFileSync(join(data, "pg_hba.conf"), rule.replace("all", "all,replication"));
     if (!options.tls) return;
     const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2";
     const names = ["-subj", "/CN=test database", "-addext", `subjectAltName=IP:${host}`];

@@ -31,6 +31,8 @@ export interface CurrentClaim {
   readonly owner: string | null;
   /** Identifies the physical store that made the claim. A copy of the store has another. */
   readonly fingerprint: string;
+  /** PostgreSQL's timeline when the claim was made. Absent for other stores and older releases. */
+  readonly timeline?: number;
   /** False if the store predates this record and had no blobs that could confirm `place`. */
   readonly isConfirmed: boolean;
   /** The claim that was current when the fingerprint last changed. */
