@@ -5,6 +5,7 @@ import type { Restored } from "@sampan/server/roles/restore";
 import { binarySize } from "../admin/client/sizes.ts";
 
 const namesShownMax = 10;
+const forDrill = "for a drill, restore to a new place with --disable-policies";
 const leaveReadOnly = [
   "It is in read-only mode, which refuses pushes and the store check. To leave that mode:",
   "  sampan config set read_only false",
@@ -52,10 +53,24 @@ export function restoreReport(
       const effect = kind === "retention" ? "delete artifacts" : "act on other systems";
       warnings.push(
         `these ${kind} policies are enabled and will ${effect} once the registry ` +
-          `starts: ${some(names)}; for a drill, restore to a new place with --disable-policies`,
+          `starts: ${some(names)}; ${forDrill}`,
       );
     }
   }
+  if (restored.oidcUsers > 0 && disablePolicies) {
+    lines.push(
+      "OIDC users must first sign in to the portal: their refresh tokens stay with the original.",
+    );
+  } else if (restored.oidcUsers > 0) {
+    warnings.push(
+      "the registry will use the refresh tokens of its OIDC users, which can lock them out of the " +
+        `original; ${forDrill}`,
+    );
+  }
+  const syslog = restored.auditForwardEndpoint;
+  if (syslog !== "" && disablePolicies) lines.push(`Disabled audit log forwarding to ${syslog}.`);
+  else if (syslog !== "")
+    warnings.push(`the audit log will be forwarded to ${syslog}; ${forDrill}`);
   if (missingBlobs.length > 0) {
     warnings.push(
       `these blobs were already lost when the backup was taken: ${some(missingBlobs)}; ` +

@@ -32,7 +32,7 @@ export function addRestore(group: Command, terminal: Terminal): void {
         "resume an interrupted restore, run it again with the same --data.",
     )
     .option("--backup <ID>", "the backup to restore [default: the newest]")
-    .option("--disable-policies", "disable policies that copy, notify or delete")
+    .option("--disable-policies", "for a drill: disable policies, audit forwarding and OIDC tokens")
     .option("--allow-missing-blobs", "finish without the blobs that are missing or damaged")
     .option("--json", "print JSON")
     .addHelpText("after", examples)

@@ -14,3 +14,4 @@ export {
 } from "../features/backup/restore.store.ts";
 export type { EnabledPolicies } from "../features/backup/restore-policies.job.ts";
 export { disablePolicies, listEnabledPolicies } from "../features/backup/restore-policies.job.ts";
+export { countGrants } from "../features/oidc/grants.store.ts";

@@ -15,6 +15,7 @@ import { formatVersion, readConfiguration } from "@sampan/registry/meta";
 import {
   beginRestore,
   copyBackup,
+  countGrants,
   disablePolicies,
   type EnabledPolicies,
   finishRestore,
@@ -63,6 +64,10 @@ export interface Restored extends RestoreCounts {
   readonly isReadOnly: boolean;
   /** The policies that were enabled in the backup. */
   readonly policies: EnabledPolicies;
+  /** The number of people whose OIDC tokens were in the backup. */
+  readonly oidcUsers: number;
+  /** The syslog server that the backup's settings name, or "". */
+  readonly auditForwardEndpoint: string;
 }
 
 /** The error is one line for the operator. */
@@ -182,7 +187,10 @@ async function describe(
   { formatRecord, total, skipped }: CheckedBackup & { readonly skipped: readonly BlobItem[] },
 ): Promise<Omit<Restored, "wasResumed">> {
   const snapshot = await store.snapshot();
-  const configuration = await readConfiguration(snapshot).finally(() => snapshot.release());
+  const [configuration, oidcUsers] = await Promise.all([
+    readConfiguration(snapshot),
+    countGrants(snapshot),
+  ]).finally(() => snapshot.release());
   return {
     backup: backup.id,
     timeMs: backup.origin.timeMs,
@@ -195,5 +203,7 @@ async function describe(
     needsMigration: Buffer.compare(formatRecord, Uint8Array.of(formatVersion)) !== 0,
     isReadOnly: configuration.read_only,
     policies: await listEnabledPolicies(store),
+    oidcUsers,
+    auditForwardEndpoint: configuration.audit_log_forward_endpoint,
   };
 }

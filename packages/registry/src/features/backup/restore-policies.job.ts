@@ -1,10 +1,12 @@
-// The policies with which a restored registry would act on other systems, or delete what was restored.
+// The policies and credentials with which a restored registry would act on other systems, or delete what was restored.
 
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { listExecutions, stopExecution } from "../../jobs/executions.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { changeConfiguration } from "../configuration/configuration.store.ts";
+import { deleteGrants } from "../oidc/grants.store.ts";
 import { savePolicy } from "../preheat/policies.job.ts";
 import { listPolicies as listPreheatPolicies } from "../preheat/records.store.ts";
 import { updatePolicy } from "../replication/policies.job.ts";
@@ -35,9 +37,18 @@ export async function listEnabledPolicies(store: Store): Promise<EnabledPolicies
   };
 }
 
-/** Disables them as the API does, so their schedules end and the audit log shows the change. */
+/**
+ * Disables them as the API does, so their schedules end and the audit log shows the change. It also ends
+ * audit log forwarding and deletes the OIDC grants: a refresh token may work only once, so a copy that
+ * uses one ends that user's access to the original.
+ */
 export async function disablePolicies(store: Store, nowMs: number): Promise<void> {
   const by = { actor: "host", nowMs };
+  const deleted = await deleteGrants(store);
+  if (!deleted.ok) throw new IoError("io", `cannot delete the OIDC tokens (${deleted.error.code})`);
+  const change = { audit_log_forward_endpoint: "" };
+  const changed = await changeConfiguration(store, { change, ...by });
+  if (!changed.ok) throw notDisabled("audit_log_forward_endpoint", changed.error.code);
   const { replication, webhook, preheat } = await readEnabled(store);
   for (const policy of replication) {
     const fields = { ...policy, enabled: false };

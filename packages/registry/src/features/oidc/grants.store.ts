@@ -6,7 +6,7 @@
 // valid only once, so a process takes the grant's lease before it uses the token.
 
 import { err, ok, type Result } from "@sampan/env";
-import type { Key, Reader, Store } from "@sampan/kv/txn";
+import type { Key, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
 import { digestSegment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, keyAfter, under } from "../../meta/keys.ts";
@@ -63,6 +63,44 @@ export function putGrant(
     transaction.put(grantKey(grant), encodeJson(version, { ...grant, lease: null }));
     return ok(null);
   });
+}
+
+/** Names the purpose for which a grant's tokens are encrypted, which binds them to the person. */
+export function grantPurpose({ issuer, subject }: GrantId): string {
+  return `grant ${JSON.stringify([issuer, subject])}`;
+}
+
+/** Deletes the grant `from`, and stores `to` unless a sign-in has stored a newer grant in its place. */
+export async function moveGrant(
+  transaction: Transaction,
+  from: GrantId,
+  to: Grant | null,
+): Promise<void> {
+  transaction.delete(grantKey(from));
+  if (to === null) return;
+  const other = await findGrant(transaction, to);
+  if (other !== null && other.issuedMs >= to.issuedMs) return;
+  transaction.put(grantKey(to), encodeJson(version, { ...to, lease: null }));
+}
+
+export async function countGrants(reader: Snapshot): Promise<number> {
+  return (await reader.count(under(prefix), { skip: 0, limit: 0 })).total;
+}
+
+const deletedTogetherMax = 1_000;
+
+/** Deletes all grants, in pages. The provider is not told. */
+export async function deleteGrants(store: Store): Promise<Result<null, CommitFailure>> {
+  for (;;) {
+    const deleted = await runTransaction<number, never>(store, async (transaction) => {
+      const page = { limit: deletedTogetherMax, keysOnly: true };
+      const entries = await transaction.scan(under(prefix), page);
+      for (const { key } of entries) transaction.delete(key);
+      return ok(entries.length);
+    });
+    if (!deleted.ok) return deleted;
+    if (deleted.value < deletedTogetherMax) return ok(null);
+  }
 }
 
 type LeaseFailure = { readonly code: "grant-unknown" | "leased" };
