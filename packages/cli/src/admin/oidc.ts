@@ -1,6 +1,9 @@
-// `sampan oidc`: tests the connection to an OpenID Connect provider.
+// `sampan oidc`: tests the connection to an OpenID Connect provider, and moves accounts to its new URL.
 
+import type { ApiOidcIssuer, ApiOidcMoveResult } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
+import { printable } from "../output.ts";
+import { printRows } from "./client/lists.ts";
 import { api } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
 import { type Noun, verb } from "./client/verb.ts";
@@ -32,8 +35,57 @@ const ping = verb<{ insecure?: boolean }>({
   },
 });
 
+const issuers = verb({
+  name: "issuers",
+  description: "List the issuer URLs that accounts belong to.",
+  quiet: "the URLs",
+  examples: ["sampan oidc issuers"],
+  async run(call) {
+    const { body } = await call.server.demand("GET", api`/system/oidc/issuers`);
+    await printRows<ApiOidcIssuer>(call, [Array.isArray(body) ? body : []], {
+      plural: "OIDC issuers",
+      whenEmpty: "no account belongs to an OIDC provider",
+      name: ({ url }) => url,
+      columns: {
+        URL: ({ url }) => url,
+        ACCOUNTS: ({ accounts }) => String(accounts),
+        CURRENT: ({ current }) => (current ? "yes" : "no"),
+      },
+    });
+  },
+});
+
+const moveTimeoutMs = 30 * 60_000;
+
+const moveAccounts = verb<{ dryRun?: boolean }>({
+  name: "move-accounts",
+  words: { "<OLD_URL>": "the provider's previous issuer URL, as sampan oidc issuers lists it" },
+  description:
+    "Move accounts to the provider's new URL. They keep their roles, CLI secrets and access tokens.",
+  options: [{ flags: "--dry-run", means: "count the accounts and change nothing" }],
+  notes:
+    "Set oidc_endpoint to the new URL first. Use this only if every person has the same subject (sub)\n" +
+    "at both URLs: an account goes to the person who has its subject at the new one.",
+  examples: ["sampan oidc move-accounts https://login.example.com/auth/realms/staff"],
+  async run(call, from: string) {
+    const request = { from, dry_run: call.options.dryRun === true };
+    const path = api`/system/oidc/move-accounts`;
+    const { body } = await call.server.demand("POST", path, request, { timeoutMs: moveTimeoutMs });
+    const { to, moved, skipped, conflicts } = body as ApiOidcMoveResult;
+    const action = request.dry_run ? "would move" : "moved";
+    const text = `${action} ${moved} of ${moved + skipped} accounts from ${from} to ${to}`;
+    printDone(call, { text, json: body });
+    if (skipped === 0) return;
+    const pairs = conflicts.map((each) => `${each.username} (now ${each.new_username})`).join(", ");
+    throw new CommandFailure(
+      `cannot move the accounts of people who have a second one at the new URL: ${printable(pairs)}; ` +
+        "delete one account of each person with sampan user delete, and run this command again",
+    );
+  },
+});
+
 export const oidcNoun: Noun = {
   name: "oidc",
-  description: "Test an OpenID Connect login provider.",
-  verbs: [ping],
+  description: "Test an OpenID Connect login provider, and move accounts to its new URL.",
+  verbs: [ping, issuers, moveAccounts],
 };

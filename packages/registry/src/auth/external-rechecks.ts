@@ -89,7 +89,8 @@ export function createRechecks(env: Env, deps: Deps, intervalMs: number): Rechec
       const ended = { code: "user-disabled", user: user.name } as const;
       const current = await deps.external.active();
       if (current === null || !isFrom(current, user.external)) {
-        return { ...ended, cause: "other-provider" };
+        const isSameKind = current?.provider.name === user.external.provider;
+        return { ...ended, cause: isSameKind ? "other-issuer" : "other-provider" };
       }
       // A time in the future, after the clock was set back, must not extend access.
       const ageMs = () => Math.abs(env.clock.now() - user.external.confirmedMs);

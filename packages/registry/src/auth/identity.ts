@@ -79,7 +79,7 @@ export interface UserDisabled {
   readonly code: "user-disabled";
   readonly user: string;
   /** Absent if an administrator disabled the user. The others apply to external users. */
-  readonly cause?: "removed" | "other-provider";
+  readonly cause?: "removed" | "other-provider" | "other-issuer";
 }
 
 /** Returns the identity of a user with all of their permissions. */

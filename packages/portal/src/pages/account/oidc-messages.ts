@@ -13,8 +13,8 @@ export const { useText: useOidcText } = defineMessages(
     rejected: "The sign-in failed. An administrator can find the cause in the registry's log.",
     unavailable: "The login provider cannot be reached. Try again later, or use a local account.",
     disabled: "This account is disabled. Ask an administrator to enable it.",
-    email:
-      "Another account has your email address. Ask an administrator to change or delete that account.",
+    moved:
+      "Your account belongs to an earlier URL of the login provider. Ask an administrator to move it, on the Authentication page or with sampan oidc move-accounts.",
     onboard: "Choose a username",
     onboardHint: "You will use it with docker login. It cannot be changed later.",
     createAccount: "Create account",
@@ -37,7 +37,8 @@ export const { useText: useOidcText } = defineMessages(
     rejected: "登录失败。管理员可以在镜像仓库的日志中查看原因。",
     unavailable: "无法连接身份提供方。请稍后重试，或使用本地账户。",
     disabled: "此账户已被禁用。请联系管理员启用。",
-    email: "另一个账户已使用你的邮箱地址。请联系管理员修改或删除该账户。",
+    moved:
+      "你的账户属于身份提供方以前的 URL。请联系管理员在认证页面或用 sampan oidc move-accounts 迁移账户。",
     onboard: "选择用户名",
     onboardHint: "docker login 将使用此用户名，之后无法修改。",
     createAccount: "创建账户",

@@ -13,7 +13,7 @@ const errors: readonly ApiOidcError[] = [
   "rejected",
   "unavailable",
   "disabled",
-  "email",
+  "moved",
 ];
 
 export function OidcSignIn({ next }: { readonly next: string }): ReactNode {

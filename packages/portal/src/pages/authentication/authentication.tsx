@@ -33,6 +33,7 @@ import {
   valuesOf,
 } from "./fields.ts";
 import { useText } from "./messages.ts";
+import { OtherIssuers } from "./other-issuers.tsx";
 
 export function AuthenticationPage(): ReactNode {
   const t = useText();
@@ -40,6 +41,8 @@ export function AuthenticationPage(): ReactNode {
   return (
     <>
       <PageHeader title={t("authentication")} description={t("authenticationHint")} />
+      {configuration.data !== undefined &&
+        valuesOf(configuration.data).auth_mode === "oidc_auth" && <OtherIssuers />}
       <Loaded query={configuration}>{(items) => <ProviderForm items={items} />}</Loaded>
     </>
   );

@@ -20,6 +20,13 @@ export const { useText } = defineMessages(
     redirectUri: "Register this redirect URI at the provider:",
     testConnection: "Test connection",
     oidcReached: "Found the provider. The client ID and secret are checked at the first sign-in.",
+    otherIssuer: "Accounts that belong to the issuer {{url}} and cannot sign in: {{accounts}}",
+    moveAccounts: "Move accounts",
+    moveWarning:
+      "Each account of {{url}} goes to the person who has its subject (sub) at the current issuer URL. Continue only if both URLs are the same provider.",
+    accountsMoved: "The accounts were moved",
+    moveConflicts:
+      "These accounts stay, because their owners have a second account: {{names}}. Delete one account of each person, and try again.",
     ldapServer: "Server",
     ldapUsers: "Users",
     groups: "Groups",
@@ -106,6 +113,13 @@ export const { useText } = defineMessages(
     redirectUri: "请在提供方注册此重定向 URI：",
     testConnection: "测试连接",
     oidcReached: "已连接到提供方。客户端 ID 和密钥将在首次登录时验证。",
+    otherIssuer: "属于签发方 {{url}} 且无法登录的账户：{{accounts}} 个",
+    moveAccounts: "迁移账户",
+    moveWarning:
+      "{{url}} 的每个账户都将归属于当前签发方 URL 下主体标识（sub）相同的人。请仅在两个 URL 为同一提供方时继续。",
+    accountsMoved: "账户已迁移",
+    moveConflicts:
+      "以下账户未迁移，因为其所有者已有第二个账户：{{names}}。请为每人删除一个账户后重试。",
     ldapServer: "服务器",
     ldapUsers: "用户",
     groups: "用户组",

@@ -3,6 +3,7 @@ import type { AddressInfo } from "node:net";
 import { basic } from "../../auth/testing/auth-world.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { disablePolicies } from "../backup/restore-policies.job.ts";
 import { listGrants } from "./grants.store.ts";
 import { issuerLimits } from "./issuers.job.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";
@@ -14,6 +15,7 @@ const minuteMs = 60_000;
 const current = "GET /api/v2.0/users/current";
 
 interface World extends Api {
+  readonly origin: string;
   readonly provider: TestProvider;
   visitor(): Visitor;
   configure(items: object): Promise<void>;
@@ -56,11 +58,18 @@ function checkOidc(sentence: string, body: (world: World) => Promise<void>): voi
         oidc_auto_onboard: true,
         session_timeout: 10_000,
       });
-      await body({ ...api, provider, visitor, configure, signedIn, subjects });
+      await body({ ...api, origin, provider, visitor, configure, signedIn, subjects });
     } finally {
       await provider.close();
     }
   });
+}
+
+async function cliLogin(ann: Visitor) {
+  const user = (await (await ann.send("/api/v2.0/users/current")).json()) as {
+    oidc_user_meta: { secret: string };
+  };
+  return { authorization: basic("Ann_Lee", user.oidc_user_meta.secret) };
 }
 
 const errorOf = (page: string) => new URLSearchParams(page.split("?")[1]).get("oidc_error");
@@ -167,10 +176,7 @@ checkOidc("onboarding asks for a free name, and never takes over an account", as
 checkOidc("a recheck applies new groups, and a removal ends every credential", async (world) => {
   const { provider, call } = world;
   const ann = await world.signedIn();
-  const user = (await (await ann.send("/api/v2.0/users/current")).json()) as {
-    oidc_user_meta: { secret: string };
-  };
-  const cli = { authorization: basic("Ann_Lee", user.oidc_user_meta.secret) };
+  const cli = await cliLogin(ann);
   equal((await call("GET /api/v2.0/configurations", cli)).status, 403);
   provider.accounts.set("ann", { name: "Ann Lee", groups: ["admins"] });
   world.pass(6 * minuteMs);
@@ -248,6 +254,72 @@ checkOidc("idle tokens are refreshed daily, and those without an account go", as
   deepEqual([await refreshesInPass(), await world.subjects()], [1, ["ann"]]);
   equal(await refreshesInPass(), 0);
   oidc.close();
+});
+
+checkOidc("a drill sends no refresh token to the provider", async (world) => {
+  const { provider, env, store } = world;
+  const cli = await cliLogin(await world.signedIn());
+  await disablePolicies(store, env.clock.now());
+  provider.requests.length = 0;
+  world.pass(25 * 60 * minuteMs);
+  const oidc = createOidcProvider(env, { store });
+  await keepGrantsAlive(env, { store, provider: async () => oidc }, new AbortController().signal);
+  oidc.close();
+  equal((await world.call(current, cli)).status, 401);
+  deepEqual(provider.requests, []);
+  await world.signedIn();
+  equal((await world.call(current, cli)).status, 200);
+});
+
+checkOidc("an administrator moves accounts to the provider's new URL", async (world) => {
+  const { call, provider: old } = world;
+  const cli = await cliLogin(await world.signedIn());
+  const { user_id: id } = (await call(current, cli)).json;
+  old.accounts.set("7", { name: "bob" });
+  await world.visitor().signIn("7");
+  // Both servers share one storage, and so the refresh tokens.
+  const next = await startProvider(world.origin);
+  try {
+    next.accounts.set("ann", old.accounts.get("ann") ?? {}).set("7", { name: "carl" });
+    const move = (from: string, more: object = {}) =>
+      call("POST /api/v2.0/system/oidc/move-accounts", { body: { from, ...more } });
+    equal((await move(old.issuer)).status, 412);
+    await world.configure({ oidc_endpoint: next.issuer, oidc_client_secret: clientSecret });
+    equal(errorOf(await world.visitor().signIn("ann")), "moved");
+    // Another person with a short subject of the old provider gets a new account.
+    const carl = world.visitor();
+    await carl.signIn("7");
+    equal((await move("https://unknown.example.com")).status, 404);
+
+    const conflicts = [{ username: "bob", new_username: "carl" }];
+    const result = { from: old.issuer, to: next.issuer, moved: 1, skipped: 1, conflicts };
+    deepEqual((await move(old.issuer, { dry_run: true })).json, result);
+    world.pass(6 * minuteMs);
+    match((await call(current, cli)).text, /sampan oidc move-accounts/);
+    deepEqual((await move(`${old.issuer}/`)).json, result);
+    equal((await call(current, cli)).json.user_id, id);
+    deepEqual(
+      [await (await world.signedIn()).userName(), await carl.userName()],
+      ["Ann_Lee", "carl"],
+    );
+    deepEqual((await move(old.issuer)).json, { ...result, moved: 0 });
+    deepEqual((await call("GET /api/v2.0/system/oidc/issuers")).json, [
+      { url: next.issuer, accounts: 2, current: true },
+      { url: old.issuer, accounts: 1, current: false },
+    ]);
+  } finally {
+    await next.close();
+  }
+});
+
+checkOidc("a user in thousands of groups has the role of the last one", async (world) => {
+  const groups = Array.from({ length: 3_000 }, (_, index) => `/departments/team-${index}`);
+  world.provider.accounts.set("ann", { name: "Ann Lee", groups });
+  const body = { role_id: 2, member_group: { group_type: 3, group_name: groups.at(-1) } };
+  equal((await world.call("POST /api/v2.0/projects/team/members", { body })).status, 201);
+  const cli = await cliLogin(await world.signedIn());
+  world.pass(6 * minuteMs);
+  equal((await world.call("GET /api/v2.0/projects/team/members", cli)).status, 200);
 });
 
 checkOidc("logout goes to the provider only with oidc_logout", async (world) => {

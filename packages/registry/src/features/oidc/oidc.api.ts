@@ -1,14 +1,31 @@
-// The routes of OIDC sign-in, at the paths that Harbor uses, and the test of a provider's URL.
+// The routes of OIDC sign-in, at the paths that Harbor uses, the test of a provider's URL, and the
+// move of accounts to a new URL.
 
-import { failed } from "../../management/failure.ts";
+import { actorOf } from "../../auth/identity.ts";
+import { denyIfExpiring } from "../../management/delegation.ts";
+import { commitFailed, failed } from "../../management/failure.ts";
 import {
   type ApiReply,
   type ApiRequest,
   type Context,
   type Route,
+  read,
   reply,
 } from "../../management/route.ts";
-import { type ApiOidcPing, oidcOnboardSchema, oidcPingSchema } from "../../schema/index.ts";
+import {
+  type ApiOidcIssuer,
+  type ApiOidcMove,
+  type ApiOidcPing,
+  arrayOf,
+  oidcIssuerSchema,
+  oidcMoveResultSchema,
+  oidcMoveSchema,
+  oidcOnboardSchema,
+  oidcPingSchema,
+} from "../../schema/index.ts";
+import { readConfiguration } from "../configuration/configuration.store.ts";
+import { countAccountsByIssuer, moveAccounts } from "./account-moves.job.ts";
+import { issuerName } from "./issuer-url.core.ts";
 import type { OidcDeps, OnboardRequest, StartRequest } from "./sign-in.api.ts";
 
 const handlers = () => import("./sign-in.api.ts");
@@ -22,6 +39,23 @@ export const oidcRoutes: readonly Route<OidcDeps>[] = [
     evenReadOnly: true,
     schema: { body: oidcPingSchema },
     handle: ping,
+  },
+  {
+    operation: "sampanListOidcIssuers",
+    method: "GET",
+    path: "/api/v2.0/system/oidc/issuers",
+    access: { system: "configuration:read" },
+    schema: { reply: arrayOf(oidcIssuerSchema) },
+    handle: listIssuers,
+  },
+  {
+    operation: "sampanMoveOidcAccounts",
+    method: "POST",
+    path: "/api/v2.0/system/oidc/move-accounts",
+    access: { system: "configuration:update" },
+    evenReadOnly: true,
+    schema: { body: oidcMoveSchema, reply: oidcMoveResultSchema },
+    handle: move,
   },
   {
     operation: "sampanOidcLogin",
@@ -70,4 +104,42 @@ async function ping(
   const reason = await (await provider()).ping(url, body.verify_cert ?? true);
   if (reason === null) return reply(200, null);
   return failed("bad-request", `cannot use the OIDC provider: ${reason}`);
+}
+
+async function currentIssuer(context: Context): Promise<string> {
+  return issuerName((await read(context, readConfiguration)).oidc_endpoint);
+}
+
+async function listIssuers(context: Context): Promise<ApiReply> {
+  const current = await currentIssuer(context);
+  const counts = [...(await countAccountsByIssuer(context.store))];
+  const issuers = counts.map(
+    ([url, accounts]): ApiOidcIssuer => ({ url, accounts, current: url === current }),
+  );
+  return reply(200, issuers);
+}
+
+async function move(
+  context: Context,
+  { identity, body }: ApiRequest<unknown, unknown, ApiOidcMove>,
+): Promise<ApiReply> {
+  const denied = denyIfExpiring(identity, "move OIDC accounts");
+  if (denied !== null) return denied;
+  const from = issuerName(body.from.trim());
+  const to = await currentIssuer(context);
+  if (to === "" || to === from) {
+    return failed(
+      "precondition",
+      "cannot move the accounts: first set oidc_endpoint to the new URL",
+    );
+  }
+  const wanted = { from, to, isDryRun: body.dry_run === true, actor: actorOf(identity) };
+  const result = await moveAccounts(context.env, context.store, wanted);
+  context.auth.forgetWrong();
+  if (!result.ok) return commitFailed(result.error);
+  if (result.value.moved + result.value.skipped > 0) return reply(200, result.value);
+  return failed(
+    "not-found",
+    `no account belongs to the issuer ${JSON.stringify(from)}; to list the issuers, run: sampan oidc issuers`,
+  );
 }

@@ -23,6 +23,7 @@ import {
   findGrant,
   type Grant,
   type GrantId,
+  grantPurpose,
   leaseGrant,
   putGrant,
 } from "./grants.store.ts";
@@ -75,9 +76,9 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
   const verifying = createIssuers(env);
   const trusting = createIssuers(env, { insecure: true });
   const exchanges = new Semaphore(exchangeLimits.running);
-  const purposeOf = ({ issuer, subject }: GrantId) => `grant ${JSON.stringify([issuer, subject])}`;
-  const seal = (id: GrantId, secrets: Secrets) => sealJson({ env, store }, purposeOf(id), secrets);
-  const open = (grant: Grant) => openJson<Secrets>(store, purposeOf(grant), grant.sealed);
+  const seal = (id: GrantId, secrets: Secrets) =>
+    sealJson({ env, store }, grantPurpose(id), secrets);
+  const open = (grant: Grant) => openJson<Secrets>(store, grantPurpose(grant), grant.sealed);
 
   async function client(configuration: Configuration): Outcome<OidcClient> {
     return connect(env, configuration.oidc_verify_cert ? verifying : trusting, {

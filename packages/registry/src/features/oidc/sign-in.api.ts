@@ -12,6 +12,7 @@ import type { ApiOidcError, ApiOidcOnboard } from "../../schema/index.ts";
 import { endIdTokens } from "../users/external-users.store.ts";
 import { userNameProblem } from "../users/user-profile.core.ts";
 import { findUserById } from "../users/users.store.ts";
+import { findUnmovedAccount } from "./account-moves.job.ts";
 import type { Challenge } from "./client.job.ts";
 import { signInMs } from "./keep-alive.job.ts";
 import type { OidcProvider } from "./provider.job.ts";
@@ -30,6 +31,9 @@ interface Steps {
   readonly "sign-in": Challenge & { readonly next: string };
   readonly onboard: { readonly subject: string };
 }
+
+/** An ID token with many groups is too long for a URL. Without it, the provider asks for confirmation. */
+const logoutHintCharsMax = 3_500;
 
 const notInUse = failed("precondition", "OIDC sign-in is off; set auth_mode to oidc_auth");
 
@@ -85,6 +89,15 @@ export async function callback(
     return redirect(page, { "Set-Cookie": cookie.value });
   };
   const isNew = (await external.find(source, subject)) === null;
+  const unmoved = isNew ? await findUnmovedAccount(context.store, profile.value) : null;
+  // A concurrent sign-in may just have created the account.
+  if (unmoved !== null && unmoved.external.issuer !== active.issuer) {
+    const { issuer } = unmoved.external;
+    const reason =
+      `the account ${unmoved.name} belongs to the issuer ${issuer}; if that is the provider's ` +
+      `old URL, run: sampan oidc move-accounts ${issuer}; otherwise delete the account`;
+    return signInFailed(context, "moved", next, reason);
+  }
   if (isNew && !active.configuration.oidc_auto_onboard) return askForName();
   const signedIn = await external.signInExternal(source, profile.value);
   if (signedIn.ok) {
@@ -157,7 +170,8 @@ export async function logout(
   if (!client.ok) return home;
   const back = `${context.originOf(request.headers)}/sign-in`;
   const hint = await provider.idTokenOf(user.external);
-  const url = client.value.logoutUrl(hint?.token ?? null, back);
+  const isUsable = hint !== null && hint.token.length <= logoutHintCharsMax;
+  const url = client.value.logoutUrl(isUsable ? hint.token : null, back);
   if (url === null) return home;
   if (hint !== null) {
     // The URL stays in the browser's history, so its ID token must not work as a bearer token.

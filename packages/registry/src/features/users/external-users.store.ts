@@ -6,6 +6,7 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import { externalUserKey } from "./user-keys.store.ts";
 import {
   type CliSecret,
@@ -16,11 +17,15 @@ import {
   findUserById,
   insertUser,
   isExternal,
+  listUsers,
   moveEmail,
   nameIn,
+  type ProviderName,
+  putExternalKey,
   putUser,
   type User,
   type UserCreationFailure,
+  type UserPage,
 } from "./users.store.ts";
 
 export async function findExternalUser(
@@ -30,6 +35,36 @@ export async function findExternalUser(
   const value = await reader.get(externalUserKey(id));
   const user = value === null ? null : await findUser(reader, nameIn(value));
   return user !== null && isExternal(user) ? user : null;
+}
+
+const pageSize = 500;
+
+/** Yields every user of this provider, whatever the issuer. It reads all users, in pages. */
+export async function* scanExternalUsers(
+  store: Store,
+  provider: ProviderName,
+): AsyncGenerator<ExternalUser> {
+  for (let after: string | null = null; ; ) {
+    const wanted = { after, limit: pageSize };
+    const page: UserPage = await withSnapshot(store, (reader) => listUsers(reader, wanted));
+    yield* page.users.filter(isExternal).filter(({ external }) => external.provider === provider);
+    if (!page.more) return;
+    after = page.users.at(-1)?.name ?? null;
+  }
+}
+
+/** The transaction must have checked that the subject has no account at the new issuer. */
+export function changeIssuer(
+  transaction: Transaction,
+  user: ExternalUser,
+  change: { readonly issuer: string; readonly actor: string; readonly nowMs: number },
+): void {
+  const { issuer, actor, nowMs } = change;
+  const moved = { ...user, external: { ...user.external, issuer }, updatedMs: nowMs };
+  transaction.delete(externalUserKey(user.external));
+  putExternalKey(transaction, moved);
+  putUser(transaction, moved);
+  addEvent(transaction, user, { operation: "update", actor, nowMs });
 }
 
 /** What the provider has confirmed about a user. */

@@ -306,13 +306,15 @@ export async function addUser(transaction: Transaction, creation: UserCreation):
   putUser(transaction, { ...user, birthTs: String(transaction.startTs) });
   transaction.put(userIdKey(id), encodeJson(userVersion, { name: user.name }));
   putLookAlikeKeys(transaction, user);
-  if (user.external !== undefined) {
-    transaction.put(externalUserKey(user.external), encodeJson(userVersion, { name: user.name }));
-  }
+  if (isExternal(user)) putExternalKey(transaction, user);
   if (user.email !== "") {
     transaction.put(emailKey(user.email), encodeJson(userVersion, { name: user.name }));
   }
   return user;
+}
+
+export function putExternalKey(transaction: Transaction, { name, external }: ExternalUser): void {
+  transaction.put(externalUserKey(external), encodeJson(userVersion, { name }));
 }
 
 export function putLookAlikeKeys(transaction: Transaction, { name, id }: User): void {

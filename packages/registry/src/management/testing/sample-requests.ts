@@ -44,6 +44,7 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   setCliSecret: () => ({ body: { secret: "Chosen-123" } }),
   sampanLogin: () => ({ body: { principal: "admin", password: adminPassword } }),
   sampanOidcOnboard: () => ({ body: { username: "ann" } }),
+  sampanMoveOidcAccounts: () => ({ body: { from: "https://old.example.com" } }),
   pingOIDC: () => ({ body: {} }),
   sampanGetBackupBlob: () => ({ query: "location=none&bytes=0" }),
   ListWebhookJobs: () => ({ query: "policy_id=1" }),

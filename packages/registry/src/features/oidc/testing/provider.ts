@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import { createNodeEnv } from "@sampan/env/node";
 import { SignJWT } from "jose";
-import Provider from "oidc-provider";
+import Provider, { type Adapter, type AdapterPayload } from "oidc-provider";
 
 export const clientId = "sampan";
 export const clientSecret = "a client-secret+with/punctuation";
@@ -40,6 +40,28 @@ const newKey = () => ({
   key: generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey,
 });
 
+const storage = new Map<string, AdapterPayload>();
+
+/** Replaces the library's own storage in memory, which prints a warning at every start. */
+function createAdapter(model: string): Adapter {
+  const keyOf = (id: string) => `${model} ${id}`;
+  const entries = () => [...storage].filter(([key]) => key.startsWith(keyOf("")));
+  return {
+    upsert: async (id, payload) => void storage.set(keyOf(id), payload),
+    find: async (id) => storage.get(keyOf(id)),
+    findByUid: async (uid) => entries().find(([, payload]) => payload.uid === uid)?.[1],
+    findByUserCode: async () => undefined,
+    async consume(id) {
+      const consumed = Math.floor(env.clock.now() / 1000);
+      storage.set(keyOf(id), { ...storage.get(keyOf(id)), consumed });
+    },
+    destroy: async (id) => void storage.delete(keyOf(id)),
+    async revokeByGrantId(grantId) {
+      for (const [key, payload] of entries()) if (payload.grantId === grantId) storage.delete(key);
+    },
+  };
+}
+
 /** `registry` is the origin of the registry that the provider redirects to. */
 export async function startProvider(registry: string): Promise<TestProvider> {
   const server = createServer((request, response) => {
@@ -62,6 +84,7 @@ export async function startProvider(registry: string): Promise<TestProvider> {
 
   function createProvider(): Provider {
     const created = new Provider(issuer, {
+      adapter: createAdapter,
       clients: [
         {
           client_id: clientId,
@@ -128,7 +151,7 @@ export async function startProvider(registry: string): Promise<TestProvider> {
     usesUnknownKey: false,
     rotateKey() {
       signer = newKey();
-      // Grants survive, because all instances share the library's in-memory storage.
+      // Grants survive, because all instances share one storage.
       provider = createProvider();
     },
     sign: (claims) => signWith(signer.key, claims),
