@@ -5,10 +5,9 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { main } from "sampan";
 import { assertContains } from "./contains.ts";
 import { createSandbox, kvRole } from "./sandbox.ts";
-import { createRecordingTerminal } from "./terminal.ts";
+import { sampan } from "./terminal.ts";
 
 interface Version {
   readonly commitTs: string;
@@ -30,12 +29,7 @@ test("a KV node of release 0.1.0 opens with all its data", async (context) => {
   const expected: Expected = JSON.parse(await readFile(join(fixture, "expected.json"), "utf8"));
   const { pd } = await sandbox.start(kvRole(join(fixture, "data"), { apiVersion: "v2" }));
 
-  async function kv(...args: string[]): Promise<string> {
-    const terminal = createRecordingTerminal();
-    const code = await main(["kv", ...args, "--pd", pd, "--keyspace", "DEFAULT"], terminal);
-    assert.equal(code, 0, terminal.stderr.join(""));
-    return terminal.stdout.join("");
-  }
+  const kv = (...args: string[]) => sampan(["kv", ...args, "--pd", pd, "--keyspace", "DEFAULT"]);
 
   await context.test("raw and transactional keys have their values", async () => {
     assert.equal(expected.views.length, 2);

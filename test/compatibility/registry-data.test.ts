@@ -2,29 +2,29 @@
 // and checks its content against what that release returned (expected.json in the archive).
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { readdir, readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { errorCode } from "@sampan/env";
-import type { NodeEnv } from "@sampan/env/node";
-import { computeDigest, mediaTypes } from "@sampan/oci/model";
+import { computeDigest } from "@sampan/oci/model";
 import { formatAddress } from "@sampan/server/config";
 import { assertContains } from "./contains.ts";
-import { createQuietEnv, createSandbox, registryRole } from "./sandbox.ts";
+import {
+  assertLogins,
+  assertUndamaged,
+  createClient,
+  pushImage,
+  type RecordedLogin,
+  uploadBlob,
+} from "./registry-client.ts";
+import { createEnvAt, createSandbox, listenWhenFree, registryRole } from "./sandbox.ts";
 
 interface Expected {
   readonly madeAt: string;
   /** Responses by path. */
   readonly views: Readonly<Record<string, unknown>>;
   readonly audit: readonly unknown[];
-  /** `who` is `user:password`. `actions` are those granted on team/app; null if the login fails. */
-  readonly logins: readonly {
-    readonly name: string;
-    readonly who: string | null;
-    readonly actions: string | null;
-  }[];
+  readonly logins: readonly RecordedLogin[];
   readonly content: readonly (readonly [path: string, digest: string])[];
   readonly remote: { readonly id: number; readonly at: string; readonly login: string };
   /** The digest of an image in team/app that has an immutable tag. */
@@ -36,41 +36,9 @@ interface Expected {
   readonly job: number;
 }
 
-interface RequestOptions {
-  /** `user:password`, or null for no login. The default is the administrator. */
-  readonly login?: string | null;
-  readonly body?: object;
-  readonly type?: string;
-}
-
-function createClient(origin: string) {
-  return async (method: string, path: string, options: RequestOptions = {}) => {
-    const { login = "admin:Admin-pass-12345", body, type = "application/json" } = options;
-    const headers = new Headers(body === undefined ? {} : { "content-type": type });
-    if (login !== null) headers.set("authorization", `Basic ${btoa(login)}`);
-    const response = await fetch(new URL(path, `${origin}/api/v2.0/`), {
-      method,
-      headers,
-      body: body === undefined || Buffer.isBuffer(body) ? (body ?? null) : JSON.stringify(body),
-    });
-    const bytes = Buffer.from(await response.arrayBuffer());
-    const json = () => JSON.parse(bytes.toString());
-    return { status: response.status, headers: response.headers, bytes, json };
-  };
-}
-
-/** The data has schedules and grace periods, so the registry always runs just after it was written. */
-function createEnvAt(startMs: number): NodeEnv {
-  const env = createQuietEnv();
-  const offsetMs = startMs - env.clock.now();
-  return { ...env, clock: { ...env.clock, now: () => env.clock.now() + offsetMs } };
-}
-
-const portWaitMs = 60_000;
-
 /**
  * Stands in for the remote registry that the data names. Its password is sealed to its address, so
- * this needs that very port, and waits if another test run has it. Returns the credentials it receives.
+ * this needs that very port. Returns the credentials it receives.
  */
 async function startRemote(context: TestContext, address: string): Promise<string[]> {
   const logins: string[] = [];
@@ -80,18 +48,7 @@ async function startRemote(context: TestContext, address: string): Promise<strin
     const headers = { "www-authenticate": 'Basic realm="remote"', connection: "close" };
     response.writeHead(basic === undefined ? 401 : 200, headers).end("{}");
   });
-  const { hostname, port } = new URL(`http://${address}`);
-  const { clock } = createQuietEnv();
-  const deadlineMs = clock.monotonic() + portWaitMs;
-  while (!server.listening) {
-    try {
-      await once(server.listen(Number(port), hostname), "listening");
-    } catch (error) {
-      if (errorCode(error) !== "EADDRINUSE" || clock.monotonic() > deadlineMs) throw error;
-      await clock.sleep(100);
-    }
-  }
-  context.after(() => server.close());
+  await listenWhenFree(context, server, address);
   return logins;
 }
 
@@ -108,10 +65,6 @@ test("a registry of release 0.1.0 opens with all its data", async (context) => {
   const flags = { supernodeListen: "off", adminPassword: "not the stored one" };
   const { listen } = await sandbox.start(registryRole(env, join(fixture, "data"), flags));
   const send = createClient(`http://${formatAddress(listen)}`);
-  const uploadBlob = (repository: string, body: Buffer) => {
-    const path = `/v2/${repository}/blobs/uploads/?digest=${computeDigest(body)}`;
-    return send("POST", path, { body, type: "application/octet-stream" });
-  };
 
   await context.test("the migration has left a checkpoint of the released format", async () => {
     assert.deepEqual(await readdir(join(fixture, "data", "checkpoints")), ["format-2"]);
@@ -137,22 +90,14 @@ test("a registry of release 0.1.0 opens with all its data", async (context) => {
   });
 
   await context.test("passwords, robot secrets and tokens grant what they did", async () => {
-    const path = "/service/token?scope=repository:team/app:pull,push,delete";
-    for (const { name, who, actions } of expected.logins) {
-      const response = await send("GET", path, { login: who });
-      assert.equal(response.status, actions === null ? 401 : 200, name);
-      if (actions === null) continue;
-      const [, claims] = response.json().token.split(".");
-      const { access } = JSON.parse(Buffer.from(claims, "base64url").toString());
-      assert.equal(access[0].actions.join(), actions, name);
-    }
+    await assertLogins(send, expected.logins);
   });
 
   await context.test("visibility, immutability, quota and restrictions still apply", async () => {
     assert.equal((await send("GET", "projects/open/repositories", { login: null })).status, 200);
     const immutable = `/v2/team/app/manifests/${expected.immutable}`;
     assert.equal((await send("DELETE", immutable)).status, 412);
-    assert.equal((await uploadBlob("team/app", Buffer.alloc(1024 * 1024))).status, 403);
+    assert.equal((await uploadBlob(send, "team/app", Buffer.alloc(1024 * 1024))).status, 403);
     const project = { login: "alice:Test-pass-12345", body: { project_name: "mine" } };
     assert.equal((await send("POST", "projects", project)).status, 403);
   });
@@ -173,24 +118,10 @@ test("a registry of release 0.1.0 opens with all its data", async (context) => {
     const location = (await send("POST", "users", { body })).headers.get("location");
     assert.ok(Number(location?.split("/").at(-1)) > expected.lastUserId, "an ID was reused");
 
-    const blob = Buffer.from('{"architecture":"arm","os":"linux"}');
-    assert.equal((await uploadBlob("team/app", blob)).status, 201);
-    const type = mediaTypes.ociManifest;
-    const config = {
-      mediaType: mediaTypes.ociConfig,
-      digest: computeDigest(blob),
-      size: blob.length,
-    };
-    const manifest = { schemaVersion: 2, mediaType: type, config, layers: [] };
-    const pushed = await send("PUT", "/v2/team/app/manifests/next", { body: manifest, type });
-    assert.equal(pushed.status, 201);
+    await pushImage(send, "team/app", "next");
   });
 
   await context.test("the store check and the audit chain find no damage", async () => {
-    const check = (await send("POST", "system/store/check")).json();
-    assertContains(check, { findings: [], next: null }, "store check");
-    const chain = (await send("GET", "audit/verify")).json();
-    assertContains(chain, { done: true, broken: null }, "audit chain");
-    assert.ok(chain.checked >= expected.audit.length);
+    await assertUndamaged(send, expected.audit.length);
   });
 });

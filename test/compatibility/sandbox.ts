@@ -2,12 +2,15 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
+import type { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import type { Result } from "@sampan/env";
+import { errorCode, type Result } from "@sampan/env";
 import { createNodeEnv, type NodeEnv } from "@sampan/env/node";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { readFlags, resolveConfig } from "@sampan/server/config";
@@ -21,6 +24,9 @@ import { compatibilityDirectory } from "./released-names.ts";
 
 export const anyPort = "127.0.0.1:0";
 export const version = "0.0.0";
+/** Only ends a wait for work that hangs. */
+const waitMsMax = 120_000;
+const pollMs = 50;
 
 type Role<Ready> = (
   showReady: (ready: Ready) => void,
@@ -62,6 +68,45 @@ export async function createSandbox(context: TestContext): Promise<Sandbox> {
 export function createQuietEnv(): NodeEnv {
   const stream = { write: () => undefined };
   return createNodeEnv({ service: "test", log: { level: "error", format: "json", stream } });
+}
+
+/** The data has schedules and grace periods, so a server always runs just after it was written. */
+export function createEnvAt(startMs: number): NodeEnv {
+  const env = createQuietEnv();
+  const offsetMs = startMs - env.clock.now();
+  return { ...env, clock: { ...env.clock, now: () => env.clock.now() + offsetMs } };
+}
+
+/**
+ * Listens until the test ends on an address that released data names. Waits if another test run
+ * has it.
+ */
+export async function listenWhenFree(
+  context: TestContext,
+  server: Server,
+  address: string,
+): Promise<void> {
+  const { hostname, port } = new URL(`http://${address}`);
+  await waitUntil(`${address} is free`, async () => {
+    try {
+      await once(server.listen(Number(port), hostname), "listening");
+    } catch (error) {
+      if (errorCode(error) !== "EADDRINUSE") throw error;
+    }
+    return server.listening;
+  });
+  context.after(() => server.close());
+}
+
+export async function waitUntil(
+  what: string,
+  isDone: () => Promise<boolean> | boolean,
+): Promise<void> {
+  const deadlineMs = performance.now() + waitMsMax;
+  while (!(await isDone())) {
+    assert.ok(performance.now() < deadlineMs, `timed out waiting until ${what}`);
+    await sleep(pollMs);
+  }
 }
 
 export function configOf<Config>(

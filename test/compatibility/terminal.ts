@@ -1,19 +1,24 @@
 // A terminal for running the real command line inside a test.
 
-import type { Terminal } from "sampan";
+import assert from "node:assert/strict";
+import { main, type Terminal } from "sampan";
 
 export interface RecordingTerminal extends Terminal {
   readonly stdout: string[];
   readonly stderr: string[];
 }
 
-export function createRecordingTerminal(): RecordingTerminal {
+export function createRecordingTerminal(
+  environment: Terminal["environment"] = {},
+): RecordingTerminal {
   const stdout: string[] = [];
   const stderr: string[] = [];
   return {
     stdout,
     stderr,
-    environment: {},
+    // Commands find none of this machine's logins and configuration.
+    environment: { HOME: "/nonexistent", XDG_RUNTIME_DIR: "/nonexistent", ...environment },
+    root: "/nonexistent",
     out: (text) => void stdout.push(text),
     err: (text) => void stderr.push(text),
     readInput: async () => "",
@@ -24,4 +29,14 @@ export function createRecordingTerminal(): RecordingTerminal {
     stopSignal: () => new AbortController().signal,
     onCrash: () => undefined,
   };
+}
+
+/** Runs a command that must succeed, and returns its standard output. */
+export async function sampan(
+  args: readonly string[],
+  environment: Terminal["environment"] = {},
+): Promise<string> {
+  const terminal = createRecordingTerminal(environment);
+  assert.equal(await main(args, terminal), 0, terminal.stderr.join(""));
+  return terminal.stdout.join("");
 }

@@ -1,0 +1,214 @@
+// Checks an installation of release 0.2.0 in which every feature is in use, against what that
+// release returned (expected.json in the archive). The archive also has the registry that the
+// installation replicates to and proxies, and its advisory feed.
+
+import assert from "node:assert/strict";
+import { createHmac } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { errorMessage } from "@sampan/env";
+import { computeDigest } from "@sampan/oci/model";
+import { formatAddress } from "@sampan/server/config";
+import { assertContains } from "./contains.ts";
+import { type PeerRequest, startPeers } from "./peers.ts";
+import {
+  assertLogins,
+  assertUndamaged,
+  createClient,
+  pushImage,
+  type RecordedLogin,
+  type Send,
+  uploadBlob,
+} from "./registry-client.ts";
+import { createEnvAt, registryRole, type Sandbox, waitUntil } from "./sandbox.ts";
+
+interface Expected {
+  readonly madeAt: string;
+  /** Responses by path. */
+  readonly views: Readonly<Record<string, unknown>>;
+  /** Oldest first. */
+  readonly audit: readonly unknown[];
+  readonly logins: readonly RecordedLogin[];
+  readonly content: readonly (readonly [path: string, digest: string])[];
+  /** The statuses of pulls from a project with a vulnerability policy and a signature policy. */
+  readonly pulls: Readonly<Record<string, number>>;
+  /** The digest of an image in team/app that has an immutable tag. */
+  readonly immutable: string;
+  /** The path of a manifest that was deleted. */
+  readonly deleted: string;
+  /** The digest of team/app:queued, which was pushed while the remote registry was down. */
+  readonly queued: string;
+}
+
+interface Installation {
+  readonly expected: Expected;
+  readonly send: Send;
+  readonly sendToRemote: Send;
+  readonly requests: readonly PeerRequest[];
+}
+
+export interface FullRegistry {
+  /** The unpacked archive. */
+  readonly fixture: string;
+  readonly data: string;
+  readonly flags?: Readonly<Record<string, string>>;
+}
+
+/** Recorded fields that change without a request, with their values. They are not compared. */
+const transient: Readonly<Record<string, unknown>> = {
+  // The server's own address and version. Release 0.2.0 called itself 0.1.0.
+  url: "http://127.0.0.1:27708",
+  version: "0.1.0",
+  // The state of a webhook target that was down.
+  backlog: 1,
+  last_error: "the target answered with status 503",
+};
+
+/** Long enough for the retries and rechecks to be due, and too short for any schedule. */
+const downtimeMs = 20 * 60_000;
+
+export async function checkFullRegistry(
+  context: TestContext,
+  sandbox: Sandbox,
+  { fixture, data, flags }: FullRegistry,
+): Promise<void> {
+  const expected: Expected = JSON.parse(
+    await readFile(join(fixture, "expected.json"), "utf8"),
+    (key, value) => (transient[key] === value ? undefined : value),
+  );
+  const start = async (path: string, settings: Readonly<Record<string, string>>) => {
+    const env = createEnvAt(Date.parse(expected.madeAt) + downtimeMs);
+    const { listen } = await sandbox.start(registryRole(env, path, settings));
+    return `http://${formatAddress(listen)}`;
+  };
+  const remote = await start(join(fixture, "remote"), { supernodeListen: "off" });
+  const requests = await startPeers(context, remote);
+  const settings = { advisoryFeed: join(fixture, "feed"), webhookAllow: "127.0.0.1/32", ...flags };
+  const send = createClient(await start(data, settings));
+  const sendToRemote = createClient(remote, "admin:Remote-pass-12345");
+  const installation = { expected, send, sendToRemote, requests };
+  for (const [name, check] of Object.entries(checks))
+    await context.test(name, () => check(installation));
+}
+
+/** They run in this order, because the later ones change the data. */
+const checks: Readonly<Record<string, (installation: Installation) => Promise<void>>> = {
+  async "the records of every feature are as before"({ expected, send }) {
+    const differences: string[] = [];
+    for (const [path, view] of Object.entries(expected.views)) {
+      try {
+        assertContains((await send("GET", path)).json(), view, path);
+      } catch (error) {
+        differences.push(errorMessage(error).split("\n")[0] ?? path);
+      }
+    }
+    assert.deepEqual(differences, []);
+  },
+
+  async "the audit log has its entries"({ expected, send }) {
+    const entries: unknown[] = [];
+    for (const page of [1, 2]) {
+      entries.push(...(await send("GET", `auditlog-exts?page_size=100&page=${page}`)).json());
+    }
+    assertContains(entries.reverse().slice(0, expected.audit.length), expected.audit, "audit");
+  },
+
+  async "passwords, secrets, tokens and workload identities grant what they did"({
+    expected,
+    send,
+    requests,
+  }) {
+    await assertLogins(send, expected.logins);
+    const refresh = () => requests.find(({ path }) => path === "/oidc/token");
+    await waitUntil("the OIDC user is rechecked", () => refresh() !== undefined);
+    assert.equal(new URLSearchParams(refresh()?.body).get("refresh_token"), "refresh-olga");
+  },
+
+  async "pull policies, immutability and the quota still apply"({ expected, send }) {
+    for (const [path, status] of Object.entries(expected.pulls)) {
+      assert.equal((await send("GET", path)).status, status, path);
+    }
+    const immutable = `/v2/team/app/manifests/${expected.immutable}`;
+    assert.equal((await send("DELETE", immutable)).status, 412);
+    assert.equal((await uploadBlob(send, "team/app", Buffer.alloc(1024 * 1024))).status, 403);
+  },
+
+  async "the sealed credentials of the scanner and the preheat instance open"({ send, requests }) {
+    const authorizationAt = (start: string) =>
+      requests.findLast(({ path }) => path.startsWith(start))?.headers.authorization;
+    const { uuid } = (await send("GET", "projects/open/scanner")).json();
+    assert.equal((await send("GET", `scanners/${uuid}/metadata`)).status, 200);
+    assert.equal(authorizationAt("/scanner/"), "Bearer scanner-token");
+    const { id } = (await send("GET", "p2p/preheat/instances/edge")).json();
+    assert.equal((await send("POST", "p2p/preheat/instances/ping", { body: { id } })).status, 200);
+    assert.equal(authorizationAt("/dragonfly/"), "Bearer preheat-token");
+  },
+
+  async "webhooks deliver what was queued, and sign new events"({ send, requests }) {
+    await waitUntil("the queued event is delivered", () =>
+      requests.some(({ path }) => path === "/hooks/down"),
+    );
+    await pushImage(send, "team/app", "next");
+    const delivery = () =>
+      requests.find(({ path, body }) => path === "/hooks/up" && body.includes('"next"'));
+    await waitUntil("the new event is delivered", () => delivery() !== undefined);
+    const signature = createHmac("sha256", "hook-secret")
+      .update(delivery()?.body ?? "")
+      .digest("hex");
+    const headers = {
+      authorization: "Bearer hook-token",
+      "x-sampan-signature-256": `sha256=${signature}`,
+    };
+    assertContains(delivery()?.headers, headers, "headers");
+  },
+
+  async "replication copies what was queued, and deletes what it had copied"({
+    expected,
+    send,
+    sendToRemote,
+  }) {
+    const replicaOf = (tag: string) => sendToRemote("GET", `/v2/team/app/manifests/${tag}`);
+    await waitUntil(
+      "the queued tag is copied",
+      async () => (await replicaOf("queued")).status === 200,
+    );
+    assert.equal(computeDigest((await replicaOf("queued")).bytes), expected.queued);
+
+    assert.equal((await replicaOf("v2")).status, 200);
+    assert.equal((await send("DELETE", "/v2/team/app/manifests/v2")).status, 202);
+    await waitUntil("the tag is deleted", async () => (await replicaOf("v2")).status === 404);
+    assert.equal((await replicaOf("latest")).status, 200);
+  },
+
+  async "retention keeps the images that were pushed or pulled last"({ send }) {
+    const { retention_id: policy } = (await send("GET", "projects/builds")).json().metadata;
+    const executions = `retentions/${policy}/executions`;
+    assert.equal((await send("POST", executions, { body: { dry_run: false } })).status, 201);
+    const status = async () => (await send("GET", executions)).json()[0].status;
+    await waitUntil("retention ends", async () => !["Pending", "Running"].includes(await status()));
+    assert.equal(await status(), "Success");
+    const { tags } = (await send("GET", "/v2/builds/app/tags/list")).json();
+    assert.deepEqual(tags, ["b2", "b3", "b4", "b5"]);
+  },
+
+  async "manifests and blobs have their bytes after a garbage collection"({ expected, send }) {
+    const started = await send("POST", "system/gc/schedule", {
+      body: { schedule: { type: "Manual" } },
+    });
+    const job = `system/gc/${started.headers.get("location")?.split("/").at(-1)}`;
+    await waitUntil(
+      "garbage collection succeeds",
+      async () => (await send("GET", job)).json().job_status === "Success",
+    );
+    for (const [path, digest] of expected.content) {
+      assert.equal(computeDigest((await send("GET", path)).bytes), digest, path);
+    }
+    assert.equal((await send("GET", expected.deleted)).status, 404);
+  },
+
+  async "the store check and the audit chain find no damage"({ expected, send, sendToRemote }) {
+    await assertUndamaged(send, expected.audit.length);
+    await assertUndamaged(sendToRemote, 1);
+  },
+};

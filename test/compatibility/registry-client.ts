@@ -1,0 +1,78 @@
+// Requests and checks that the tests of released registry data share.
+
+import assert from "node:assert/strict";
+import { computeDigest, mediaTypes } from "@sampan/oci/model";
+import { assertContains } from "./contains.ts";
+
+export type Send = ReturnType<typeof createClient>;
+
+export interface RecordedLogin {
+  readonly name: string;
+  /** `user:password`, or null for no login. */
+  readonly who: string | null;
+  /** The actions that were granted on team/app, or null if the login failed. */
+  readonly actions: string | null;
+}
+
+interface RequestOptions {
+  /** `user:password`, or null for no login. The default is the administrator. */
+  readonly login?: string | null;
+  readonly body?: object;
+  readonly type?: string;
+}
+
+export function createClient(origin: string, administrator = "admin:Admin-pass-12345") {
+  return async (method: string, path: string, options: RequestOptions = {}) => {
+    const { login = administrator, body, type = "application/json" } = options;
+    const headers = new Headers(body === undefined ? {} : { "content-type": type });
+    if (login !== null) headers.set("authorization", `Basic ${btoa(login)}`);
+    const response = await fetch(new URL(path, `${origin}/api/v2.0/`), {
+      method,
+      headers,
+      body: body === undefined || Buffer.isBuffer(body) ? (body ?? null) : JSON.stringify(body),
+    });
+    const bytes = Buffer.from(await response.arrayBuffer());
+    const json = () => JSON.parse(bytes.toString());
+    return { status: response.status, headers: response.headers, bytes, json };
+  };
+}
+
+export function uploadBlob(send: Send, repository: string, body: Buffer): ReturnType<Send> {
+  const path = `/v2/${repository}/blobs/uploads/?digest=${computeDigest(body)}`;
+  return send("POST", path, { body, type: "application/octet-stream" });
+}
+
+export async function pushImage(send: Send, repository: string, tag: string): Promise<void> {
+  const blob = Buffer.from('{"architecture":"arm","os":"linux"}');
+  assert.equal((await uploadBlob(send, repository, blob)).status, 201);
+  const type = mediaTypes.ociManifest;
+  const config = {
+    mediaType: mediaTypes.ociConfig,
+    digest: computeDigest(blob),
+    size: blob.length,
+  };
+  const body = { schemaVersion: 2, mediaType: type, config, layers: [] };
+  const pushed = await send("PUT", `/v2/${repository}/manifests/${tag}`, { body, type });
+  assert.equal(pushed.status, 201);
+}
+
+export async function assertLogins(send: Send, logins: readonly RecordedLogin[]): Promise<void> {
+  const path = "/service/token?scope=repository:team/app:pull,push,delete";
+  for (const { name, who, actions } of logins) {
+    const response = await send("GET", path, { login: who });
+    assert.equal(response.status, actions === null ? 401 : 200, name);
+    if (actions === null) continue;
+    const [, claims] = response.json().token.split(".");
+    const { access } = JSON.parse(Buffer.from(claims, "base64url").toString());
+    assert.equal(access[0].actions.join(), actions, name);
+  }
+}
+
+/** Runs the store check and verifies the audit log's hash chain. */
+export async function assertUndamaged(send: Send, auditEntries: number): Promise<void> {
+  const check = (await send("POST", "system/store/check")).json();
+  assertContains(check, { findings: [], next: null }, "store check");
+  const chain = (await send("GET", "audit/verify")).json();
+  assertContains(chain, { done: true, broken: null }, "audit chain");
+  assert.ok(chain.checked >= auditEntries);
+}
