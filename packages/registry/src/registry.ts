@@ -170,7 +170,7 @@ export function createApiFeatures(
     readonly localRepository?: OpenLocalRepository;
     readonly replication?: Feature;
     readonly backup?: Feature;
-    readonly flushPulls?: () => Promise<void>;
+    readonly flushPulls?: (sinceMs: number) => Promise<void>;
     readonly infrastructure?: Infrastructure | undefined;
     readonly swarm?: PreheatSwarm | undefined;
   },
@@ -236,13 +236,13 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     { store, matchRule: createLazyRuleMatcher(env) },
     { mode: options.auth === "none" ? "none" : "token", recheckMs: options.loginRecheckMs },
   );
-  const pulls = createPullsFeature(env, { store });
-  const flushPulls = () => pulls.counter.flush();
+  const pulls = createPullsFeature(env, { store }, options);
+  const flushPulls = (sinceMs: number) => pulls.counter.flushAll(sinceMs);
   const backup = createBackupFeature(env, {
     store,
     blobs: deps.blobs,
     host: deps.backupHost,
-    flush: flushPulls,
+    flush: () => pulls.counter.flush(),
     version,
   });
   // Everything else deletes bytes through this store, which keeps those that a backup needs.

@@ -53,6 +53,7 @@ export {
   pieceIndexAt,
   pieceRange,
 } from "./pieces.ts";
+export { parsePulledAgo, pulledAgoHeader, uncountedUserAgent } from "./pull-report.ts";
 export type { ByteRange, RangeRequest } from "./range.ts";
 export {
   formatChunkRange,

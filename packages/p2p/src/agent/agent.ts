@@ -110,7 +110,8 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const source = withProofs(routes.source, publicContent);
   const downloads = new Downloads(env, { exchange, store, source, hasSupernode });
   const access = createAccess(env, { ...routes, publicContent, store });
-  const manifests = createManifests({ ...routes, publicContent });
+  const ending = new AbortController();
+  const manifests = createManifests(env, { ...routes, publicContent }, ending.signal);
   const fileAccess = createFileAccess(env, supernodes);
   const fileDeps = { access: fileAccess, downloads, hasSupernode };
   const files = createSwarmFiles(env, { ...fileDeps, origin: deps.origin ?? null });
@@ -138,6 +139,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
         runUpkeep(env, { downloads, store, access, fileAccess, supernodes }, signal),
       ]);
       grace?.cancel();
+      ending.abort();
     },
     get supernodes() {
       return supernodes.connections;

@@ -1,10 +1,12 @@
 // Gets manifests from the supernode, which caches them, or from the source if none responds.
-// While the registry is down, public ones come from the node's own records.
+// While the registry is down, public ones come from the node's own records. The supernode reports the
+// pulls that it answers to the registry, and the agent reports the others.
 
-import { IoError, ok, type Result } from "@sampan/env";
+import { type Env, IoError, ok, type Result } from "@sampan/env";
 import { parseDigest, verifyDigest } from "@sampan/oci/model";
 import { recordedManifest } from "../source/outage.ts";
 import type { PublicContent } from "../source/public-content.ts";
+import { isCountedPull, PullReports } from "../source/pull-reports.ts";
 import type { FoundManifest, ManifestRequest, Refusal, Source } from "../source/source.ts";
 import { createSingleFlight } from "./single-flight.ts";
 import type { Supernodes } from "./supernodes.ts";
@@ -20,15 +22,21 @@ export interface ManifestsDeps {
   readonly publicContent: PublicContent;
 }
 
-export function createManifests(deps: ManifestsDeps): Manifests {
+/** `stopped` aborts when the agent stops. */
+export function createManifests(env: Env, deps: ManifestsDeps, stopped: AbortSignal): Manifests {
+  const manifest: Source["manifest"] = (wanted, signal) => ask(deps, wanted, signal);
+  const reports = new PullReports(env, { manifest }, stopped);
   const share = createSingleFlight<Result<FoundManifest, Refusal>>();
   return {
     find: (wanted, signal) => {
       // The key contains the credential, but stays in memory only while the request is in flight.
-      const { accept, credential, head, reference, registry, repository } = wanted;
-      const key = JSON.stringify([registry, repository, reference, head, accept, credential]);
-      return share(key, signal, (until) => {
-        return recordedManifest(deps.publicContent, wanted, ask(deps, wanted, until));
+      const { accept, credential, head, isPreheat, reference, registry, repository } = wanted;
+      const key = [registry, repository, reference, head, accept, credential, isPreheat];
+      return share(JSON.stringify(key), signal, async (until) => {
+        const request = isPreheat ? wanted : { ...wanted, pulledAgoMs: 0 };
+        const found = await recordedManifest(deps.publicContent, wanted, manifest(request, until));
+        if (found.ok && !isPreheat) reports.note(wanted, found.value, isCountedPull(found.value));
+        return found;
       });
     },
   };
@@ -43,7 +51,7 @@ async function ask(
   if (answer === null) return await source.manifest(wanted, signal);
   if (!answer.ok) return answer;
   const { bytes, digest, mediaType } = answer.value;
-  if (wanted.head) return ok({ bytes, digest, mediaType, content: null });
+  if (wanted.head) return ok({ bytes, digest, mediaType, content: null, pull: "counted" });
   // Copy the content, so that the result does not depend on the frame's buffer.
   const content = Uint8Array.from(answer.value.content);
   const named = parseDigest(wanted.reference);
@@ -54,5 +62,5 @@ async function ask(
       `digest mismatch: the manifest sent by the supernode does not match ${digest}`,
     );
   }
-  return ok({ bytes, digest, mediaType, content });
+  return ok({ bytes, digest, mediaType, content, pull: "counted" });
 }

@@ -14,7 +14,7 @@ import { orAborted } from "./signals.ts";
 export type SupernodeRequest =
   | Omit<MessageOf<"find">, "request">
   | Omit<MessageOf<"find-file">, "request">
-  | Omit<MessageOf<"manifest">, "request">;
+  | Omit<MessageOf<"manifest" | "preheat-manifest">, "request">;
 
 export type Reply = MessageOf<"found" | "manifest-found" | "file-found" | "refused">;
 

@@ -3,7 +3,7 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { rankByRendezvous } from "../core/index.ts";
-import type { Refusal } from "../source/source.ts";
+import type { ManifestRequest, Refusal } from "../source/source.ts";
 import type { Link } from "../wire/link.ts";
 import type { BlobRequest, Message, MessageOf } from "../wire/messages.ts";
 import { orAborted } from "./signals.ts";
@@ -15,15 +15,13 @@ type ReplyType = "found" | "manifest-found" | "file-found";
 /** Null means that no supernode responded, so the caller must query the source. */
 export type Answer<Type extends ReplyType> = Result<MessageOf<Type>, Refusal> | null;
 
-export type ManifestQuery = Omit<MessageOf<"manifest">, "type" | "request">;
-
 export type FileQuery = Omit<MessageOf<"find-file">, "type" | "request">;
 
 export interface Supernodes {
   /** Skips supernodes that do not support files. `subject` is the same for all callers of a file. */
   findFile(subject: string, wanted: FileQuery, signal: AbortSignal): Promise<Answer<"file-found">>;
   find(wanted: BlobRequest, signal: AbortSignal): Promise<Answer<"found">>;
-  manifest(wanted: ManifestQuery, signal: AbortSignal): Promise<Answer<"manifest-found">>;
+  manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<Answer<"manifest-found">>;
   /** Handles a message. Returns false if it is not a supernode's response or announcement. */
   take(link: Link, message: Message): boolean;
   /** Records that the supernode on `link` is alive. */
@@ -56,7 +54,7 @@ export function createSupernodes(
     await orAborted(opened, signal);
     for (const connection of rankConnections(connections.all, subject)) {
       if (about.query.type === "find-file" && !connection.link?.supports("files")) continue;
-      const reply = await connection.ask(about.query, signal);
+      const reply = await connection.ask(supportedBy(connection, about.query), signal);
       if (reply === "late") return err(lateRefusal);
       if (reply?.type === "refused") return err(refusalOf(reply));
       if (reply?.type === about.expected) return ok(reply as MessageOf<Type>);
@@ -73,9 +71,9 @@ export function createSupernodes(
       const query = { type: "find-file", ...wanted } as const;
       return ask(subject, { query, expected: "file-found" }, signal);
     },
-    manifest: (wanted, signal) => {
+    manifest: ({ isPreheat, pulledAgoMs: _, ...wanted }, signal) => {
       const subject = `${wanted.registry}/${wanted.repository}:${wanted.reference}`;
-      const query = { type: "manifest", ...wanted } as const;
+      const query = { type: isPreheat ? "preheat-manifest" : "manifest", ...wanted } as const;
       return ask(subject, { query, expected: "manifest-found" }, signal);
     },
     take(link, message) {
@@ -94,6 +92,11 @@ export function createSupernodes(
     },
     run: (signal) => connections.run(signal),
   };
+}
+
+function supportedBy({ link }: SupernodeConnection, query: SupernodeRequest): SupernodeRequest {
+  const isUnknown = query.type === "preheat-manifest" && !link?.supports(query.type);
+  return isUnknown ? { ...query, type: "manifest" } : query;
 }
 
 /** Time for the other supernodes to connect, so that each request goes to its owner. */

@@ -61,7 +61,8 @@ async function loadImage(
     return { registry, repository, credential };
   };
   const readManifest = async (reference: Digest) => {
-    const request = { ...caller(), reference, head: false, accept: manifestAccept };
+    const read = { reference, head: false, accept: manifestAccept, isPreheat: true };
+    const request = { ...caller(), ...read };
     return granted(await loader.manifest(request, signal), `manifest ${reference}`);
   };
   const named = image.platforms.map(parsePlatform).flatMap((one) => (one.ok ? [one.value] : []));

@@ -57,7 +57,10 @@ export function recordedManifest(
     else records.refused(wanted, wanted.reference, answer.error);
     return answer;
   });
-  return orDuringOutage(recorded, () => records.findManifest(wanted));
+  return orDuringOutage(recorded, () => {
+    const known = records.findManifest(wanted);
+    return known === null ? null : { ...known, pull: "recalled" };
+  });
 }
 
 /** Makes the source remember proofs of possession for public blobs. */

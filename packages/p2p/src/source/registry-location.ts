@@ -38,6 +38,10 @@ export function upstreamOf(of: Repository, upstreams: readonly Upstream[]): Repo
   return { registry: upstream.host, repository: `${prefix}${fullRepository(of)}` };
 }
 
+export function isDockerHub(registry: string): boolean {
+  return dockerHub.includes(registry.toLowerCase());
+}
+
 /** Returns `registry/repository`, the same for every spelling of a repository's name. */
 export function canonicalName(of: Repository): string {
   const registry = of.registry.toLowerCase();

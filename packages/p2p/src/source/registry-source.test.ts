@@ -371,3 +371,32 @@ test("a failing token service is not taken for a registry that needs the passwor
   equal(await pullCredentialWith("Basic"), null);
   await rejects(pullCredentialWith("Bearer"), /cannot get a pull token/);
 });
+
+const manifestDigest = computeDigest(Buffer.from("{}"));
+const pullCounting = [
+  ["a registry that counts only a GET", "registry.example", {}, undefined],
+  ["Sampan", "registry.example", { "sampan-pulled-ago": "0" }, "counted"],
+  ["a relay of Docker Hub", "registry.example", { "ratelimit-limit": "100;w=21600" }, "limited"],
+  ["Harbor's proxy cache without a copy", "registry.example", { etag: manifestDigest }, "limited"],
+  ["an unknown mirror of Docker Hub", "docker.io", {}, "limited"],
+  ["Sampan as a mirror of Docker Hub", "docker.io", { "sampan-pulled-ago": "0" }, "counted"],
+  ["Harbor as a mirror of Docker Hub", "docker.io", { etag: `"${manifestDigest}"` }, undefined],
+] as const;
+for (const [name, registry, headers, pull] of pullCounting) {
+  test(`the response to a HEAD shows how to report a pull to ${name}`, async (context) => {
+    const host = await serve(context, (request, response) => {
+      if (request.url?.startsWith("/token")) return void response.end('{"token":"t"}');
+      if (name.startsWith("Harbor") && request.headers.authorization === undefined) {
+        const challenge = `Bearer realm="http://${host}/token",service="harbor-registry"`;
+        return void response.writeHead(401, { "www-authenticate": challenge }).end();
+      }
+      const status = request.headers["sampan-pulled-ago"] === "70" ? 200 : 400;
+      const known = { "docker-content-digest": manifestDigest, "content-length": 2 };
+      response.writeHead(status, { ...known, ...headers }).end();
+    });
+    const source = open(context, { upstreams: [{ registry, host, prefix: "" }] });
+    const wanted = { registry, repository: "a/b", credential: "", reference: "v1", accept: "" };
+    const found = await source.manifest({ ...wanted, head: true, pulledAgoMs: 70 }, signal);
+    equal(found.ok ? found.value.pull : found.error, pull);
+  });
+}

@@ -11,6 +11,8 @@ import {
   parseDigest,
   parseErrorBody,
   parseReference,
+  pulledAgoHeader,
+  uncountedUserAgent,
 } from "@sampan/oci/model";
 import {
   createHttpClient,
@@ -23,6 +25,7 @@ import { withCircuitBreaker } from "./circuit-breaker.ts";
 import { isForbiddenAddress } from "./forbidden-addresses.ts";
 import { declinedText } from "./outage.ts";
 import {
+  isDockerHub,
   isListed,
   type LocationOptions,
   locationOf,
@@ -70,6 +73,7 @@ const messageCharsMax = 1_000;
 const measuredBytesMax = 16 * 1024 ** 3;
 /** Maximum cached sizes of measured blobs. The oldest is evicted first. */
 const measuredMax = 10_000;
+const harborService = /\bservice="harbor-registry"/;
 
 interface RegistryRequest {
   readonly method: "GET" | "HEAD";
@@ -94,6 +98,8 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
   const http = options.at === undefined ? withCircuitBreaker(env.clock, client) : client;
   const retryAfter = new RetryAfter(env.clock);
   const measured = new Map<string, number>();
+  /** True if Docker Hub's images are read from a Harbor, which has its own retention rules. */
+  let isHubInHarbor = false;
   const tokens = createRegistryTokens(
     env,
     options.at === undefined ? http : allAt(http, options.at),
@@ -124,8 +130,14 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     const known = { "accept-encoding": "identity", ...host, ...headers };
     const request = { method, url, headers: known, repeatable: true, signal };
     const limited = { method, url, credential: of.credential, signal };
-    const send: Send = (authorization) =>
-      retryAfter.send(limited, () => sendFollowing(http, request, authorization));
+    const send: Send = async (authorization) => {
+      const sent = () => sendFollowing(http, request, authorization);
+      const response = await retryAfter.send(limited, sent);
+      if (response.status === 401 && isDockerHub(of.registry)) {
+        isHubInHarbor = harborService.test(response.header("www-authenticate") ?? "");
+      }
+      return response;
+    };
     const login = readLogin(of.credential);
     if (of.credential !== "" && login === null) return ok(await send(of.credential));
     return await askWithToken(tokens, { ...tokenScopeOf(location), login, signal }, send);
@@ -148,7 +160,13 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       if (token !== null) return token.startsWith("Bearer ") ? token : null;
       throw new IoError("unreachable", `cannot get a pull token from ${of.registry}; try again`);
     },
-    manifest: (wanted, signal) => readManifest(ask, wanted, signal),
+    manifest: async (wanted, signal) => {
+      const found = await readManifest(ask, wanted, signal);
+      // Any other mirror of Docker Hub may pass a GET on.
+      const isLimited = isDockerHub(wanted.registry) && !isHubInHarbor;
+      if (!found.ok || found.value.pull !== undefined || !isLimited) return found;
+      return ok({ ...found.value, pull: "limited" });
+    },
     close: () => http.close(),
   };
 }
@@ -332,13 +350,17 @@ async function readManifest(
   wanted: ManifestRequest,
   signal: AbortSignal,
 ): Promise<Result<FoundManifest, Refusal>> {
-  const { reference, head, accept } = wanted;
+  const { reference, head, accept, isPreheat, pulledAgoMs } = wanted;
   if (!parseReference(reference).ok) return err(refusal(400, "invalid manifest tag or digest"));
   const asked = await ask({
     method: head ? "HEAD" : "GET",
     of: wanted,
     path: `manifests/${reference}`,
-    headers: accept === "" ? {} : { accept },
+    headers: {
+      ...(accept === "" ? {} : { accept }),
+      ...(isPreheat === true ? { "user-agent": uncountedUserAgent } : {}),
+      ...(head && pulledAgoMs !== undefined ? { [pulledAgoHeader]: String(pulledAgoMs) } : {}),
+    },
     signal,
   });
   if (!asked.ok) return asked;
@@ -354,7 +376,7 @@ async function readManifest(
   if (!head) {
     const content = await response.bytes(manifestBytesMax);
     const digest = digestOf(wanted, response.header("docker-content-digest"), content);
-    return ok({ mediaType, digest, bytes: content.length, content });
+    return ok({ mediaType, digest, bytes: content.length, content, ...pullOf(response, digest) });
   }
   response.discard();
   const digest = response.header("docker-content-digest");
@@ -362,9 +384,21 @@ async function readManifest(
   // Some registries omit these headers on HEAD, but clients need both.
   if (digest === null || bytes === null || !parseDigest(digest).ok) {
     const whole = await readManifest(ask, { ...wanted, head: false }, signal);
-    return whole.ok ? ok({ ...whole.value, content: null }) : whole;
+    if (!whole.ok) return whole;
+    const counted = pulledAgoMs === undefined ? {} : ({ pull: "counted" } as const);
+    return ok({ ...counted, ...whole.value, content: null });
   }
-  return ok({ mediaType, digest, bytes, content: null });
+  return ok({ mediaType, digest, bytes, content: null, ...pullOf(response, digest) });
+}
+
+function pullOf(response: HttpResponse, digest: string): Pick<FoundManifest, "pull"> {
+  if (response.header(pulledAgoHeader) !== null) return { pull: "counted" };
+  const hasLimit = ["ratelimit-limit", "ratelimit-remaining", "docker-ratelimit-source"].some(
+    (name) => response.header(name) !== null,
+  );
+  // Harbor omits the quotes only if a proxy cache project has not stored the manifest.
+  const isPassedOn = response.header("etag") === digest;
+  return hasLimit || isPassedOn ? { pull: "limited" } : {};
 }
 
 /** Returns the content's digest, checked against the reference or else the registry's header. */

@@ -28,12 +28,24 @@ export interface FoundManifest {
   readonly bytes: number;
   /** Null for a HEAD request. */
   readonly content: Uint8Array | null;
+  /**
+   * How the registry counts pulls. If absent, it counts a GET and ignores a HEAD.
+   *
+   * - `counted`: it has counted this request, which had `pulledAgoMs`.
+   * - `limited`: a further GET could spend a pull limit.
+   * - `recalled`: it is down, and the response comes from the node's records.
+   */
+  readonly pull?: "counted" | "limited" | "recalled";
 }
 
 export interface ManifestRequest extends Omit<BlobRequest, "digest"> {
   readonly reference: string;
   readonly head: boolean;
   readonly accept: string;
+  /** Asks the registry to count a HEAD as a pull that happened this long ago. */
+  readonly pulledAgoMs?: number;
+  /** Asks the registry not to count the request as a pull. */
+  readonly isPreheat?: boolean;
 }
 
 /** Methods throw IoError `unreachable`, `stalled` or `interrupted` on a network failure. */

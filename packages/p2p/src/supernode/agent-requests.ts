@@ -45,7 +45,8 @@ export interface AgentRequestsDeps extends FileRequestsDeps {
   readonly createTicket: (digest: Digest, link: Link, trust: Trust) => Uint8Array;
 }
 
-type AgentRequest = MessageOf<"find" | "manifest" | "find-file">;
+type AgentRequest = MessageOf<"find" | "find-file"> | ManifestQuery;
+type ManifestQuery = MessageOf<"manifest" | "preheat-manifest">;
 type Reply = MessageOf<"found" | "manifest-found" | "file-found">;
 
 export class AgentRequests {
@@ -78,8 +79,7 @@ export class AgentRequests {
   }
 
   handleMessage(link: Link, message: Message): void {
-    if (message.type !== "find" && message.type !== "manifest" && message.type !== "find-file")
-      return;
+    if (!isRequest(message)) return;
     const open = this.#open.get(link.node) ?? 0;
     if (open >= requestsMax) {
       const busy = `${declinedText.busy} ${requestsMax} in flight`;
@@ -140,8 +140,8 @@ export class AgentRequests {
   }
 
   async #replyTo(link: Link, query: AgentRequest): Promise<Result<Reply, Refusal>> {
-    if (query.type === "manifest") return await this.#manifest(query);
     if (query.type === "find-file") return await this.#file(link, query);
+    if (query.type !== "find") return await this.#manifest(query);
     const { source } = this.#deps;
     const found = await this.#permissions.ask({
       caller: query,
@@ -190,8 +190,8 @@ export class AgentRequests {
     throw new IoError("corrupt", what);
   }
 
-  async #manifest(query: MessageOf<"manifest">): Promise<Result<Reply, Refusal>> {
-    const found = await this.#manifests.find(query);
+  async #manifest(query: ManifestQuery): Promise<Result<Reply, Refusal>> {
+    const found = await this.#manifests.find({ ...query, isPreheat: query.type !== "manifest" });
     if (!found.ok) return found;
     const { bytes, content, mediaType } = found.value;
     const digest = parseDigest(found.value.digest);
@@ -221,6 +221,10 @@ export class AgentRequests {
       message: refusal.message.slice(0, messageCharsMax),
     });
   }
+}
+
+function isRequest(message: Message): message is AgentRequest {
+  return ["find", "find-file", "manifest", "preheat-manifest"].includes(message.type);
 }
 
 /**

@@ -1,8 +1,10 @@
 // Serves manifests to thousands of nodes that start the same image. One cached HEAD request
-// authorizes a client and resolves the tag. Content is immutable and is read once per digest.
+// authorizes a client and resolves the tag. Content is immutable and is read once per digest. The
+// registry sees few of these pulls, so they are reported to it.
 
 import { type Env, err, type Result } from "@sampan/env";
 import { parseReference } from "@sampan/oci/model";
+import { isCountedPull, PullReports } from "../source/pull-reports.ts";
 import type { FoundManifest, ManifestRequest, Refusal, Source } from "../source/source.ts";
 import type { Permissions } from "./permissions.ts";
 import { ResponseCache } from "./response-cache.ts";
@@ -23,6 +25,7 @@ export class Manifests {
   readonly #permissions: Permissions;
   readonly #heads: ResponseCache<Result<FoundManifest, Refusal>>;
   readonly #contents: SharedContents;
+  readonly #reports: PullReports;
 
   /** `signal` aborts when the supernode stops. */
   constructor(
@@ -36,9 +39,26 @@ export class Manifests {
     const lifeMs = (head: Result<FoundManifest, Refusal>) => (head.ok ? yesMs : noMs);
     this.#heads = new ResponseCache(env, { entriesMax: headsMax, lifeMs });
     this.#contents = new SharedContents(env, { bytesMax: contentBytesMax });
+    this.#reports = new PullReports(env, deps.source, signal);
   }
 
   async find(wanted: ManifestRequest): Promise<Result<FoundManifest, Refusal>> {
+    let isCounted = false;
+    const found = await this.#find(wanted, async (request) => {
+      const counted = wanted.isPreheat ? request : { ...request, pulledAgoMs: 0 };
+      const answer = await this.#source.manifest(counted, this.#signal);
+      isCounted ||= answer.ok && isCountedPull(answer.value);
+      return answer;
+    });
+    if (found.ok && !wanted.isPreheat) this.#reports.note(wanted, found.value, isCounted);
+    return found;
+  }
+
+  /** Calls `ask` for what is not cached. */
+  async #find(
+    wanted: ManifestRequest,
+    ask: (request: ManifestRequest) => Promise<Result<FoundManifest, Refusal>>,
+  ): Promise<Result<FoundManifest, Refusal>> {
     const { accept, reference, registry } = wanted;
     if (!parseReference(reference).ok) {
       return err({ status: 400, challenge: null, message: "invalid manifest tag or digest" });
@@ -47,18 +67,14 @@ export class Manifests {
       caller: wanted,
       subject: `${reference} ${accept}`,
       answers: this.#heads,
-      ask: (credential) => this.#ask({ ...wanted, credential, head: true }),
+      ask: (credential) => ask({ ...wanted, credential, head: true }),
     });
     if (!found.ok || wanted.head) return found;
     const { digest } = found.value;
     const content = await this.#contents.get({ registry, digest }, async () => {
-      const read = await this.#ask({ ...wanted, reference: digest, head: false });
+      const read = await ask({ ...wanted, reference: digest, head: false });
       return read.ok ? { ok: true, value: read.value.content ?? new Uint8Array() } : read;
     });
     return content.ok ? { ok: true, value: { ...found.value, content: content.value } } : content;
-  }
-
-  #ask(wanted: ManifestRequest): Promise<Result<FoundManifest, Refusal>> {
-    return this.#source.manifest(wanted, this.#signal);
   }
 }

@@ -71,6 +71,16 @@ const pem = text(16 * 1024);
 const address = text(300);
 const zone = text(nameBytesMax);
 
+const manifestFields = {
+  request,
+  registry: text(nameBytesMax),
+  repository: text(nameBytesMax),
+  reference: text(nameBytesMax),
+  head: flag,
+  accept: text(headerBytesMax),
+  credential,
+};
+
 const forms: Forms<ControlMessage> = {
   ...fileForms,
   ...preheatForms,
@@ -93,15 +103,8 @@ const forms: Forms<ControlMessage> = {
     credential,
   }),
   found: form(21, { request, bytes: u48, ticket, content: bytes(inlineBytesMax) }),
-  manifest: form(22, {
-    request,
-    registry: text(nameBytesMax),
-    repository: text(nameBytesMax),
-    reference: text(nameBytesMax),
-    head: flag,
-    accept: text(headerBytesMax),
-    credential,
-  }),
+  manifest: form(22, manifestFields),
+  "preheat-manifest": form(26, manifestFields),
   "manifest-found": form(23, {
     request,
     mediaType: text(nameBytesMax),

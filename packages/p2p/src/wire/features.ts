@@ -15,6 +15,8 @@ export const allFeatures = [
   "preheat",
   /** An agent asks a supernode for the pieces that a reader is waiting for. */
   "want",
+  /** An agent marks the manifest requests of a preheat, which are not pulls. */
+  "preheat-manifest",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

@@ -41,6 +41,14 @@ export interface BlobRequest {
   readonly credential: string;
 }
 
+interface ManifestFields extends Omit<BlobRequest, "digest"> {
+  readonly request: RequestNumber;
+  /** A tag or a digest. */
+  readonly reference: string;
+  readonly head: boolean;
+  readonly accept: string;
+}
+
 export interface PeerAddress {
   readonly node: NodeId;
   /** The `host:port` at which the node accepts peers. */
@@ -109,17 +117,9 @@ export type Message =
       /** The whole blob if it has at most `inlineBytesMax` bytes, or else empty. */
       readonly content: Uint8Array;
     }
-  | {
-      readonly type: "manifest";
-      readonly request: RequestNumber;
-      readonly registry: string;
-      readonly repository: string;
-      /** A tag or a digest. */
-      readonly reference: string;
-      readonly head: boolean;
-      readonly accept: string;
-      readonly credential: string;
-    }
+  | ({ readonly type: "manifest" } & ManifestFields)
+  /** Like `manifest`, but the supernode reports no pull. It needs the feature of the same name. */
+  | ({ readonly type: "preheat-manifest" } & ManifestFields)
   | {
       readonly type: "manifest-found";
       readonly request: RequestNumber;

@@ -25,7 +25,7 @@ export interface DistributionContext {
   readonly blobs: BlobStore;
   /** Null disables authentication and authorization. */
   readonly auth: DistributionAuth | null;
-  readonly pulls: Pick<PullCounter, "note">;
+  readonly pulls: Pick<PullCounter, "note"> & Partial<Pick<PullCounter, "open">>;
   readonly pullPolicy: PullPolicy;
   readonly deletions: DeletionGate;
   /** If absent, a miss is a 404 in every project. */

@@ -180,6 +180,7 @@ export const featureBytes = {
   workloadIdentity: 21,
   retention: 22,
   webhooks: 23,
+  pulls: 24,
 } as const;
 
 /**

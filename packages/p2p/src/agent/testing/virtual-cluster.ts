@@ -20,6 +20,8 @@ export interface VirtualAgent extends Running {
   readonly pieces: MemoryPieces;
   /** Requests a blob of the repository `library/app`. */
   get(digest: Digest, options?: RequestOptions): Promise<Got>;
+  /** Requests a manifest of the same repository. */
+  manifest(reference: string, options?: RequestOptions): Promise<Got>;
 }
 
 export type VirtualSupernode = ReturnType<typeof runSupernode>;
@@ -52,13 +54,15 @@ export class VirtualCluster {
     const { supernodes } = this;
     const running = this.#track(runAgent(env, this, { name, supernodes, store }));
     const { agent } = running;
+    const request = (path: string, options?: RequestOptions): Promise<Got> => {
+      const url = `http://agent/v2/library/app/${path}?ns=registry.example`;
+      return get(url, { ...connectTo(agent), ...options });
+    };
     return {
       ...running,
       pieces: store,
-      get: (digest, options) => {
-        const path = `/v2/library/app/blobs/${digest}?ns=registry.example`;
-        return get(`http://agent${path}`, { ...connectTo(agent), ...options });
-      },
+      get: (digest, options) => request(`blobs/${digest}`, options),
+      manifest: (reference, options) => request(`manifests/${reference}`, options),
     };
   }
 

@@ -29,6 +29,15 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   supernodes: { type: "supernodes", addresses: ["s2.example:8002", "[::1]:8002"] },
   find: { type: "find", request, ...image, digest, ...authorization },
   found: { type: "found", request, bytes: 2 ** 40 + 1, ticket: bytes, content: new Uint8Array(0) },
+  "preheat-manifest": {
+    type: "preheat-manifest",
+    request,
+    ...image,
+    reference: "latest",
+    head: false,
+    accept: "*/*",
+    credential: "",
+  },
   manifest: {
     type: "manifest",
     request,

@@ -18,6 +18,7 @@ const verdictColors = {
   REFERENCED: "blue",
   RECENT: "blue",
   CHANGED: "blue",
+  UNCERTAIN: "orange",
 } as const;
 
 export function TaskLog({ log, isDryRun }: { log: string; isDryRun: boolean }): ReactNode {

@@ -3,7 +3,14 @@
 // digest. Hot path.
 
 import type { Result } from "@sampan/env";
-import { parseReference, type Reference, tagVersionHeader } from "@sampan/oci/model";
+import {
+  parsePulledAgo,
+  parseReference,
+  pulledAgoHeader,
+  type Reference,
+  tagVersionHeader,
+  uncountedUserAgent,
+} from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
 import { scannedRepositoryOf } from "../../auth/identity.ts";
 import { deleteTag, type TagDeletionFailure } from "../../content/manifest-removal.ts";
@@ -39,10 +46,10 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
   if (!reference.ok) return badReference(call, reference.error);
   const reader = await context.store.snapshot();
   let found: FoundManifest | null;
-  let isCounted = true;
+  let isCounted = headerOf(call.request, "user-agent") !== uncountedUserAgent;
   try {
     found = await findManifest(reader, call.repository, reference.value);
-    if (scannedRepositoryOf(call.identity) !== null) {
+    if (isCounted && scannedRepositoryOf(call.identity) !== null) {
       isCounted = !(await readConfiguration(reader)).scanner_skip_update_pulltime;
     }
     const checking = found === null ? null : context.pullPolicy.check(reader, call, found);
@@ -54,6 +61,8 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
   if (found === null) return await missing(context, call);
   const { actor, tag } = pullerOf(call, reference.value);
   context.pulls.note(call.repository, found.digest, { actor, tag, isCounted });
+  const opening = context.pulls.open?.();
+  if (opening) await opening;
   const { content } = found;
   const body =
     content.type === "inline"
@@ -86,8 +95,31 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
   } finally {
     reader.release();
   }
-  return found === null ? await missing(context, call) : manifestReply(call, found, null);
+  if (found === null) return await missing(context, call);
+  const agoMs = await pulledAgoMs(context, call);
+  if (agoMs !== null) {
+    const { tag } = pullerOf(call, reference.value);
+    context.pulls.note(call.repository, found.digest, { actor: null, tag, agoMs });
+    await context.pulls.open?.();
+  }
+  return manifestReply(call, found, null);
 }
+
+/**
+ * Returns the age of the pull that a HEAD stands for, or null if it is none. A cache reports pulls in
+ * a header. A container runtime that already has the image sends only the HEAD, but so does a push.
+ */
+export async function pulledAgoMs(
+  context: DistributionContext,
+  call: Call,
+): Promise<number | null> {
+  const reported = parsePulledAgo(headerOf(call.request, pulledAgoHeader));
+  if (reported !== null) return reported;
+  if (!runtimeUserAgent.test(headerOf(call.request, "user-agent") ?? "")) return null;
+  return (await context.auth?.may(call.identity, call.repository, "push")) ? null : 0;
+}
+
+const runtimeUserAgent = /^(?:containerd|docker)\//;
 
 async function mayPush({ auth }: DistributionContext, call: Call): Promise<boolean> {
   if (auth === null) return true;
@@ -100,6 +132,7 @@ export function manifestReply(call: Call, found: ManifestStat, body: Reply["body
   if (headerOf(call.request, tagVersionHeader) !== null) {
     headers.push(...versionHeadersOf(found));
   }
+  if (headerOf(call.request, pulledAgoHeader) !== null) headers.push(pulledAgoHeader, "0");
   if (isKnownToClient(headerOf(call.request, "if-none-match"), found.digest)) {
     return bareReply(304, headers);
   }

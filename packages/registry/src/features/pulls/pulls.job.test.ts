@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
+import { computeDigest } from "@sampan/oci/model";
 import { deleteManifest } from "../../content/manifest-removal.ts";
 import { listTimedTags } from "../../content/tags.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
@@ -105,4 +106,33 @@ test("many repositories are written in pages", () =>
     stop.abort();
     await running;
     assert.equal((await counted(meta))[0], 2_500);
+  }));
+
+test("a pull time survives an undetermined commit, and never goes back", () =>
+  withMeta({}, async (meta) => {
+    await pushImage(meta.store, app, one);
+    const at = (ms: number) => [
+      { repository: app, count: 0, pulledMs: new Map([[one.digest, ms]]) },
+    ];
+    value(
+      await addPulls(
+        undeterminedOnce(meta.store, false, async () => {}),
+        at(9),
+      ),
+    );
+    value(await addPulls(meta.store, at(5)));
+    assert.deepEqual(await counted(meta), [0, 9, null]);
+  }));
+
+test("no pull is dropped if one repository has more than fit in a transaction", () =>
+  withMeta({}, async (meta) => {
+    await pushImage(meta.store, app, one);
+    const pulls = createPullCounter(meta.env, { store: meta.store });
+    for (let count = 0; count < 2_500; count += 1) {
+      pulls.note(app, computeDigest(Buffer.from(`${count}`)), null);
+    }
+    pulls.note(app, one.digest, null);
+    const pulledMs = meta.env.clock.now();
+    await pulls.flush();
+    assert.deepEqual(await counted(meta), [2_501, pulledMs, null]);
   }));

@@ -1,14 +1,25 @@
-// Collects pulls in memory and writes them every few seconds, so that a pull itself writes nothing. A
-// crash loses the pulls of those seconds.
+// Collects pulls in memory and writes them every few seconds, so that a pull itself writes nothing.
+// Pull times that cannot be written stay in memory. If they are lost all the same, the loss is recorded
+// (counters.store.ts), and retention allows for it.
 
-import { type Env, errorMessage, IoError } from "@sampan/env";
+import { type Env, errorMessage, IoError, type Result } from "@sampan/env";
 import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { TagPull } from "../../content/tag-times.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import {
+  type CounterRecord,
+  checkIn,
+  giveUpOn,
+  listCounters,
+  readFlushRequest,
+  requestFlush,
+} from "./counters.store.ts";
+import { PullBuffer } from "./pull-buffer.store.ts";
 import { createPullLog } from "./pull-log.job.ts";
-import { addPulls, pullsTogetherMax, type RepositoryPulls } from "./pulls.store.ts";
+import { addPulls } from "./pulls.store.ts";
 
 export interface PulledBy {
   /** Null if the client is anonymous; such a pull is not in the audit log. */
@@ -17,90 +28,167 @@ export interface PulledBy {
   readonly tag: Tag | null;
   /** False records the pull in the audit log only, and leaves counts and pull times unchanged. */
   readonly isCounted?: boolean;
+  /** The age of a pull that a cache has served. Such a pull sets the pull time, but is not counted. */
+  readonly agoMs?: number;
 }
 
 export interface PullCounter {
   /** Hot path. */
   note(repository: RepositoryName, digest: Digest, by: PulledBy | null): void;
+  /**
+   * Resolves when a crash of this process would be detected, and returns null from then on. A pull
+   * waits for it before it responds. A failure is logged. Hot path.
+   */
+  open(): Promise<void> | null;
   /** Writes the pulls that were noted before the call. A failure is logged. */
   flush(): Promise<void>;
+  /**
+   * Like `flush`, but throws on a failure. Also waits until every other process has written the pulls
+   * that it served before the monotonic time `sinceMs`, or else records their loss.
+   */
+  flushAll(sinceMs: number): Promise<void>;
   /** Runs until the signal is aborted, then writes the remaining pulls. */
   run(signal: AbortSignal): Promise<void>;
 }
 
-const writeMs = 10_000;
-/** Limits between two writes: repositories, and manifests and tags of each. Others are dropped. */
-const repositoriesMax = 10_000;
-const manifestsMax = pullsTogetherMax / 2 - 1;
-const tagsMax = manifestsMax;
-
-interface Gathered {
-  count: number;
-  readonly pulledMs: Map<Digest, number>;
-  readonly tags: Map<Tag, TagPull>;
+export interface PullCounterOptions {
+  /** Names this process among those that share the store, and is the same after a restart. */
+  readonly instance: string;
+  /** The pull times that are held in memory. Further ones are recorded as lost. */
+  readonly timesMax?: number;
 }
 
-export function createPullCounter(env: Env, { store }: { readonly store: Store }): PullCounter {
-  const log = createPullLog(env, { store });
-  let gathered = new Map<RepositoryName, Gathered>();
+const writeMs = 10_000;
+/** How often a process looks for a flush request, and how long it has to answer one. */
+const pollMs = 2_000;
+const answerMs = 15_000;
+const answerPollMs = 200;
 
-  async function write(): Promise<void> {
-    const pulls = gathered;
-    gathered = new Map();
-    let page: RepositoryPulls[] = [];
-    let keys = 0;
-    for (const [repository, { count, pulledMs, tags }] of pulls) {
-      const ownKeys = 1 + pulledMs.size + tags.size;
-      if (keys + ownKeys > pullsTogetherMax) {
-        // A batch that keeps conflicting is dropped.
-        await addPulls(store, page);
-        [page, keys] = [[], 0];
-      }
-      page.push({ repository, count, pulledMs, tags });
-      keys += ownKeys;
-    }
-    if (page.length > 0) await addPulls(store, page);
+export function createPullCounter(
+  env: Env,
+  { store }: { readonly store: Store },
+  { instance, timesMax = 200_000 }: PullCounterOptions = { instance: "" },
+): PullCounter {
+  const log = createPullLog(env, { store });
+  const buffer = new PullBuffer(timesMax);
+  const writes = new Mutex();
+  let record: CounterRecord = { instance, process: env.random.uuid(), writes: 0, request: 0 };
+  /** The record as it was last written. */
+  let stored: CounterRecord | null = null;
+  /** Undefined before the first attempt to write the record, and null after it. */
+  let opening: Promise<void> | null | undefined;
+  let isStopped = false;
+  /** The monotonic time before which all processes have written their pulls. */
+  let flushedAllMs = Number.NEGATIVE_INFINITY;
+
+  async function writeRecord(isLast: boolean): Promise<void> {
+    const { dropped } = buffer;
+    if (isStopped || (record === stored && dropped === 0 && !isLast)) return;
+    isStopped = isLast;
+    const lost = await checkIn(store, {
+      record,
+      writesBefore: stored?.writes ?? null,
+      dropped: dropped === 0 ? null : `registry ${instance} had too many pulls to keep in memory`,
+      isLast,
+      nowMs: env.clock.now(),
+    });
+    const reason = committed(lost);
+    stored = record;
+    buffer.dropped -= dropped;
+    if (reason !== null) env.log.warn("pull times may have been lost", { reason });
   }
 
-  const writes = new Mutex();
-  const flush = (): Promise<void> =>
-    writes.run(async () => {
-      try {
-        await write();
-        await log.write();
-      } catch (error) {
-        if (!(error instanceof IoError || error instanceof StoreError)) throw error;
-        env.log.warn("cannot update pull counts", { error: errorMessage(error) });
+  /** `request` is the number of a flush request that was read before the call. */
+  function write({ request = 0, isLast = false } = {}): Promise<void> {
+    return writes.run(async () => {
+      const pages = buffer.takePages();
+      if (pages.length > 0) record = { ...record, writes: record.writes + 1 };
+      for (const [index, page] of pages.entries()) {
+        try {
+          committed(await addPulls(store, page));
+        } catch (error) {
+          for (const left of pages.slice(index)) buffer.putBack(left);
+          throw error;
+        }
       }
+      if (request !== 0 && request !== record.request) record = { ...record, request };
+      await writeRecord(isLast);
+      await log.write();
     });
+  }
+
+  function orLog(writing: Promise<void>): Promise<void> {
+    return writing.catch((error: unknown) => {
+      if (!(error instanceof IoError || error instanceof StoreError)) throw error;
+      env.log.warn("cannot update pull counts", { error: errorMessage(error) });
+    });
+  }
+
+  function open(): Promise<void> | null {
+    if (opening !== undefined) return opening;
+    opening = orLog(writes.run(() => writeRecord(false))).then(() => {
+      opening = null;
+    });
+    return opening;
+  }
+
+  async function waitForOthers(): Promise<void> {
+    const others = async () =>
+      (await withSnapshot(store, listCounters)).filter((each) => each.instance !== instance);
+    let late = await others();
+    if (late.length === 0) return;
+    const request = committed(await requestFlush(store));
+    const deadlineMs = env.clock.monotonic() + answerMs;
+    while (late.length > 0 && env.clock.monotonic() < deadlineMs) {
+      await env.clock.sleep(answerPollMs);
+      if (isStopped) throw new IoError("closed", "the registry is stopping");
+      late = (await others()).filter((each) => each.request < request);
+    }
+    for (const each of late) {
+      committed(await giveUpOn(store, each.instance, { request, nowMs: env.clock.now() }));
+    }
+  }
 
   return {
-    flush,
     note(repository, digest, by) {
       const actor = by?.actor ?? null;
       const tag = by?.tag ?? null;
       if (actor !== null) log.note({ repository, digest, actor, tag });
       if (by?.isCounted === false) return;
-      let pulls = gathered.get(repository);
-      if (pulls === undefined) {
-        if (gathered.size >= repositoriesMax) return;
-        pulls = { count: 0, pulledMs: new Map(), tags: new Map() };
-        gathered.set(repository, pulls);
+      const pulledMs = Math.max(env.clock.now() - (by?.agoMs ?? 0), 0);
+      buffer.add(repository, { digest, pulledMs }, tag, by?.agoMs === undefined ? 1 : 0);
+    },
+    open,
+    flush: () => orLog(write()),
+    async flushAll(sinceMs) {
+      if (flushedAllMs < sinceMs) {
+        const startMs = env.clock.monotonic();
+        await waitForOthers();
+        flushedAllMs = startMs;
+        // Writing the record shows whether the store has lost earlier writes.
+        await writes.run(async () => {
+          record = { ...record };
+        });
       }
-      pulls.count += 1;
-      const pulledMs = env.clock.now();
-      if (pulls.pulledMs.size < manifestsMax || pulls.pulledMs.has(digest)) {
-        pulls.pulledMs.set(digest, pulledMs);
-      }
-      if (tag !== null && (pulls.tags.size < tagsMax || pulls.tags.has(tag))) {
-        pulls.tags.set(tag, { digest, pulledMs });
-      }
+      await write();
     },
     async run(signal) {
-      while (!signal.aborted) {
-        await sleepUnlessAborted(env.clock, writeMs, signal);
-        await flush();
-      }
+      await open();
+      let writtenMs = env.clock.monotonic();
+      const poll = async (): Promise<void> => {
+        const request = await withSnapshot(store, readFlushRequest);
+        const isRequested = request !== 0 && request !== stored?.request;
+        if (!isRequested && env.clock.monotonic() - writtenMs < writeMs) return;
+        writtenMs = env.clock.monotonic();
+        await write({ request });
+      };
+      while (await sleepUnlessAborted(env.clock, pollMs, signal)) await orLog(poll());
+      await orLog(write({ isLast: true }));
     },
   };
+}
+
+function committed<Value>(result: Result<Value, CommitFailure>): Value {
+  if (result.ok) return result.value;
+  throw new IoError("busy", `cannot write pull times: the commit was ${result.error.code}`);
 }

@@ -33,8 +33,8 @@ export interface RepositoryPulls {
 export const pullsTogetherMax = 2_000;
 
 /**
- * Adds the pulls, skipping deleted repositories and manifests. After an undetermined commit the
- * batch is not retried: it may be lost, but is never counted twice.
+ * Adds the pulls, skipping deleted repositories and manifests. A pull time never goes back, so it can
+ * be written twice. After an undetermined commit the counts may be lost, but are never added twice.
  */
 export function addPulls(
   store: Store,
@@ -42,7 +42,6 @@ export function addPulls(
 ): Promise<Result<null, CommitFailure>> {
   const counted = pulls.map(({ repository }) => repositoryPullsKey(repository));
   return runTransaction<null, never>(store, async (transaction, attempt) => {
-    if (attempt.mayBeDone) return ok(null);
     if (attempt.isRetry) {
       await transaction.lock(counted.toSorted(Buffer.compare), { hot: true });
     }
@@ -52,16 +51,22 @@ export function addPulls(
       manifests: pulls.flatMap(({ repository, pulledMs }) =>
         [...pulledMs.keys()].map((digest) => manifestKey(repository, digest)),
       ),
+      times: pulls.flatMap(({ repository, pulledMs }) =>
+        [...pulledMs.keys()].map((digest) => manifestPullKey(repository, digest)),
+      ),
     });
     const links = records.manifests.values();
+    const times = records.times.values();
     for (const [index, { repository, count, pulledMs }] of pulls.entries()) {
       const record = records.repositories[index] ?? null;
       const isLive = record !== null && decodeRepository(record).state.type === "live";
       const before = decodeNumber(records.counts[index] ?? null);
-      if (isLive) putNumber(transaction, repositoryPullsKey(repository), before + count);
+      const isAdded = isLive && count > 0 && !attempt.mayBeDone;
+      if (isAdded) putNumber(transaction, repositoryPullsKey(repository), before + count);
       for (const [digest, atMs] of pulledMs) {
         const isThere = (links.next().value ?? null) !== null;
-        if (isThere) putNumber(transaction, manifestPullKey(repository, digest), atMs);
+        const isLater = atMs > decodeNumber(times.next().value ?? null);
+        if (isThere && isLater) putNumber(transaction, manifestPullKey(repository, digest), atMs);
       }
     }
     await putTagPulls(transaction, pulls);
@@ -90,13 +95,13 @@ export function logPulls(
   });
 }
 
-function putNumber(transaction: Transaction, key: Uint8Array, value: number): void {
+export function putNumber(transaction: Transaction, key: Uint8Array, value: number): void {
   const writer = new RecordWriter(pullsVersion);
   writer.varint(value);
   transaction.put(key, writer.finish());
 }
 
-function decodeNumber(value: Uint8Array | null): number {
+export function decodeNumber(value: Uint8Array | null): number {
   return value === null ? 0 : new RecordReader(value, pullsVersion).varint();
 }
 

@@ -90,6 +90,36 @@ export function retainedBy(rule: Rule, selected: readonly Item[], nowMs: number)
   }
 }
 
+/** The time up to which pulls may be missing from the store, and why. */
+export interface PullLoss {
+  readonly untilMs: number;
+  readonly reason: string;
+}
+
+/** A rule that counts artifacts assumes that those in use are pulled again within this time. */
+const countedLossMs = 30 * dayMs;
+
+/** Returns the time at which a loss stops affecting the rule. */
+export function lossEndsMs({ template, amount }: Rule, { untilMs }: PullLoss): number {
+  return untilMs + (template === "nDaysSinceLastPull" ? amount * dayMs : countedLossMs);
+}
+
+/** Returns the selected items that the rule might retain if no pull had been lost. */
+export function uncertainBy(
+  rule: Rule,
+  selected: readonly Item[],
+  { loss, nowMs }: { readonly loss: PullLoss; readonly nowMs: number },
+): readonly Item[] {
+  if (!dependsOnPulls(rule) || nowMs > lossEndsMs(rule, loss)) return [];
+  if (rule.template !== "nDaysSinceLastPull") {
+    const isLater = ({ candidate, pushedMs }: Item): boolean =>
+      candidate.pulledMs > loss.untilMs ||
+      (rule.template === "latestActiveK" && pushedMs > loss.untilMs);
+    if (selected.filter(isLater).length >= rule.amount) return [];
+  }
+  return selected.filter(({ candidate }) => candidate.createdMs <= loss.untilMs);
+}
+
 /** A total order, so that a dry run, a real run and a repeated run all retain the same items. */
 function newestFirst(a: Item, b: Item): number {
   if (a.pushedMs !== b.pushedMs) return b.pushedMs - a.pushedMs;

@@ -37,6 +37,8 @@ const deletionsPerSave = 100;
 interface Execution extends Run {
   readonly history: History;
   readonly budget: RowBudget;
+  /** Adds a line to the execution's log, unless the last warning was the same. */
+  warn(message: string): void;
   /** Adds a task that has ended to the execution's counts. */
   count(task: Task): void;
 }
@@ -51,6 +53,7 @@ export async function runExecution(
   let counts = noCounts;
   let tasks = 0;
   let failures = 0;
+  let lastWarning = "";
   const run: Execution = {
     partSizeMax: defaultPartSizeMax,
     ...given,
@@ -60,6 +63,10 @@ export async function runExecution(
     gone: new Set(),
     history: new History(store, policy, id),
     budget: newRowBudget(),
+    warn(message) {
+      if (message !== lastWarning) log.warn(message);
+      lastWarning = message;
+    },
     count(task) {
       counts = sum(counts, task);
       tasks = task.id;
@@ -144,7 +151,12 @@ async function runTask(
   const started = { id, repository, startMs: env.clock.now(), deleted };
   let deletions = 0;
   let errors = 0;
+  const notes: string[] = [];
   const progress: Progress = {
+    warn(message) {
+      run.warn(message);
+      if (!notes.includes(message)) notes.push(message);
+    },
     evaluated(items) {
       counts.total += items;
       counts.retained += items;
@@ -172,7 +184,6 @@ async function runTask(
 
   let status: Task["status"] = "Success";
   let thrown: unknown = null;
-  const notes: string[] = [];
   try {
     await applyRules(run, of, progress);
     if (errors > 0) throw new Error(`${errors} deletions conflicted with other changes; run again`);

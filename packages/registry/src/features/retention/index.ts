@@ -9,9 +9,12 @@ import { policyRoutes } from "./policies.api.ts";
 import { createProjectCleanup } from "./policies.job.ts";
 import { type RunParameters, retentionJob, sweepJob } from "./records.store.ts";
 
+/** A run waits for the pulls of other processes when it starts, and again at this interval. */
+const pullsAgeMsMax = 10_000;
+
 export function createRetentionFeature(
   env: Env,
-  deps: { readonly store: Store; readonly flushPulls?: () => Promise<void> },
+  deps: { readonly store: Store; readonly flushPulls?: (sinceMs: number) => Promise<void> },
   { graceMs }: { readonly graceMs: number },
 ): Feature {
   const { store, flushPulls = async () => {} } = deps;
@@ -22,7 +25,9 @@ export function createRetentionFeature(
     kept: 20,
     async run(context, parameters, signal) {
       const { runExecution } = await import("./execution.job.ts");
-      const given = { ...(parameters as RunParameters), store, flushPulls, graceMs };
+      const startMs = env.clock.monotonic();
+      const flush = () => flushPulls(Math.max(startMs, env.clock.monotonic() - pullsAgeMsMax));
+      const given = { ...(parameters as RunParameters), store, flushPulls: flush, graceMs };
       await runExecution(context, given, signal);
     },
   };

@@ -16,8 +16,9 @@ import { readConfiguration } from "../configuration/configuration.store.ts";
 import { hasParent, manifestName } from "../gc/untagged.store.ts";
 import type { ImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
+import { readPullLoss } from "../pulls/counters.store.ts";
 import { hasChanged } from "./candidates.store.ts";
-import type { Candidate, Item } from "./evaluation.core.ts";
+import type { Candidate, Item, PullLoss } from "./evaluation.core.ts";
 import { addBlobSizes } from "./freed-bytes.store.ts";
 import { lockPulls, readLastPulls } from "./pull-times.store.ts";
 import { findPolicy, type RunParameters } from "./records.store.ts";
@@ -25,7 +26,7 @@ import type { Verdict } from "./task-log.core.ts";
 
 export interface RetentionDeps {
   readonly store: Store;
-  /** Writes the pulls that this process has collected. */
+  /** Makes all processes write the pulls that they have collected. Throws if this one cannot. */
   readonly flushPulls: () => Promise<void>;
   /** How long an untagged manifest is left for its index or tag to arrive. */
   readonly graceMs: number;
@@ -37,6 +38,8 @@ export interface Removal extends RetentionDeps, RunParameters {
   readonly immutable: ImmutableTags;
   /** True if a rule of the repository depends on pull times. */
   readonly pullsCount: boolean;
+  /** The loss of pulls that the evaluation allowed for. */
+  readonly loss: PullLoss | null;
   /** The artifacts that get a verdict of their own, and so never go with an index. */
   readonly evaluated: ReadonlySet<Digest>;
   /** The repository's indexes, children and subjects, or null if not all are known. */
@@ -60,8 +63,11 @@ export async function whyToEnd(reader: Reader, run: RunParameters): Promise<stri
 
 /** Also ends the run if that is why a deleting transaction did nothing. */
 async function verdictOf(removal: Removal, code: string): Promise<Verdict> {
-  const reason = await withSnapshot(removal.store, (reader) => whyToEnd(reader, removal));
+  const [reason, isUncertain] = await withSnapshot(removal.store, (reader) =>
+    Promise.all([whyToEnd(reader, removal), hasLostPulls(reader, removal)]),
+  );
   if (reason !== null) throw new FinalJobError(reason);
+  if (isUncertain) return "UNCERTAIN";
   if (code === "tag-immutable") return "IMMUTABLE";
   return code === "contended" || code === "undetermined" ? "ERR" : "CHANGED";
 }
@@ -112,6 +118,11 @@ function childKeeper({ env, graceMs, evaluated }: Removal, index: Candidate): Is
   };
 }
 
+/** Returns true if a further loss of pulls was detected after the evaluation. */
+async function hasLostPulls(reader: Reader, { pullsCount, loss }: Removal): Promise<boolean> {
+  return pullsCount && (await readPullLoss(reader))?.untilMs !== loss?.untilMs;
+}
+
 export async function removeArtifact(removal: Removal, candidate: Candidate): Promise<Verdict> {
   const { env, store, repository, actor, pullsCount } = removal;
   const root = { repository, digest: candidate.digest };
@@ -125,6 +136,7 @@ export async function removeArtifact(removal: Removal, candidate: Candidate): Pr
     // whatever commits after this check makes the transaction run again.
     async isKept(transaction) {
       if ((await whyToEnd(transaction, removal)) !== null) return true;
+      if (await hasLostPulls(transaction, removal)) return true;
       if (pullsCount) await lockPulls(transaction, root);
       return hasChanged(transaction, root, { before: candidate, pullsCount });
     },
@@ -154,6 +166,7 @@ export async function removeTag(removal: Removal, item: Item): Promise<Verdict> 
     const record = await transaction.get(tagKey(repository, tag));
     if (record === null || decodeTag(record).pushedMs !== item.pushedMs) return true;
     if (!pullsCount) return false;
+    if (await hasLostPulls(transaction, removal)) return true;
     await lockPulls(transaction, { repository, digest });
     const link = await transaction.get(manifestKey(repository, digest));
     if (link === null) return true;

@@ -9,14 +9,18 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
+import { readPullLoss } from "../pulls/counters.store.ts";
 import { listCandidates } from "./candidates.store.ts";
 import {
   type Candidate,
   dependsOnPulls,
   type Item,
   itemsOf,
+  lossEndsMs,
+  type PullLoss,
   retainedBy,
   selectorOf,
+  uncertainBy,
 } from "./evaluation.core.ts";
 import { isReferenced } from "./freed-bytes.store.ts";
 import type { PolicyFields, Rule } from "./policy.core.ts";
@@ -46,6 +50,7 @@ export interface Progress {
   /** `isWhole` is true if the items are all those of an artifact, and the verdict is the artifact's. */
   decided(items: readonly Item[], verdict: Verdict, isWhole: boolean): Promise<void>;
   freed(bytes: number): void;
+  warn(message: string): void;
 }
 
 /** The run pauses after this many steps, so that requests are not starved. */
@@ -68,12 +73,16 @@ export async function applyRules(
     const part: Part = await withSnapshot(run.store, (at) => readPart(at, run, repository, start));
     progress.evaluated(part.items.length);
     const nowMs = run.env.clock.now();
-    const kept = await evaluate(run, { rules, items: part.items, nowMs });
+    const { loss } = part;
+    const kept = await evaluate(run, { rules, items: part.items, loss, nowMs });
+    if (loss !== null && [...kept.values()].includes("UNCERTAIN")) {
+      progress.warn(lossWarning(rules, loss));
+    }
 
     const retained = new Set<Digest>();
     const unretained = new Map<Candidate, Item[]>();
     for (const item of part.items) {
-      const verdict = kept.has(item) ? "RETAIN" : protection(run, item, { ...part, nowMs });
+      const verdict = kept.get(item) ?? protection(run, item, { ...part, nowMs });
       if (verdict !== null) {
         retained.add(item.candidate.digest);
         await progress.decided([item], verdict, false);
@@ -88,6 +97,7 @@ export async function applyRules(
       immutable,
       related,
       pullsCount,
+      loss,
       evaluated,
       sizes: new Map(),
     };
@@ -101,7 +111,16 @@ export async function applyRules(
   } while (after !== null);
 }
 
-type Part = Pick<Removal, "immutable" | "related"> & {
+function lossWarning(rules: readonly Rule[], loss: PullLoss): string {
+  const endMs = Math.max(...rules.filter(dependsOnPulls).map((rule) => lossEndsMs(rule, loss)));
+  const days = Math.round((endMs - loss.untilMs) / 86_400_000);
+  return (
+    `Pulls before ${new Date(loss.untilMs).toISOString()} may have been lost: ${loss.reason}. ` +
+    `Artifacts that such a pull could retain are kept as UNCERTAIN, for up to ${days} days from then.`
+  );
+}
+
+type Part = Pick<Removal, "immutable" | "related" | "loss"> & {
   readonly items: readonly Item[];
   readonly next: Digest | null;
 };
@@ -113,6 +132,7 @@ async function readPart(
   after: Digest | null,
 ): Promise<Part> {
   const immutable = await readImmutableTags(reader, repository);
+  const loss = await readPullLoss(reader);
   const items: Item[] = [];
   const related = new Set<Digest>();
   let size = 0;
@@ -125,17 +145,19 @@ async function readPart(
     if (related.size <= relatedMax) for (const digest of page.related) related.add(digest);
     next = page.next;
     if (next === null && after === null)
-      return { items, next, immutable, related: related.size > relatedMax ? null : related };
-    if (next === null || size >= run.partSizeMax) return { items, next, immutable, related: null };
+      return { items, next, immutable, loss, related: related.size > relatedMax ? null : related };
+    if (next === null || size >= run.partSizeMax)
+      return { items, next, immutable, loss, related: null };
     await pause(run);
   }
 }
 
 async function evaluate(
   run: Run,
-  of: { readonly rules: readonly Rule[]; readonly items: readonly Item[]; readonly nowMs: number },
-): Promise<ReadonlySet<Item>> {
-  const kept = new Set<Item>();
+  of: Pick<Part, "items" | "loss"> & { readonly rules: readonly Rule[]; readonly nowMs: number },
+): Promise<ReadonlyMap<Item, Verdict>> {
+  const { loss, nowMs } = of;
+  const kept = new Map<Item, Verdict>();
   for (const rule of of.rules) {
     const selects = selectorOf(rule);
     const selected: Item[] = [];
@@ -143,7 +165,11 @@ async function evaluate(
       if (selects(item)) selected.push(item);
       if ((index + 1) % selectionsTogether === 0) await pause(run);
     }
-    for (const item of retainedBy(rule, selected, of.nowMs)) kept.add(item);
+    for (const item of retainedBy(rule, selected, nowMs)) kept.set(item, "RETAIN");
+    if (loss === null) continue;
+    for (const item of uncertainBy(rule, selected, { loss, nowMs })) {
+      if (!kept.has(item)) kept.set(item, "UNCERTAIN");
+    }
   }
   return kept;
 }

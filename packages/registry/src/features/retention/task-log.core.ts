@@ -12,6 +12,8 @@ export type Verdict =
   | "REFERENCED"
   /** It is untagged and new, so its index or tag may be about to arrive. */
   | "RECENT"
+  /** Its last pull may have been lost. */
+  | "UNCERTAIN"
   /** It was pushed, tagged or pulled during the run. */
   | "CHANGED";
 

@@ -1,0 +1,176 @@
+// Retention deletes nothing on the basis of pull times that may have been lost.
+
+import assert from "node:assert/strict";
+import test from "node:test";
+import { IoError } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import {
+  type MetaWorld,
+  overlapped,
+  repository,
+  testImage,
+  withMeta,
+} from "../../meta/testing/meta-world.ts";
+import { readPullLoss } from "../pulls/counters.store.ts";
+import { counterKey } from "../pulls/pull-keys.store.ts";
+import { createPullCounter, type PullCounter } from "../pulls/pulls.job.ts";
+import { dayMs, exists, pushAt, ruleOf, runPolicy, setPolicy } from "./testing/retention-world.ts";
+
+const app = repository("library/app");
+const names = ["live", "once", "never"];
+const pulledLast = ruleOf("latestPulledN", 1);
+
+function counterOf({ env, store }: MetaWorld, instance = "a", timesMax = 100): PullCounter {
+  return createPullCounter(env, { store }, { instance, timesMax });
+}
+
+/** Runs the counter. The result stops it cleanly. */
+function running(counter: PullCounter): () => Promise<void> {
+  const stop = new AbortController();
+  const done = counter.run(stop.signal);
+  return () => {
+    stop.abort();
+    return done;
+  };
+}
+
+function push({ env, calm }: MetaWorld, name: string): Promise<void> {
+  return pushAt(calm, testImage(name), { repository: app, tags: [name], nowMs: env.clock.now() });
+}
+
+async function pull({ env }: MetaWorld, counter: PullCounter, name: string): Promise<void> {
+  await env.clock.sleep(10);
+  counter.note(app, testImage(name).digest, null);
+  await counter.open();
+}
+
+/** Pushes the images, writes a pull of `once`, and leaves a later pull of `live` in memory. */
+async function pullBoth(meta: MetaWorld, counter: PullCounter): Promise<void> {
+  await counter.open();
+  for (const name of names) await push(meta, name);
+  await pull(meta, counter, "once");
+  await counter.flush();
+  await pull(meta, counter, "live");
+}
+
+/** Runs the policy in the counter's process. Returns the images that remain. */
+async function retain({ env, calm }: MetaWorld, counter: PullCounter): Promise<string[]> {
+  const startMs = env.clock.monotonic();
+  await runPolicy(env, { store: calm, flushPulls: () => counter.flushAll(startMs) });
+  const found = await Promise.all(names.map((name) => exists(calm, app, testImage(name))));
+  return names.filter((_, index) => found[index]);
+}
+
+/** Each loses the pull of `live`, and returns the counter of the process that then runs retention. */
+const losses: Record<string, (meta: MetaWorld) => Promise<PullCounter>> = {
+  async "did not stop cleanly, or was restored"(meta) {
+    await pullBoth(meta, counterOf(meta));
+    return counterOf(meta);
+  },
+  async "registry a/2 does not respond"(meta) {
+    await pullBoth(meta, counterOf(meta, "a/2"));
+    return counterOf(meta);
+  },
+  async "too many pulls"(meta) {
+    const counter = counterOf(meta, "a", 1);
+    await pullBoth(meta, counter);
+    await counter.flush();
+    for (const name of ["once", "live"]) await pull(meta, counter, name);
+    return counter;
+  },
+  async "the previous release"(meta) {
+    for (const name of names) await push(meta, name);
+    return counterOf(meta);
+  },
+  async "the store lost its writes"(meta) {
+    const counter = counterOf(meta);
+    await pullBoth(meta, counter);
+    const earlier = await meta.read((reader) => reader.get(counterKey("a")));
+    assert.ok(earlier !== null);
+    await counter.flush();
+    await meta.calm.transact(async (transaction) => transaction.put(counterKey("a"), earlier));
+    return counter;
+  },
+};
+
+for (const [reason, lose] of Object.entries(losses)) {
+  test(`after the loss "${reason}", a rule deletes again once a later pull decides it`, () =>
+    withMeta({}, async (meta) => {
+      await setPolicy(meta, [pulledLast]);
+      const counter = await lose(meta);
+      assert.deepEqual(await retain(meta, counter), names);
+      assert.match((await meta.read(readPullLoss))?.reason ?? "", new RegExp(reason));
+      await pull(meta, counter, "live");
+      assert.deepEqual(await retain(meta, counter), ["live"]);
+    }));
+}
+
+const endings = [
+  ["nDaysSinceLastPull", 7, 7, []],
+  ["latestPulledN", 1, 30, ["once"]],
+  ["latestActiveK", 1, 30, ["once"]],
+] as const;
+for (const [template, amount, days, left] of endings) {
+  test(`a loss stops affecting ${template} after ${days} days`, () =>
+    withMeta({}, async (meta) => {
+      await setPolicy(meta, [ruleOf(template, amount)]);
+      await pullBoth(meta, counterOf(meta));
+      const counter = counterOf(meta);
+      await counter.open();
+      await meta.env.clock.sleep(days * dayMs - 60_000);
+      assert.deepEqual(await retain(meta, counter), names);
+      await meta.env.clock.sleep(120_000);
+      assert.deepEqual(await retain(meta, counter), left);
+    }));
+}
+
+for (const [what, rule, left] of [
+  ["a rule of push times", ruleOf("latestPushedK", 1), []],
+  ["an artifact that was pushed later", ruleOf("nDaysSinceLastPull", 7), names],
+] as const) {
+  test(`a loss does not affect ${what}`, () =>
+    withMeta({}, async (meta) => {
+      await setPolicy(meta, [rule]);
+      await pullBoth(meta, counterOf(meta));
+      const counter = counterOf(meta);
+      await counter.open();
+      await push(meta, "later");
+      assert.deepEqual(await retain(meta, counter), left);
+      assert.equal(await exists(meta.calm, app, testImage("later")), left.length === 0);
+    }));
+}
+
+test("a clean restart loses nothing", () =>
+  withMeta({}, async (meta) => {
+    await setPolicy(meta, [pulledLast]);
+    const counter = counterOf(meta);
+    await pullBoth(meta, counter);
+    await running(counter)();
+    assert.deepEqual(await retain(meta, counterOf(meta)), ["live"]);
+  }));
+
+test("a run waits for the pulls that another process has in memory", () =>
+  withMeta({}, async (meta) => {
+    await setPolicy(meta, [pulledLast]);
+    const worker = counterOf(meta, "a/2");
+    const stop = running(worker);
+    await pullBoth(meta, worker);
+    assert.deepEqual(await retain(meta, counterOf(meta)), ["live"]);
+    await stop();
+  }));
+
+test("while pulls cannot be written, a run fails, and they are written later", () =>
+  withMeta({}, async (meta) => {
+    await setPolicy(meta, [pulledLast]);
+    let isFull = false;
+    const transact: Store["transact"] = (body) =>
+      isFull ? Promise.reject(new IoError("full", "the disk is full")) : meta.store.transact(body);
+    const store = { ...overlapped(meta.store, async () => {}), transact };
+    const counter = counterOf({ ...meta, store });
+    await pullBoth(meta, counter);
+    isFull = true;
+    await counter.flush();
+    await assert.rejects(retain(meta, counter), /1 of 1 tasks failed/);
+    isFull = false;
+    assert.deepEqual(await retain(meta, counter), ["live"]);
+  }));
