@@ -2,7 +2,7 @@
 // reader holds one buffer, and none can delay the download. The last byte is withheld until the digest
 // is verified, so no client receives a complete blob with wrong content.
 
-import { type FileHandle, open, unlink } from "node:fs/promises";
+import { open, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Env, IoError } from "@sampan/env";
@@ -12,11 +12,34 @@ import type { BlobStore, BlobUpload } from "../../blobs/blobs.ts";
 const readBytesMax = 512 * 1024;
 /** The download pauses while this much waits to be written. */
 const queuedBytesMax = 1024 * 1024;
+/** A blob up to this size, such as most configs, needs no temporary file. */
+const inMemoryBytesMax = 16 * 1024;
+
+/** The part of a FileHandle that a spool uses. */
+interface SpoolFile {
+  writeFile(bytes: Uint8Array): Promise<void>;
+  read(into: Buffer, at: number, count: number, position: number): Promise<{ bytesRead: number }>;
+  close(): Promise<void>;
+}
+
+function createMemoryFile(bytesMax: number): SpoolFile {
+  const content = Buffer.alloc(bytesMax);
+  let length = 0;
+  return {
+    async writeFile(bytes) {
+      length += Buffer.from(bytes).copy(content, length);
+    },
+    read: async (into, at, count, position) => ({
+      bytesRead: content.copy(into, at, position, position + count),
+    }),
+    close: async () => {},
+  };
+}
 
 export class Spool {
   /** The size of the whole blob. */
   readonly bytes: number;
-  readonly #file: FileHandle;
+  readonly #file: SpoolFile;
   /** Null if the blob is not being stored. */
   readonly #upload: BlobUpload | null;
   /** True if the file is a temporary copy, and false if it is the upload's own file. */
@@ -26,7 +49,7 @@ export class Spool {
   #waiting: (() => void)[] = [];
   #users = 1;
 
-  private constructor(file: FileHandle, upload: BlobUpload | null, bytes: number, isCopy: boolean) {
+  private constructor(file: SpoolFile, upload: BlobUpload | null, bytes: number, isCopy: boolean) {
     this.bytes = bytes;
     this.#file = file;
     this.#upload = upload;
@@ -41,6 +64,7 @@ export class Spool {
   ): Promise<Spool> {
     const body = upload && blobs.body(upload.location, { start: 0, end: 0 });
     if (body?.type === "file") return new Spool(await open(body.path), upload, bytes, false);
+    if (bytes <= inMemoryBytesMax) return new Spool(createMemoryFile(bytes), upload, bytes, true);
     const path = join(tmpdir(), `sampan-proxy-${env.random.uuid()}`);
     const file = await open(path, "wx+", 0o600);
     // The open handle keeps the content, and a crash leaves nothing behind.
