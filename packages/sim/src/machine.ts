@@ -142,6 +142,11 @@ export class Machine<Own extends Disk<Own>> {
     this.#startIn(downMs);
   }
 
+  /** Suspends the process. Its timers fire when it resumes. */
+  pause(forMs: number): void {
+    this.#process.pause(forMs);
+  }
+
   /** Stops injecting faults. A disk that has already failed recovers at the next boot. */
   calm(): void {
     this.#isCalm = true;
@@ -160,7 +165,7 @@ export class Machine<Own extends Disk<Own>> {
         this.#restartOrReport(fault.downMs);
         break;
       case "hang":
-        this.#process.pause(fault.forMs);
+        this.pause(fault.forMs);
         break;
       case "busy":
         this.#engine.failNextWrite("busy");

@@ -32,7 +32,7 @@ export interface SeedOptions {
 setMaxListeners(0);
 
 /** The limit that ends a stuck run. Normal runs take minutes or hours of virtual time. */
-const virtualMsMax = 24 * 3_600_000;
+const virtualHoursMax = 24;
 /** Many problems usually share one cause, which the first ones show. */
 const problemsMax = 20;
 
@@ -65,11 +65,10 @@ export async function runSeed(
   };
 }
 
+/** Sleeps hour by hour, so that a pause of the main process counts as one hour at most. */
 async function deadline(world: SimulatedWorld): Promise<never> {
-  await world.env.clock.sleep(virtualMsMax);
-  throw new Error(
-    `the run did not finish within ${virtualMsMax / 3_600_000} hours of virtual time`,
-  );
+  for (let hour = 0; hour < virtualHoursMax; hour += 1) await world.env.clock.sleep(3_600_000);
+  throw new Error(`the run did not finish within ${virtualHoursMax} hours of virtual time`);
 }
 
 function describe(error: unknown): string {

@@ -78,12 +78,15 @@ export interface HttpClient {
 
 /** The part of an Env that the client uses. */
 export interface HttpEnv {
+  /** A simulated network. Every client of this Env uses it and opens no socket. */
+  readonly network?: HttpClient;
   readonly clock: Pick<Clock, "monotonic" | "timer">;
 }
 
 const discardedBytesMax = 64 * 1024;
 
 export function createHttpClient(env: HttpEnv, options: HttpClientOptions): HttpClient {
+  if (env.network !== undefined) return env.network;
   const pool = { keepAlive: true, maxSockets: options.connectionsMax };
   const plain = new http.Agent(pool);
   const tls = { rejectUnauthorized: options.insecure !== true };

@@ -49,15 +49,24 @@ export class Network {
     this.#blocks.clear();
   }
 
+  /** Returns a client that sends each request to the site that its host names. */
+  client(env: Env, from: string, sites: readonly Site[]): HttpClient {
+    return {
+      send: (request) => {
+        const site = sites.find(({ name }) => name === request.url.hostname);
+        assert(site !== undefined, "each host is a site");
+        return this.#send(env, from, site, request);
+      },
+      close: () => {},
+    };
+  }
+
   /** Registry ID N is the Nth of `peers`. `env` is that of the sender's process. */
   connect(env: Env, from: string, peers: readonly Site[]): Connect {
     return async (id) => {
       const peer = peers[id - 1];
       assert(peer !== undefined, "each policy has a peer");
-      const http: HttpClient = {
-        send: (request) => this.#send(env, from, peer, request),
-        close: () => {},
-      };
+      const http = this.client(env, from, peers);
       // The name appears only in messages: `http` replaces every socket.
       const registry = new URL(`http://${peer.name}`);
       const options = { registry, stallMs, connectionsMax: 0 };
@@ -142,7 +151,7 @@ export class Network {
   }
 }
 
-function responseOf({ status, header, body }: Answer): HttpResponse {
+export function responseOf({ status, header, body }: Answer): HttpResponse {
   return {
     status,
     header,

@@ -4,6 +4,7 @@ import { type Env, IoError } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";
 import { type Snapshot, type Store, StoreError } from "@sampan/kv/txn";
+import type { HttpClient } from "@sampan/oci/remote";
 import { createRegistry } from "@sampan/registry";
 import { createMemoryBlobs, type MemoryBlobs } from "@sampan/registry/blobs/memory";
 import { createSequencer } from "@sampan/registry/events";
@@ -12,7 +13,12 @@ import {
   listQueuedChanges,
   purgeEventsBefore,
 } from "@sampan/registry/replication/testing";
-import { calmStore, drawStoreSettings, openSimulatedStore } from "../embedded-store.ts";
+import {
+  calmStore,
+  drawStoreSettings,
+  openSimulatedStore,
+  type StoreSettings,
+} from "../embedded-store.ts";
 import type { Faults } from "../faults/faults.ts";
 import { Machine, type Running } from "../machine.ts";
 import { installedName } from "../registry-life.ts";
@@ -25,8 +31,13 @@ export interface SiteParts {
   readonly policies: number;
   /** The planted fault: only the cursor survives a restart, and not the changes that it has passed. */
   readonly losesQueue: boolean;
+  /** By default, each boot draws its own. */
+  readonly storeSettings?: StoreSettings;
   readonly faults: Faults;
-  connect(env: Env): Connect;
+  /** Replaces the endpoints of replication. */
+  connect?(env: Env): Connect;
+  /** Carries the requests to the endpoints that the store has. */
+  network?(env: Env): HttpClient;
   problem(text: string): void;
 }
 
@@ -40,7 +51,7 @@ interface Life {
   readonly reads: Set<Promise<unknown>>;
 }
 
-const registryOptions = {
+export const registryOptions = {
   version: "simulated",
   externalUrl: null,
   auth: "none",
@@ -57,8 +68,8 @@ const stallMs = 5_000;
 export class Site {
   readonly name: string;
   readonly machine: Machine<MemoryEngine>;
+  readonly blobs: MemoryBlobs;
   readonly #parts: SiteParts;
-  readonly #blobs: MemoryBlobs;
   #life: Life | null = null;
   #isPurgeDue = false;
   #isCalm = false;
@@ -67,10 +78,10 @@ export class Site {
     const { name, faults, problem } = parts;
     this.name = name;
     this.#parts = parts;
-    this.#blobs = createMemoryBlobs(world.env);
+    this.blobs = createMemoryBlobs(world.env);
     const firstEngine = (env: Env) => parts.installed.openCheckpoint(installedName, env, {});
     const onCrash = (): void => {
-      this.#blobs.crash();
+      this.blobs.crash();
       this.#endLife();
     };
     const boot = (env: Env, engine: MemoryEngine) => this.#boot(env, engine);
@@ -136,7 +147,7 @@ export class Site {
   }
 
   async #boot(env: Env, engine: MemoryEngine): Promise<Running> {
-    const settings = this.#isCalm ? calmStore : drawStoreSettings(env);
+    const settings = this.#isCalm ? calmStore : (this.#parts.storeSettings ?? drawStoreSettings(env));
     const opened = await openSimulatedStore(env, engine, settings);
     const store = opened.api;
     if (this.#parts.losesQueue) {
@@ -145,8 +156,10 @@ export class Site {
         for (const key of keys) transaction.delete(key);
       });
     }
-    const deps = { store, blobs: this.#blobs, connect: this.#parts.connect(env) };
-    const registry = createRegistry(env, deps, registryOptions);
+    const { connect, network } = this.#parts;
+    const deps = { store, blobs: this.blobs, ...(connect && { connect: connect(env) }) };
+    const connected = { ...env, ...(network && { network: network(env) }) };
+    const registry = createRegistry(connected, deps, registryOptions);
     const life: Life = {
       env,
       store,

@@ -99,14 +99,15 @@ export async function play(
   );
 }
 
-function connectTo(agent: Agent): RequestOptions {
+/** Returns the options that send a request to the handler over an in-memory connection. */
+export function connectTo({ handle }: Pick<Agent, "handle">): RequestOptions {
   return {
     // node:http calls `createConnection` only if no HTTP agent is set.
     agent: undefined,
     createConnection: () => {
       const there = new PassThrough();
       const back = new PassThrough();
-      const server = createServer(agent.handle);
+      const server = createServer(handle);
       server.emit("connection", Duplex.from({ readable: there, writable: back }));
       return Duplex.from({ readable: back, writable: there });
     },

@@ -70,9 +70,13 @@ export function buildIndex(children: readonly Manifest[], serial: number): Manif
   return { kind: "index", content: manifest, blobs: [], foreign: null };
 }
 
-export function buildReferrer(subject: Manifest, serial: number): Manifest {
+export function buildReferrer(
+  subject: Manifest,
+  serial: number,
+  artifactType = "application/spdx+json",
+): Manifest {
   const config = json(mediaTypes.ociEmpty, {});
-  const layer = json("application/spdx+json", { serial });
+  const layer = json(artifactType, { serial });
   const manifest = manifestJson(mediaTypes.ociManifest, {
     artifactType: layer.mediaType,
     config: descriptorOf(config),

@@ -1,0 +1,5 @@
+// Loads the parts of retention and of the proxy cache that a registry loads on first use. A simulation
+// imports this first, because reading a module takes real time and a seed would not replay.
+
+import "../features/proxy-cache/proxy-cache.api.ts";
+import "../features/retention/execution.job.ts";
