@@ -28,7 +28,8 @@ async function runSuite(registryTests: readonly string[]): Promise<void> {
   }
   const noPooler = await ensurePgBouncer();
   if (noPooler !== null) console.log(`skip PgBouncer: ${noPooler}`);
-  await runTests(["kv/src/postgres", "test/postgres"], { SAMPAN_TEST_POSTGRES: "1" });
+  const paths = ["kv/src/postgres", "test/postgres", "compatibility/postgres-data"];
+  await runTests(paths, { SAMPAN_TEST_POSTGRES: "1" });
   if (registryTests.length === 0) return;
   const server = await startPostgres({ settings: { max_connections: "500" } });
   try {
