@@ -10,6 +10,8 @@ export interface Client {
   readonly needs: readonly Need[];
   /** True if the client mounts filesystems or starts containers. */
   readonly needsRoot: boolean;
+  /** True if the client writes to /etc, so that it may run only on an overlay of it. */
+  readonly changesEtc?: boolean;
   /** The only connection mode to test, if the mode makes no difference. Defaults to all modes. */
   readonly onlyWay?: string;
   /** If the client is missing, a run of all clients skips it, even with `--require`. */

@@ -108,7 +108,9 @@ async function main(options: Options): Promise<number> {
   }
   if (!isOwnMachine()) {
     if (options.install) await installAll(needs);
-    const wanted = options.ways.some((way) => way.onOwnMachine);
+    const wanted =
+      options.ways.some((way) => way.onOwnMachine) ||
+      options.clients.some((client) => client.changesEtc);
     if (wanted && canHaveOwnMachine()) return await runOnOwnMachine();
   }
   process.env["PATH"] = searchPath(needs, process.env["PATH"] ?? "");

@@ -100,6 +100,7 @@ function whyNotWay(way: Way): string | null {
 
 function whyNot(client: Client): string | null {
   if (client.needsRoot && process.getuid?.() !== 0) return "needs root";
+  if (client.changesEtc && !isOwnMachine()) return "needs root, unshare and ip";
   if (client.dataFolder !== undefined && !existsSync(client.dataFolder)) {
     return `needs ${client.dataFolder}`;
   }

@@ -27,6 +27,8 @@ export const dockerEngine: Client = {
     { command: "dockerd", advice: "put dockerd of Docker 28 or later into the PATH" },
   ],
   needsRoot: true,
+  // dockerd reads mirrors only from /etc/docker/certs.d, so setup and --undo change that directory.
+  changesEtc: true,
   onlyWay: "http",
   mayBeMissing: true,
   prepare,

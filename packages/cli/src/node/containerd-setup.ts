@@ -44,8 +44,10 @@ export const containerd: ContainerRuntime = {
   },
   async managedFiles(request) {
     const found = await readContainerdConfig(request).catch(() => null);
-    const usual = join(request.root, defaultHostsFolder);
-    return [...new Set([...(found?.folders ?? []), usual])].map(defaultFile);
+    const folders = found?.folders ?? [];
+    // --config may name a second containerd, and the default directory then belongs to the first.
+    if (request.config !== null && folders.length > 0) return folders.map(defaultFile);
+    return [...new Set([...folders, join(request.root, defaultHostsFolder)])].map(defaultFile);
   },
   checkMirror: async (request) => {
     const { advice, hostsFolder } = await readContainerdConfig(request);
