@@ -18,7 +18,7 @@ import { createTestTerminal } from "./testing/terminal.ts";
 
 const bodyOf = (request = "") => JSON.parse(request.slice(request.indexOf("{")));
 
-test("a date and its midnight are the same time in any time zone", (context) => {
+test("a time without a zone is UTC in any time zone, with a warning", async (context) => {
   const zone = process.env["TZ"];
   context.after(() => {
     if (zone === undefined) delete process.env["TZ"];
@@ -29,6 +29,10 @@ test("a date and its midnight are the same time in any time zone", (context) => 
     equal(parseTime(text).toISOString(), "2026-01-31T00:00:00.000Z", text);
   }
   equal(Math.round((Date.now() - parseTime("1h30m ago").getTime()) / 1_800_000), 3);
+  const run = await scriptedApi(context, {});
+  const since = async (text: string) => (await run(["audit", "list", "--since", text])).err;
+  match(await since("2026-01-31 09:00"), /^warning: 2026-01-31 09:00 is read as UTC/);
+  doesNotMatch((await since("2026-01-31")) + (await since("2026-01-31T09:00+01:00")), /warning/);
 });
 
 test("sizes and addresses are accepted in their usual spellings", () => {
@@ -113,29 +117,14 @@ test("changing a schedule preserves the parameters that were not given", async (
   match((await run(["audit", "purge", "schedule"])).out, /retention +3650 days\n.*dry run +yes/s);
 });
 
-test("a flag that would have no effect is a usage error, and nothing is sent", async (context) => {
+test("a flag without effect that no release accepted is a usage error", async (context) => {
   const run = await scriptedApi(context, {});
   const copy = "artifact copy 127.0.0.1:1/a 127.0.0.1:1/b";
   const cases: Record<string, RegExp> = {
-    "project list --json -q": /--quiet has no effect with --json/,
-    "audit list --by a --by b": /--by accepts only one value/,
-    "audit list --follow --since 2h": /--since has no effect with --follow/,
-    "audit list --since 1h --until 2h": /--since is later than --until/,
-    "audit purge run --events create": /"create" is not a list of event types/,
-    "audit purge schedule --keep 30": /no effect unless you set a schedule/,
-    "gc schedule never --dry-run": /no effect unless you set a schedule/,
-    "label update a": /nothing to update/,
-    "registry update a": /nothing to update/,
-    "registry create a b --login-password-stdin": /no effect without --login/,
-    "registry create a b --insecure --ca-certificate c": /no effect with --insecure/,
-    "robot create a --allow-system user:list --allow tag:list": /no effect without --project/,
-    "robot create a --project p --allow repository:pull:push": /expected RESOURCE:ACTIONS/,
-    "login -u a --user b": /--user has no effect with --username/,
-    [`${copy} --src-plain-http --src-insecure`]: /--src-insecure has no effect/,
-    [`${copy} --src-insecure --dst-insecure --ca-file c`]: /--ca-file has no effect/,
-    "agent setup podman --user --undo --dry-run": /--dry-run has no effect with --undo/,
-    "agent setup containerd --dry-run --config c --registry r.test": /no effect for containerd/,
-    "kv cluster status --pd 127.0.0.1:1 --keyspace a": /--keyspace has no effect/,
+    "retention add a --always --tags b --tags c": /--tags accepts only one value/,
+    "project create a --proxy b --proxy c": /--proxy accepts only one value/,
+    "registry create a b --client-key c": /no effect without --client-certificate/,
+    [`${copy} --src-plain-http --src-cert-dir d`]: /--src-cert-dir has no effect/,
   };
   for (const [line, expected] of Object.entries(cases)) {
     const { code, err, asked } = await run(line.split(" "));

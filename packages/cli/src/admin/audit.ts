@@ -4,8 +4,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ApiAuditCheck, ApiEvent } from "@sampan/registry/schema";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
-import { invalidValue, rejectUnused } from "../input.ts";
+import { warn, warnUnused } from "../ignored-flags.ts";
 import { jsonText, openTable, printJson } from "../output.ts";
+import type { Terminal } from "../terminal.ts";
 import { printList, textOf } from "./client/lists.ts";
 import { api, conditions, withQuery } from "./client/paths.ts";
 import { recurringVerbs } from "./client/recurring.ts";
@@ -44,9 +45,9 @@ const list = verb<ListOptions>({
     {
       flags: "--since <TIME>",
       means: "start of the range: an age (2h, 7d) or a date (2026-01-31)",
-      parse: parseTime,
+      parse: parseBound,
     },
-    { flags: "--until <TIME>", means: "end of the range, in the same format", parse: parseTime },
+    { flags: "--until <TIME>", means: "end of the range, in the same format", parse: parseBound },
     {
       flags: "--limit <N>",
       means: `maximum number of entries, or all; default: ${limitDefault}`,
@@ -79,7 +80,7 @@ function past(call: Call<ListOptions>): Promise<void> {
   const { project, by, operation, kind, since, until, limit = limitDefault } = call.options;
   const path = project === undefined ? log : logOf(project);
   if (since !== undefined && until !== undefined && since > until) {
-    throw new CommandFailure("--since is later than --until, so no entry can match", 2);
+    warn(call.terminal, "--since is later than --until, so no entry can match");
   }
   const q = conditions({
     username: by,
@@ -103,6 +104,16 @@ function rangeOf(since: Date | undefined, until: Date | undefined): string | und
   return `[${text(since)}~${text(until)}]`;
 }
 
+/** Release 0.1.0 read a time without a zone as local time. */
+function parseBound(text: string, _: unknown, terminal: Terminal): Date {
+  const time = parseTime(text);
+  const asLocal = /^\d{4}-\d\d-\d\d[T ]/.test(text) ? Date.parse(text) : Number.NaN;
+  if (Math.abs(asLocal - time.getTime()) > 0) {
+    warn(terminal, `${text} is read as UTC; add the offset, such as +01:00, for local time`);
+  }
+  return time;
+}
+
 function parseCount(text: string): number {
   if (text === "all") return Number.POSITIVE_INFINITY;
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
@@ -115,7 +126,7 @@ function parseCount(text: string): number {
 async function follow(call: Call<ListOptions>): Promise<void> {
   const { terminal, options, server } = call;
   const { project, since, until, limit } = options;
-  rejectUnused({ "--since": since, "--until": until, "--limit": limit }, "with --follow");
+  warnUnused(terminal, { "--since": since, "--until": until, "--limit": limit }, "with --follow");
   const path = project === undefined ? log : logOf(project);
   const signal = terminal.stopSignal(null);
   const print = eventPrinter(call);
@@ -212,15 +223,21 @@ const allEvents = "create_artifact,delete_artifact,pull_artifact,other";
 const retentionHoursDefault = 90 * 24;
 
 /** The server ignores a name that matches no event, so the form is checked here. */
-function parseEvents(text: string): string {
+function parseEvents(text: string, _: unknown, terminal: Terminal): string {
   const names = text
     .toLowerCase()
     .split(",")
     .flatMap((name) => name.trim() || []);
   if (names.join() === "all") return allEvents;
-  if (names.length > 0 && names.every((name) => /^(other|[a-z-]+_[a-z_-]+)$/.test(name)))
-    return names.join();
-  throw invalidValue(text, "is not a list of event types", "names such as create_artifact, or all");
+  const unknown = names.filter((name) => !/^(other|[a-z-]+_[a-z_-]+)$/.test(name));
+  for (const name of names.length === 0 ? [text] : unknown) {
+    const expected = "expected a name such as create_artifact, or all";
+    warn(
+      terminal,
+      `${JSON.stringify(name)} is not an event type and matches no entry; ${expected}`,
+    );
+  }
+  return names.join();
 }
 
 const purge: Noun = {

@@ -2,6 +2,7 @@
 
 import type { ApiLabel } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
+import { warn } from "../ignored-flags.ts";
 import { findIn, printList } from "./client/lists.ts";
 import { artifactPath, parseArtifact } from "./client/names.ts";
 import { api, withQuery } from "./client/paths.ts";
@@ -73,7 +74,7 @@ const update = verb<ScopeOptions & LabelFields & { name?: string }>({
   async run(call, given) {
     const { server, options } = call;
     if ((options.name ?? options.color ?? options.description) === undefined) {
-      throw new CommandFailure("nothing to update: pass --name, --color or --description", 2);
+      warn(call.terminal, "nothing to update: pass --name, --color or --description");
     }
     const label = await findLabel(server, given, options.project);
     const { name = given, color = label.color, description = label.description } = options;

@@ -2,6 +2,7 @@
 
 import type { ApiRegistry } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
+import { warn, warnUnused } from "../ignored-flags.ts";
 import { readPem, rejectUnused } from "../input.ts";
 import { readPassword } from "./client/credentials.ts";
 import { findIn, printList } from "./client/lists.ts";
@@ -59,7 +60,11 @@ const create = verb<EndpointFields & { type?: string }>({
     const { type = "docker-registry", description = "" } = call.options;
     const { login, loginPasswordStdin } = call.options;
     if (login === undefined)
-      rejectUnused({ "--login-password-stdin": loginPasswordStdin }, "without --login");
+      warnUnused(
+        call.terminal,
+        { "--login-password-stdin": loginPasswordStdin },
+        "without --login",
+      );
     const { access_key, access_secret, client_key, ...connection } = await connectionOf(call);
     const credential = { type: "basic", access_key, access_secret };
     const registry = { name, type, url: urlOf(address), description, ...connection };
@@ -147,7 +152,7 @@ const update = verb<EndpointFields & { name?: string; address?: string }>({
       insecure,
     ];
     if (changes.every((change) => change === undefined)) {
-      throw new CommandFailure("nothing to update: see sampan registry update --help", 2);
+      warn(call.terminal, "nothing to update: see sampan registry update --help");
     }
     const { id = 0 } = await findRegistry(call.server, given);
     await call.server.demand("PUT", api`/registries/${id}`, {
@@ -205,8 +210,9 @@ async function connectionOf(call: Call<EndpointFields>) {
   const { login, loginPasswordStdin, caCertificate, insecure } = call.options;
   const isAnonymous = login === false;
   if (isAnonymous)
-    rejectUnused({ "--login-password-stdin": loginPasswordStdin }, "with --no-login");
-  if (insecure === true) rejectUnused({ "--ca-certificate": caCertificate }, "with --insecure");
+    warnUnused(call.terminal, { "--login-password-stdin": loginPasswordStdin }, "with --no-login");
+  if (insecure === true)
+    warnUnused(call.terminal, { "--ca-certificate": caCertificate }, "with --insecure");
   return {
     insecure,
     ca_certificate:

@@ -3,14 +3,15 @@
 import type { ApiRobot, ApiRobotCreated, ApiRobotPermission } from "@sampan/registry/schema";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
-import { rejectUnused } from "../input.ts";
+import { warn, warnUnused } from "../ignored-flags.ts";
 import { printable, printJson } from "../output.ts";
+import type { Terminal } from "../terminal.ts";
 import { printList } from "./client/lists.ts";
 import { api } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import { findRobot, listPath, robotWord } from "./client/robots.ts";
 import { parseLifetime, wholeSeconds } from "./client/times.ts";
-import { append, type Noun, type VerbOption, verb } from "./client/verb.ts";
+import { append, type Call, type Noun, type VerbOption, verb } from "./client/verb.ts";
 import { robotIdentityNoun } from "./robot-identity.ts";
 
 interface Permission {
@@ -80,7 +81,7 @@ push and pull. To list the available permissions: sampan robot permissions`,
     "    -u 'robot$team-a+ci' --password-stdin registry.example.com",
   ],
   async run(call, name) {
-    const { body } = await call.server.demand("POST", api`/robots`, robotOf(name, call.options));
+    const { body } = await call.server.demand("POST", api`/robots`, robotOf(name, call));
     const robot = body as ApiRobotCreated;
     const lines = [`created ${robot.name} (expires: ${endOf(robot.expires_at)})`];
     lines.push(`its secret, shown only once: ${robot.secret}`);
@@ -275,7 +276,7 @@ function switchVerb(name: string, disable: boolean) {
   });
 }
 
-function robotOf(name: string, options: CreateOptions): object {
+function robotOf(name: string, { terminal, options }: Call<CreateOptions>): object {
   const { project: projects = [], allow = pushAndPull, allowSystem = [] } = options;
   if (projects.length === 0 && allowSystem.length === 0) {
     throw new CommandFailure(
@@ -283,7 +284,8 @@ function robotOf(name: string, options: CreateOptions): object {
       2,
     );
   }
-  if (projects.length === 0) rejectUnused({ "--allow": options.allow }, "without --project");
+  if (projects.length === 0)
+    warnUnused(terminal, { "--allow": options.allow }, "without --project");
   const permissions = projects.map((namespace) => ({ kind: "project", namespace, access: allow }));
   const system = { kind: "system", namespace: "/", access: allowSystem };
   const isOfProject = projects.length === 1 && projects[0] !== "*" && allowSystem.length === 0;
@@ -325,10 +327,13 @@ const pushAndPull: readonly Permission[] = [
   { resource: "repository", action: "push" },
 ];
 
-function appendPermissions(text: string, before: unknown): Permission[] {
+function appendPermissions(text: string, before: unknown, terminal: Terminal): Permission[] {
   const [resource = "", actions = "", ...rest] = text.split(":").map((part) => part.trim());
-  if (resource === "" || actions === "" || rest.length > 0) {
+  if (resource === "" || actions === "") {
     throw new InvalidArgumentError("expected RESOURCE:ACTIONS, such as repository:push,pull");
+  }
+  if (rest.length > 0) {
+    warn(terminal, `":${rest.join(":")}" in ${text} is ignored; separate actions with commas`);
   }
   const added = actions.split(/\s*,\s*/).map((action) => ({ resource, action }));
   return [...((before as Permission[] | undefined) ?? []), ...added];

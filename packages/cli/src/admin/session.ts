@@ -4,7 +4,7 @@
 import type { ApiUser } from "@sampan/registry/schema";
 import { type Command, Option } from "commander";
 import { CommandFailure } from "../failure.ts";
-import { rejectUnused } from "../input.ts";
+import { warnUnused } from "../ignored-flags.ts";
 import { printJson } from "../output.ts";
 import { deleteLogin, saveLogin } from "../saved-login.ts";
 import { rejectSecretFlag } from "../secret-flag.ts";
@@ -88,7 +88,8 @@ async function askCredentials(
   url: string,
   options: LoginOptions,
 ): Promise<Credentials> {
-  if (options.username !== undefined) rejectUnused({ "--user": options.user }, "with --username");
+  if (options.username !== undefined)
+    warnUnused(terminal, { "--user": options.user }, "with --username");
   const named =
     options.username ?? options.user ?? (terminal.environment["SAMPAN_USER"]?.trim() || null);
   if (options.passwordStdin === true) {

@@ -4,6 +4,7 @@ import type { Env } from "@sampan/env";
 import type { Tag } from "@sampan/oci/model";
 import type { CopyFailure, CopyReport } from "@sampan/oci/remote";
 import { CommandFailure } from "../failure.ts";
+import { warnUnused } from "../ignored-flags.ts";
 import { readSecretLine, rejectUnused } from "../input.ts";
 import { printable, printJson } from "../output.ts";
 import { findLogin } from "../saved-login.ts";
@@ -37,7 +38,7 @@ export async function copy(
   named: { readonly source: string; readonly target: string },
   options: CopyOptions,
 ): Promise<void> {
-  rejectUnusedTlsOptions(options);
+  checkTlsOptions(terminal, options);
   const source = parseLocation(named.source, "SRC", {
     plainHttp: options.srcPlainHttp === true,
     tls: (options.caFile ?? options.srcCertDir) !== undefined || options.srcInsecure === true,
@@ -127,21 +128,19 @@ async function readPlatform(text: string | undefined) {
   );
 }
 
-function rejectUnusedTlsOptions(options: CopyOptions): void {
+function checkTlsOptions(terminal: Terminal, options: CopyOptions): void {
   const { srcPlainHttp, dstPlainHttp, srcInsecure, dstInsecure, caFile, srcCertDir, dstCertDir } =
     options;
-  if (srcPlainHttp)
-    rejectUnused(
-      { "--src-insecure": srcInsecure, "--src-cert-dir": srcCertDir },
-      "with --src-plain-http",
-    );
-  if (dstPlainHttp)
-    rejectUnused(
-      { "--dst-insecure": dstInsecure, "--dst-cert-dir": dstCertDir },
-      "with --dst-plain-http",
-    );
+  if (srcPlainHttp) {
+    rejectUnused({ "--src-cert-dir": srcCertDir }, "with --src-plain-http");
+    warnUnused(terminal, { "--src-insecure": srcInsecure }, "with --src-plain-http");
+  }
+  if (dstPlainHttp) {
+    rejectUnused({ "--dst-cert-dir": dstCertDir }, "with --dst-plain-http");
+    warnUnused(terminal, { "--dst-insecure": dstInsecure }, "with --dst-plain-http");
+  }
   if ((srcPlainHttp || srcInsecure) && (dstPlainHttp || dstInsecure)) {
-    rejectUnused({ "--ca-file": caFile }, "if neither registry's certificate is verified");
+    warnUnused(terminal, { "--ca-file": caFile }, "if neither registry's certificate is verified");
   }
 }
 

@@ -14,7 +14,10 @@ export function addKeyspaces(kv: Command, terminal: Terminal): void {
       "Create and list keyspaces. In an API V2 cluster, each keyspace has its own raw and " +
         "transactional keys, so that several applications can share the cluster.",
     );
-  addPdOptions(keyspace.command("create").argument("<NAME>", "1 to 20 letters, digits, - or _"))
+  addPdOptions(
+    keyspace.command("create").argument("<NAME>", "1 to 20 letters, digits, - or _"),
+    terminal,
+  )
     .summary("create a keyspace")
     .description(
       "Create a keyspace. It cannot be renamed or deleted. Clients can use it only if the " +
@@ -22,7 +25,7 @@ export function addKeyspaces(kv: Command, terminal: Terminal): void {
     )
     .addHelpText("after", "\nExamples:\n  sampan kv keyspace create orders")
     .action((name: string, options: ClusterOptions) => create(terminal, name, options));
-  addPdOptions(keyspace.command("list"))
+  addPdOptions(keyspace.command("list"), terminal)
     .summary("list keyspaces")
     .description("List keyspaces with their IDs.")
     .addHelpText("after", "\nExamples:\n  sampan kv keyspace list")

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "@sampan/env";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
-import { rejectUnused } from "../input.ts";
+import { warnUnused } from "../ignored-flags.ts";
 import type { Terminal } from "../terminal.ts";
 import { userAgentHeaders } from "../version.ts";
 import {
@@ -35,12 +35,15 @@ export interface PdRequest {
   readonly body?: string;
 }
 
-/** `callPd` rejects --keyspace, so the help omits it. */
-export function addPdOptions(command: Command): Command {
+/** --keyspace has no effect on these commands, so the help omits it. */
+export function addPdOptions(command: Command, terminal: Terminal): Command {
   addClusterOptions(command)
     .options.find(({ long }) => long === "--keyspace")
     ?.hideHelp();
-  return command;
+  return command.hook("preAction", () => {
+    const flags = { "--keyspace": command.opts<ClusterOptions>().keyspace };
+    warnUnused(terminal, flags, "here: stores and PD members serve all keyspaces");
+  });
 }
 
 /** Tries each PD member in turn, and retries for a few seconds while they elect a leader. */
@@ -49,10 +52,6 @@ export async function callPd(
   options: ClusterOptions,
   request: PdRequest,
 ): Promise<PdResponse> {
-  rejectUnused(
-    { "--keyspace": options.keyspace },
-    "here: stores and PD members serve all keyspaces",
-  );
   const tls = await readTls(options);
   const addresses = pdAddresses(terminal, options);
   for (const endMs = performance.now() + electionMsMax; ; await sleep(retryMs)) {

@@ -31,7 +31,7 @@ export function addRules(kv: Command, terminal: Terminal): void {
       "Manage placement rules. A rule puts a number of replicas of a key range on stores with " +
         "certain labels. The rules that cover a key add up.",
     );
-  addPdOptions(rule.command("list"))
+  addPdOptions(rule.command("list"), terminal)
     .summary("list the rules, and how many regions do not fit them yet")
     .description(
       "List the placement rules. PENDING counts the regions whose replicas or leader are not " +
@@ -63,7 +63,7 @@ export function addRules(kv: Command, terminal: Terminal): void {
   addKeyOptions(set)
     .addHelpText("after", setExamples)
     .action((name: string | undefined, flags: RuleFlags) => setRules(terminal, name, flags));
-  addPdOptions(rule.command("delete").argument("<NAME>", nameHelp))
+  addPdOptions(rule.command("delete").argument("<NAME>", nameHelp), terminal)
     .summary("delete a rule")
     .description("Delete a placement rule. Replicas that no other rule requires are removed.")
     .addHelpText("after", "\nExamples:\n  sampan kv rule delete far-copy")
@@ -144,13 +144,11 @@ async function setRules(terminal: Terminal, name: string | undefined, flags: Rul
     flags.file === undefined
       ? [await ruleFromFlags(terminal, name ?? "", flags)]
       : await rulesFromFile(flags.file, flags);
-  // The keyspace has been encoded into the rule's keys.
-  const { keyspace, ...options } = flags;
   const body = JSON.stringify(rules);
-  await call(terminal, options, { method: "POST", path: "config/rules", body });
+  await call(terminal, flags, { method: "POST", path: "config/rules", body });
   const text = `set ${rules.map(nameOf).join(", ")}; see the progress with: sampan kv rule list\n`;
-  report(terminal, options, rules, text);
-  warn(terminal, await readStatus(terminal, options));
+  report(terminal, flags, rules, text);
+  warn(terminal, await readStatus(terminal, flags));
 }
 
 async function deleteRule(terminal: Terminal, name: string, options: ClusterOptions) {

@@ -20,7 +20,7 @@ const evictionPollMs = 250;
 const evictionStallMsMax = 30_000;
 
 export function addStores(cluster: Command, terminal: Terminal): void {
-  addPdOptions(cluster.command("status"))
+  addPdOptions(cluster.command("status"), terminal)
     .summary("show the state of each store and PD member")
     .description(
       "Show each store's state, region count and leader count, and the members of the " +
@@ -28,7 +28,7 @@ export function addStores(cluster: Command, terminal: Terminal): void {
     )
     .addHelpText("after", "\nExamples:\n  sampan kv cluster status")
     .action((options: ClusterOptions) => status(terminal, options));
-  addPdOptions(cluster.command("remove").argument("<NAME>", memberHelp))
+  addPdOptions(cluster.command("remove").argument("<NAME>", memberHelp), terminal)
     .summary("remove a store or a PD member from the cluster")
     .description(
       "Remove a store or a placement driver (PD) member. A store's regions move to other " +
@@ -42,7 +42,7 @@ export function addStores(cluster: Command, terminal: Terminal): void {
     .action((name: string, options: ClusterOptions) =>
       /^\d+$/.test(name) ? remove(terminal, name, options) : removeMember(terminal, name, options),
     );
-  addPdOptions(cluster.command("keep").argument("<STORE>", storeHelp))
+  addPdOptions(cluster.command("keep").argument("<STORE>", storeHelp), terminal)
     .summary("cancel the removal of a store")
     .description(
       "Cancel `sampan kv cluster remove` for a store, so that it receives regions again.",
@@ -53,7 +53,7 @@ export function addStores(cluster: Command, terminal: Terminal): void {
 }
 
 function addEviction(cluster: Command, terminal: Terminal): void {
-  addPdOptions(cluster.command("evict").argument("<STORE>", storeHelp))
+  addPdOptions(cluster.command("evict").argument("<STORE>", storeHelp), terminal)
     .summary("move all region leaders off a store, such as before a restart")
     .description(
       "Move all region leaders off a store, and wait until it has none. The store retains " +
@@ -62,7 +62,7 @@ function addEviction(cluster: Command, terminal: Terminal): void {
     )
     .addHelpText("after", "\nExamples:\n  sampan kv cluster evict 4")
     .action((store: string, options: ClusterOptions) => evict(terminal, store, options));
-  addPdOptions(cluster.command("unevict").argument("<STORE>", storeHelp))
+  addPdOptions(cluster.command("unevict").argument("<STORE>", storeHelp), terminal)
     .summary("allow a store to have region leaders again")
     .description("Undo `sampan kv cluster evict`, so that the store can have region leaders again.")
     .addHelpText("after", "\nExamples:\n  sampan kv cluster unevict 4")

@@ -17,10 +17,10 @@ import {
   defaultMirror,
   defaultRegistries,
   type RuntimeOptions,
-  rejectUnusedOptions,
   runtimeArgument,
   runtimes,
   setupRequestOf,
+  warnOfUnusedOptions,
 } from "./setup.ts";
 
 /** The fields of an agent's `GET /status` response that the checks use. */
@@ -212,7 +212,7 @@ async function checkRuntimes(
   named: string | null,
   options: DoctorOptions,
 ): Promise<Finding[]> {
-  if (named !== null) rejectUnusedOptions(named, options);
+  if (named !== null) warnOfUnusedOptions(terminal, named, options);
   const registries = [
     ...(options.registry ?? []),
     ...(options.image === undefined ? [] : [registryOf(options.image)]),

@@ -68,18 +68,23 @@ export async function composeFile({ path, compose }: FilePlan): Promise<string> 
 }
 
 /** Restores the original byte for byte. Returns null if Sampan has not written the file. */
-export async function restoreFile(path: string): Promise<"restored" | "removed" | null> {
+export async function restoreFile(
+  path: string,
+  { dryRun = false }: { readonly dryRun?: boolean } = {},
+): Promise<"restored" | "removed" | null> {
   return await explained(path, async () => {
     const target = await realpath(path).catch(() => path);
     const found = await readVersions(target);
     if (found.wrote === null) return null;
     refuseChanged(path, found);
+    const outcome = found.original === null ? "removed" : "restored";
+    if (dryRun) return outcome;
     if (found.original === null) await rm(target, { force: true });
     else await replace(target, found.original, target);
     await rm(notePath(target), { force: true });
     await rm(originalPath(target), { force: true });
     if (found.original === null) await removeCreatedDirectories(target);
-    return found.original === null ? "removed" : "restored";
+    return outcome;
   });
 }
 

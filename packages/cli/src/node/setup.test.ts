@@ -119,6 +119,33 @@ test("containerd: default paths are looked up under the terminal's root", async 
   equal((await world.run("containerd", "--undo")).out, `removed ${file}\n`);
 });
 
+test("containerd: --undo with --config leaves another containerd's setup", async (context) => {
+  const world = await createWorld(context);
+  const hosts = join(world.folder, "etc/containerd/certs.d");
+  await mkdir(hosts, { recursive: true });
+  const other = join(hosts, "..", "config.toml");
+  await writeFile(other, `[plugins.cri.registry]\nconfig_path = "${hosts}"\n`);
+  await world.run("containerd", "--config", other);
+  await world.run("containerd", ...configOf(world));
+  equal(
+    (await world.run("containerd", ...configOf(world), "--undo")).out,
+    `removed ${world.hosts}\n`,
+  );
+  match(await readFile(join(hosts, "_default", "hosts.toml"), "utf8"), /127\.0\.0\.1:4001/);
+});
+
+test("--undo with --dry-run changes nothing, and with --registry undoes all", async (context) => {
+  const world = await createWorld(context);
+  const words = ["containerd", ...configOf(world)];
+  const wrote = await world.run(...words, "--user");
+  deepEqual([wrote.code, wrote.err], [0, "warning: --user has no effect for containerd\n"]);
+  const dry = await world.run(...words, "--undo", "--dry-run");
+  deepEqual([dry.code, dry.out], [0, `would have removed ${world.hosts}\n`]);
+  const undone = await world.run(...words, "--undo", "--registry", "r.test");
+  deepEqual([undone.code, undone.out], [0, `removed ${world.hosts}\n`]);
+  match(undone.err, /warning: --registry has no effect with --undo/);
+});
+
 test("a file that the user has edited since is not overwritten", async (context) => {
   const world = await createWorld(context);
   const words = ["containerd", ...configOf(world)];

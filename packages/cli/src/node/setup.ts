@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Argument, type Command, InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
+import { warnUnused } from "../ignored-flags.ts";
 import { parseHostPort, rejectUnused } from "../input.ts";
 import type { Terminal } from "../terminal.ts";
 import type { ContainerRuntime, SetupRequest } from "./container-runtime.ts";
@@ -51,11 +52,11 @@ export function addSetup(agent: Command, terminal: Terminal): void {
         "file.",
     )
     .option("--undo", "restore the original configuration")
-    .option("--dry-run", "show the new file without writing it")
+    .option("--dry-run", "show what would change, without changing it")
     .option("--until-stopped", "keep running, and undo the change at Ctrl-C or SIGTERM")
     .addHelpText("after", examples)
     .action(async (name: string, options: SetupOptions) => {
-      rejectUnusedOptions(name, options);
+      warnOfUnusedOptions(terminal, name, options);
       const runtime = runtimes[name];
       if (runtime !== undefined) await setUp(terminal, runtime, options);
     });
@@ -85,9 +86,14 @@ export function setupRequestOf(terminal: Terminal, options: RuntimeOptions): Set
   return { config, mirror, registries: registry, user, environment, root };
 }
 
-/** Throws if an option does not apply to the named container runtime. */
-export function rejectUnusedOptions(name: string, { registry, user }: RuntimeOptions): void {
-  if (name !== "podman") rejectUnused({ "--registry": registry, "--user": user }, `for ${name}`);
+/** Warns if an option does not apply to the named container runtime. */
+export function warnOfUnusedOptions(
+  terminal: Terminal,
+  name: string,
+  { registry, user }: RuntimeOptions,
+): void {
+  if (name !== "podman")
+    warnUnused(terminal, { "--registry": registry, "--user": user }, `for ${name}`);
 }
 
 function parseMirror(text: string): string {
@@ -113,9 +119,9 @@ async function setUp(
     rejectUnused({ "--undo": options.undo, "--dry-run": options.dryRun }, "with --until-stopped");
   }
   if (options.undo === true) {
-    const flags = { "--dry-run": options.dryRun, "--registry": options.registry };
-    rejectUnused(flags, "with --undo, which restores the whole file");
-    await undo(terminal, await runtime.managedFiles(request));
+    const flags = { "--registry": options.registry };
+    warnUnused(terminal, flags, "with --undo, which restores the whole file");
+    await undo(terminal, await runtime.managedFiles(request), options);
     return;
   }
   // The handlers are installed before the write, so that an early signal is undone too.
@@ -134,18 +140,22 @@ async function setUp(
   terminal.out("\nThe change is undone when this process stops.\n");
   // Signal handlers alone do not keep a process running, but a timer does.
   while (!stop.aborted) await sleep(dayMs, null, { signal: stop }).catch(() => undefined);
-  await undo(terminal, [file.path]);
+  await undo(terminal, [file.path], options);
 }
 
 const dayMs = 86_400_000;
 
-async function undo(terminal: Terminal, places: readonly string[]): Promise<void> {
+async function undo(
+  terminal: Terminal,
+  places: readonly string[],
+  { dryRun = false }: SetupOptions,
+): Promise<void> {
   let found = false;
   for (const path of places) {
-    const done = await restoreFile(path);
+    const done = await restoreFile(path, { dryRun });
     if (done === null) continue;
     found = true;
-    terminal.out(`${done} ${path}\n`);
+    terminal.out(`${dryRun ? "would have " : ""}${done} ${path}\n`);
   }
   if (!found) terminal.out(`nothing to undo: sampan wrote nothing to ${places.join(" or ")}\n`);
 }

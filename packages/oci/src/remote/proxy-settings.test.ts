@@ -54,13 +54,19 @@ test("loopback and the entries of NO_PROXY are not proxied", async () => {
   }
 });
 
+test("a SOCKS proxy is ignored with one warning, which omits its value", async (context) => {
+  const warned = context.mock.method(process, "emitWarning", () => undefined);
+  for (const value of ["socks5://u:secret@p.test", "SOCKS5H://p.test:1080"]) {
+    assert.equal(await chosen({ HTTPS_PROXY: value }, "https://r.test"), null);
+  }
+  assert.deepEqual(
+    warned.mock.calls.map((call) => call.arguments),
+    [["HTTPS_PROXY is ignored, because SOCKS proxies are not supported"]],
+  );
+});
+
 test("an invalid variable is reported without its value", async () => {
-  const values = [
-    "socks5://u:secret@p.test",
-    "http://u:secret@",
-    "u:secret%@p",
-    "secret:1/x@p.test",
-  ];
+  const values = ["ftp://u:secret@p.test", "http://u:secret@", "u:secret%@p", "secret:1/x@p.test"];
   for (const value of values) {
     await assert.rejects(chosen({ HTTPS_PROXY: value }, "https://r.test"), (error: Error) => {
       assert.match(error.message, /^HTTPS_PROXY is invalid/);

@@ -11,6 +11,9 @@ export interface ProxyServer {
   readonly headers: Readonly<Record<string, string>>;
 }
 
+/** The variables that this process has warned about. */
+const reported = new Set<string>();
+
 /** Returns false if no proxy applies, without loading anything. */
 export function mayUseProxy(url: URL): boolean {
   return variable(variableNameOf(url)) !== "" && !isLoopback(hostOf(url));
@@ -21,7 +24,14 @@ export async function proxyFor(url: URL): Promise<ProxyServer | null> {
   if (!mayUseProxy(url)) return null;
   const { getProxyForUrl } = await import("proxy-from-env");
   if (getProxyForUrl(url.href) === "" || isInExcludedRange(url)) return null;
-  return parseProxy(variableNameOf(url));
+  const name = variableNameOf(url);
+  if (!/^socks\w*:\/\//i.test(variable(name))) return parseProxy(name);
+  // The variable is meant for other programs, and release 0.1.0 connected directly.
+  if (!reported.has(name)) {
+    process.emitWarning(`${name} is ignored, because SOCKS proxies are not supported`);
+  }
+  reported.add(name);
+  return null;
 }
 
 /** Returns the host name, or the IP address without brackets. */

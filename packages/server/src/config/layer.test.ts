@@ -32,3 +32,11 @@ test("the variables of a Kubernetes Service are ignored, whatever its name", () 
     deepEqual(layer, { given: new Map(), problems: [], warnings: [] });
   }
 });
+
+test("a variable that resembles only a setting added after release 0.1.0 is a warning", () => {
+  const layer = readEnvironment({ SAMPAN_WORKERS_MAX: "4", SAMPAN_LISTN: ":80" }, []);
+  deepEqual(layer.warnings, [
+    "SAMPAN_WORKERS_MAX is not a setting and was ignored; did you mean SAMPAN_WORKERS?",
+  ]);
+  deepEqual(layer.problems, ["SAMPAN_LISTN is not a setting; did you mean SAMPAN_LISTEN?"]);
+});

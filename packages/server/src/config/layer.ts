@@ -1,6 +1,7 @@
 // A layer is one source of settings, as unparsed text with its origin. This file reads the
 // environment and the flags; file.ts reads the configuration file.
 
+import { firstVariables } from "./first-variables.ts";
 import { settings } from "./settings.ts";
 import { suggest } from "./suggestion.ts";
 import { environmentNameOf, flagOf, type SettingsTable } from "./table.ts";
@@ -36,8 +37,8 @@ export function readFlags(
 
 /**
  * An empty variable counts as not set. Other programs may use the prefix too, so an unknown
- * variable is an error only if it resembles a setting, and otherwise a warning. `alsoKnown` lists
- * variables that are used elsewhere, such as `SAMPAN_URL`.
+ * variable is an error only if it resembles one of `firstVariables`, and otherwise a warning.
+ * `alsoKnown` lists variables that are used elsewhere, such as `SAMPAN_URL`.
  */
 export function readEnvironment(
   environment: Environment,
@@ -54,8 +55,10 @@ export function readEnvironment(
     if (name !== undefined) given.set(name, { text, where: variable });
     else if (!alsoKnown.includes(variable) && !isServiceLink(variable, text)) {
       const meant = nearestVariable(variable, [...names.keys(), ...alsoKnown]);
-      if (meant === null) warnings.push(`${variable} is not a setting and was ignored`);
-      else problems.push(`${variable} is not a setting; did you mean ${meant}?`);
+      const hint = meant === null ? "" : `; did you mean ${meant}?`;
+      if (meant !== null && nearestVariable(variable, firstVariables) !== null) {
+        problems.push(`${variable} is not a setting${hint}`);
+      } else warnings.push(`${variable} is not a setting and was ignored${hint}`);
     }
   }
   return { given, problems, warnings };

@@ -135,6 +135,6 @@ test("the agent for SDKs trusts the system's CAs, directly and through a proxy",
     assert.equal(await get(name), "anonymous");
   assert.deepEqual(tunnels, ["bundle.test:443"]);
   await assert.rejects(get("other.test"), /does not match certificate/);
-  process.env["HTTPS_PROXY"] = "socks5://127.0.0.1:1";
+  process.env["HTTPS_PROXY"] = "ftp://127.0.0.1:1";
   await assert.rejects(get("bundle.test"), /HTTPS_PROXY is invalid/);
 });

@@ -4,6 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ApiJobExecution } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
+import { warn } from "../../ignored-flags.ts";
 import { printJson } from "../../output.ts";
 import { printList } from "./lists.ts";
 import { withQuery } from "./paths.ts";
@@ -151,13 +152,15 @@ apply only to a new schedule.`,
       `sampan ${words} schedule '0 30 2 * * *'`,
     ],
     async run(call, when?: string) {
-      const changes = definedOnly(work.parameters(call.options));
+      const given = definedOnly(work.parameters(call.options));
       const schedule = when === undefined ? null : parseSchedule(when);
-      if (Object.keys(changes).length > 0 && (schedule === null || schedule.type === "None")) {
+      const isSet = schedule !== null && schedule.type !== "None";
+      const changes = isSet ? given : {};
+      if (!isSet && Object.keys(given).length > 0) {
         const example = `sampan ${words} schedule daily`;
-        throw new CommandFailure(
-          `these options have no effect unless you set a schedule, as in: ${example}`,
-          2,
+        warn(
+          call.terminal,
+          `the options have no effect unless you set a schedule, as in: ${example}`,
         );
       }
 
@@ -183,7 +186,7 @@ apply only to a new schedule.`,
         parameters,
       });
       const title = `set the ${what} schedule: ${scheduleText(schedule)}`;
-      printObject(call, { title, facts: schedule.type === "None" ? {} : details, json: schedule });
+      printObject(call, { title, facts: isSet ? details : {}, json: schedule });
     },
   });
 }

@@ -143,6 +143,6 @@ test("a request goes through HTTP_PROXY, unless it is for loopback", async (cont
   equal(proxy.asked[0]?.headers.host, "registry.test");
   match(proxy.asked[0]?.headers["user-agent"] ?? "", /^sampan\/\d/);
   equal((await createServerClient(local.url, null).demand("GET", "/a")).body, 2);
-  process.env = { HTTP_PROXY: "socks5://127.0.0.1:1" };
+  process.env = { HTTP_PROXY: "ftp://127.0.0.1:1" };
   match(await messageOf(remote.ask("GET", "/")), /^HTTP_PROXY is invalid/);
 });

@@ -2,8 +2,7 @@
 // verb declares only its own arguments and action.
 
 import { type Command, Option } from "commander";
-import { CommandFailure } from "../../failure.ts";
-import { rejectUnused } from "../../input.ts";
+import { checkSingleValue, warnUnused } from "../../ignored-flags.ts";
 import type { Terminal } from "../../terminal.ts";
 import { connect, type ServerClient, type ServerOptions } from "./server-client.ts";
 import { addServerOptions, loginHelp } from "./server-options.ts";
@@ -36,9 +35,9 @@ export interface VerbOption {
   readonly flags: string;
   readonly means: string;
   /** Called for each occurrence of the flag, with the result for the previous one. */
-  readonly parse?: (text: string, before: unknown) => unknown;
+  readonly parse?: (text: string, before: unknown, terminal: Terminal) => unknown;
   readonly required?: boolean;
-  /** Without this, a second value is an error, because it would silently replace the first. */
+  /** Without this, a second value is reported, because it would replace the first. */
   readonly repeatable?: boolean;
 }
 
@@ -83,8 +82,9 @@ export function addVerb(noun: Command, terminal: Terminal, row: Verb): void {
   for (const [word, means] of Object.entries(row.words ?? {})) command.argument(word, means);
   for (const { flags, means, parse, required, repeatable } of row.options ?? []) {
     const option = new Option(flags, means).makeOptionMandatory(required === true);
-    command.addOption(parse === undefined ? option : option.argParser(parse));
-    if (option.required && repeatable !== true) rejectSecondValue(command, option);
+    if (parse !== undefined) option.argParser((text, before) => parse(text, before, terminal));
+    command.addOption(option);
+    if (option.required && repeatable !== true) checkSingleValue(terminal, command, option);
   }
   if (row.quiet !== undefined) command.option("-q, --quiet", `print ${row.quiet} only`);
   addServerOptions(command);
@@ -94,17 +94,9 @@ export function addVerb(noun: Command, terminal: Terminal, row: Verb): void {
   command.action(async (...given: unknown[]) => {
     const words = given.slice(0, command.registeredArguments.length) as string[];
     const options = command.opts<SharedOptions>();
-    if (options.json === true) rejectUnused({ "--quiet": options.quiet }, "with --json");
+    if (options.json === true) warnUnused(terminal, { "--quiet": options.quiet }, "with --json");
     const call = { terminal, server: await connect(terminal, options), options };
     await row.run(call, ...words);
-  });
-}
-
-function rejectSecondValue(command: Command, option: Option): void {
-  const values = new Set<string>();
-  command.on(`option:${option.name()}`, (value: string) => {
-    values.add(value);
-    if (values.size > 1) throw new CommandFailure(`${option.long} accepts only one value`, 2);
   });
 }
 
