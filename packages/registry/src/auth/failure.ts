@@ -40,7 +40,9 @@ export function userDisabled({ user, cause }: UserDisabled): AuthFailure {
     disabled: `the user ${user} is disabled; an administrator can run: sampan user enable ${user}`,
     removed: `the login provider no longer confirms the user ${user}; log in to the portal again`,
     "other-provider": `the user ${user} belongs to a login provider that is not in use; ask an administrator`,
-    "other-issuer": `the user ${user} belongs to another OIDC issuer; if the provider's URL has changed, an administrator can run: sampan oidc move-accounts OLD_URL`,
+    "other-issuer":
+      `the user ${user} belongs to another OIDC issuer; if the provider's URL has changed, ` +
+      "an administrator can run: sampan oidc move-accounts OLD_URL",
   };
   return {
     code: "unauthorized",

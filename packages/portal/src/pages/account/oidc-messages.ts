@@ -14,7 +14,8 @@ export const { useText: useOidcText } = defineMessages(
     unavailable: "The login provider cannot be reached. Try again later, or use a local account.",
     disabled: "This account is disabled. Ask an administrator to enable it.",
     moved:
-      "Your account belongs to an earlier URL of the login provider. Ask an administrator to move it, on the Authentication page or with sampan oidc move-accounts.",
+      "Your account belongs to an earlier URL of the login provider. Ask an administrator to move " +
+      "it, on the Authentication page or with sampan oidc move-accounts.",
     onboard: "Choose a username",
     onboardHint: "You will use it with docker login. It cannot be changed later.",
     createAccount: "Create account",

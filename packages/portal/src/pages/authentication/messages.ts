@@ -23,10 +23,12 @@ export const { useText } = defineMessages(
     otherIssuer: "Accounts that belong to the issuer {{url}} and cannot sign in: {{accounts}}",
     moveAccounts: "Move accounts",
     moveWarning:
-      "Each account of {{url}} goes to the person who has its subject (sub) at the current issuer URL. Continue only if both URLs are the same provider.",
+      "Each account of {{url}} goes to the person who has its subject (sub) at the current issuer URL. " +
+      "Continue only if both URLs are the same provider.",
     accountsMoved: "The accounts were moved",
     moveConflicts:
-      "These accounts stay, because their owners have a second account: {{names}}. Delete one account of each person, and try again.",
+      "These accounts stay, because their owners have a second account: {{names}}. " +
+      "Delete one account of each person, and try again.",
     ldapServer: "Server",
     ldapUsers: "Users",
     groups: "Groups",

@@ -1,4 +1,4 @@
-// The policies and credentials with which a restored registry would act on other systems, or delete what was restored.
+// The policies and tokens with which a restored registry would act on other systems, or delete its content.
 
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";

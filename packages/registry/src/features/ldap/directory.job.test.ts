@@ -22,12 +22,12 @@ function userEntry(attributes: readonly string[]) {
   });
 }
 
-check("thousands of groups are read in ranges and in few round trips", async ({ env, auth }) => {
-  const counts = { pending: 0, pendingMax: 0, roundTrips: 0 };
+check("thousands of groups are read in ranges and many at a time", async ({ env, auth }) => {
+  const counts = { pending: 0, pendingMax: 0 };
   const connection: Connection = {
     bind: async () => {},
     async search({ base: dn, attributes }) {
-      if (counts.pending++ === 0) counts.roundTrips += 1;
+      counts.pending += 1;
       counts.pendingMax = Math.max(counts.pendingMax, counts.pending);
       await Promise.resolve();
       counts.pending -= 1;
@@ -46,5 +46,5 @@ check("thousands of groups are read in ranges and in few round trips", async ({ 
     groupDns,
   );
   equal(ann?.isAdmin, true);
-  ok(counts.roundTrips <= 60 && counts.pendingMax < 100, JSON.stringify(counts));
+  ok(counts.pendingMax > 50 && counts.pendingMax < 100, JSON.stringify(counts));
 });

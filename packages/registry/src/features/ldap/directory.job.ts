@@ -2,6 +2,7 @@
 // use. Every method throws DirectoryError if the directory cannot give an answer.
 
 import type { Env } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
 import type { Filter } from "ldapts";
 import { isSameDn } from "../../core/distinguished-name.ts";
 import { reportedGroupsMax } from "../groups/group.core.ts";
@@ -30,10 +31,10 @@ export interface Member extends DirectoryUser {
 /** The most users or groups that a search returns. */
 export const entriesMax = 1000;
 /**
- * The group lookups in flight on one connection, without and with `ldap_group_attach_parallel`. OpenLDAP
- * closes a connection with more than 100 pending requests, or 1,000 if it is not anonymous.
+ * The group lookups in flight on one connection; `parallel` is for `ldap_group_attach_parallel`. OpenLDAP
+ * closes an anonymous connection with more than 100 pending requests, and any other with 1,000.
  */
-const lookupsAtOnce = { usual: 64, parallel: 256 } as const;
+const lookupsAtOnce = { anonymous: 64, usual: 256, parallel: 512 } as const;
 
 /** The most values of a user's membership attribute that are read, within the groups' base or not. */
 const listedGroupsMax = 50_000;
@@ -220,13 +221,10 @@ export class Directory {
     const wanted = dns
       .filter((dn) => isInScope(dn, settings.baseDn, settings.scope))
       .slice(0, reportedGroupsMax);
-    const width = lookupsAtOnce[settings.isParallel && searchDn !== "" ? "parallel" : "usual"];
-    const groups: DirectoryGroup[] = [];
-    for (let start = 0; start < wanted.length; start += width) {
-      const lookups = wanted.slice(start, start + width).map((dn) => this.#readGroup(dn));
-      groups.push(...(await Promise.all(lookups)).filter((group) => group !== null));
-    }
-    return groups;
+    const width = lookupsAtOnce[settings.isParallel ? "parallel" : "usual"];
+    const slots = new Semaphore(searchDn === "" ? lookupsAtOnce.anonymous : width);
+    const groups = await Promise.all(wanted.map((dn) => slots.run(1, () => this.#readGroup(dn))));
+    return groups.filter((group) => group !== null);
   }
 
   async #readGroup(dn: string): Promise<DirectoryGroup | null> {
