@@ -51,6 +51,25 @@ for (const [product, open] of [
       assert.deepEqual(await left(["prod", ...kept.parts]), ["prod", ...kept.parts]);
     });
 
+    test("spares the accessories of an image that the source deleted and pushed again", async (t) => {
+      const { a, b, left } = await openSites(t);
+      const image = await a.push(`${app}:v1`, "image");
+      const referrer = await a.push(app, "referrer", { subject: image });
+      await a.push(`${app}:${signatureTag(image)}`, "attestation");
+      const { id } = await a.link(b);
+      await caughtUp(a, id);
+      await b.push(`${app}:prod`, "image");
+      await a.api("PUT", "/jobservice/queues/REPLICATION", { action: "pause" });
+      await a.remove(app, image.digest);
+      const deletedMs = Date.now();
+      await until(async () => Date.now() > deletedMs);
+      await a.push(`${app}:v2`, "image");
+      await a.api("PUT", "/jobservice/queues/REPLICATION", { action: "resume" });
+      await caughtUp(a, id);
+      const kept = ["prod", "v2", referrer.digest, signatureTag(image)];
+      assert.deepEqual(await left(["v1", ...kept]), kept);
+    });
+
     test("spares what was there before, and a tag that was replaced there", async (t) => {
       const { a, b, left } = await openSites(t);
       const untagged = await b.push(app, "untagged");

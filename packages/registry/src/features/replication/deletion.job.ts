@@ -131,11 +131,11 @@ async function findNeed(
   const there = subject === null ? ok(null) : await lookUp(target, subject, signal);
   if (!there.ok) return there;
   if (subject !== null && subject !== found.digest && there.value !== null) {
-    // If the subject is still at the source, the accessory was deleted on purpose.
+    // The accessory was deleted on purpose only if the source has had its subject ever since.
     const here = await lookUp(source, subject, signal);
     if (!here.ok) return here;
     const listsReferrers = reference === referrersTag(subject) && found.tagVersion === undefined;
-    if (here.value === null || listsReferrers) {
+    if (here.value === null || (here.value.pushedMs ?? 0) > item.deletedMs || listsReferrers) {
       return ok(`it belongs to ${subject}, which the destination retains`);
     }
   }

@@ -25,6 +25,8 @@ export interface CopyItem extends Named {
 export interface DeletionItem extends Named {
   readonly operation: "deletion";
   readonly version: number;
+  /** When the source deleted it, or a later time. */
+  readonly deletedMs: number;
   /**
    * `always` also deletes an older copy of the tag that came by way of another site. If the policy
    * would not have replaced that, `same` does not. `accessory` deletes only an artifact with a subject.

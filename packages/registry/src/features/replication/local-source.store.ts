@@ -110,7 +110,7 @@ async function readPushTimes(
 }
 
 function deletionOf(
-  { repository, reference, deleted }: NewChange,
+  { repository, reference, deleted, changedMs }: NewChange,
   of: { readonly policy: Policy; readonly filters: Filters; readonly version: number },
 ): DeletionItem | null {
   const { policy, filters, version } = of;
@@ -120,6 +120,7 @@ function deletionOf(
     repository,
     reference,
     version,
+    deletedMs: changedMs,
     digest,
     sharedDigests: [],
   } as const;
