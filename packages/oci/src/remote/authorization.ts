@@ -45,6 +45,8 @@ export interface AuthorizationDeps {
   readonly http: HttpClient;
   readonly credentials: Credentials | null;
   readonly registry: URL;
+  /** False if the token service is known to reject the action `delete`. */
+  readonly hasDeleteAction?: boolean | undefined;
 }
 
 /** The token service returned 502, 503 or 504. The registry has not processed the request. */
@@ -84,12 +86,25 @@ export function createAuthorization(env: Env, deps: AuthorizationDeps): Authoriz
   let learned: TokenService | "basic" | null = null;
 
   const fetching = new Map<string, Promise<Result<string, RemoteFailure>>>();
+  let { hasDeleteAction = true } = deps;
+
+  // Quay returns 400 for an action other than `pull` and `push`, and deletes with those two.
+  const requestWithKnownActions = async (service: TokenService, need: TokenNeed) => {
+    const asked = replaceDelete(need.asked);
+    if (hasDeleteAction || asked === need.asked) {
+      const answer = await requestToken(env, deps, service, need);
+      if (answer.ok || answer.error.status !== 400 || asked === need.asked) return answer;
+    }
+    const answer = await requestToken(env, deps, service, { ...need, asked });
+    if (answer.ok) hasDeleteAction = false;
+    return answer;
+  };
 
   const fetchToken = async (
     service: TokenService,
     need: TokenNeed,
   ): Promise<Result<string, RemoteFailure>> => {
-    const answer = await requestToken(env, deps, service, need);
+    const answer = await requestWithKnownActions(service, need);
     if (!answer.ok) return answer;
     const header = `Bearer ${answer.value.token}`;
     const expiresAt = env.clock.monotonic() + answer.value.seconds * 1000 * tokenLifeShare;
@@ -148,6 +163,16 @@ export function createAuthorization(env: Env, deps: AuthorizationDeps): Authoriz
 /** Returns the union of the request's scopes and the challenge's. */
 function joinScopes(needed: string, named: string): string {
   return [...new Set([...needed.split(" "), ...named.split(" ")])].join(" ").trim();
+}
+
+/** Asks for `pull` and `push` in each scope that has the action `delete`. */
+function replaceDelete(scopes: string): string {
+  const replaced = scopes.split(" ").map((scope) => {
+    const start = scope.lastIndexOf(":") + 1;
+    const isDelete = scope.slice(start).split(",").includes("delete");
+    return isDelete ? `${scope.slice(0, start)}pull,push` : scope;
+  });
+  return [...new Set(replaced)].join(" ");
 }
 
 function given(signal: AbortSignal | undefined): { signal?: AbortSignal } {

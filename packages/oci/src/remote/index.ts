@@ -27,6 +27,8 @@ export type {
 export { createHttpClient } from "./http-client.ts";
 export type { JsonApi } from "./json-api.ts";
 export { createJsonApi } from "./json-api.ts";
+export { validNames } from "./lists.ts";
+export { BoundedList } from "./lists-limit.ts";
 export type { MountCache, MountCandidates } from "./mount-cache.ts";
 export { createMountCache } from "./mount-cache.ts";
 export { openConnection } from "./open-connection.ts";

@@ -1,13 +1,14 @@
 // A client for the JSON APIs that vendors offer beside /v2/. It shares the registry client's
 // retries, redirects and error classes, and sends credentials to one origin only.
 
-import { type Env, IoError, ok, type Result } from "@sampan/env";
+import { type Env, ok, type Result } from "@sampan/env";
 import type { Authorization } from "./authorization.ts";
 import { parseNextLink } from "./challenge.ts";
 import { createExchange } from "./exchange.ts";
 import type { RemoteFailure } from "./failure.ts";
 import type { HttpClient, HttpRequest } from "./http-client.ts";
-import { nextUrl, pageBytesMax, pagesMax, parseJson } from "./lists.ts";
+import { nextUrl, parseJson } from "./lists.ts";
+import { BoundedList, pageBytesMax } from "./lists-limit.ts";
 import { retriesDefault } from "./retries.ts";
 import { bytesSource } from "./uploads.ts";
 
@@ -34,7 +35,10 @@ export interface JsonList<Item> extends JsonRequest {
 export interface JsonApi {
   /** Returns the parsed body, or null if it is empty. */
   call(request: JsonCall): Promise<Result<unknown, RemoteFailure>>;
-  /** Fetches all pages. A next page on another origin causes IoError `protocol`. */
+  /**
+   * Fetches all pages. Throws the `IoError` `protocol` for a next page on another origin, and
+   * `too-large` at the limits of `BoundedList`.
+   */
   list<Item>(request: JsonList<Item>): Promise<Result<Item[], RemoteFailure>>;
 }
 
@@ -72,18 +76,17 @@ export function createJsonApi(
       return answer.ok ? ok(answer.value.json) : answer;
     },
     async list<Item>(request: JsonList<Item>) {
-      const items: Item[] = [];
       let url = new URL(request.path, origin);
-      for (let page = 0; page < pagesMax; page++) {
+      const list = new BoundedList<Item>(`the list ${url.host}${url.pathname}`);
+      for (;;) {
         const answer = await send(url, { ...request, method: "GET" });
         if (!answer.ok) return answer;
         const { json, link } = answer.value;
-        for (const item of request.items(json)) items.push(item);
+        list.addPage(request.items(json));
         const next = request.next === undefined ? link : request.next(json);
-        if (next === null) return ok(items);
+        if (next === null) return ok(list.items);
         url = nextUrl(next, url);
       }
-      throw new IoError("protocol", `the registry's list has more than ${pagesMax} pages`);
     },
   };
 }

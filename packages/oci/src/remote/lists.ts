@@ -1,7 +1,7 @@
 // Pings a registry and lists its repositories and tags (OCI distribution-spec, end-1 and end-8; the
 // catalog is distribution's extension).
 
-import type { Result } from "@sampan/env";
+import type { Env, Result } from "@sampan/env";
 import { IoError, ok } from "@sampan/env";
 import type { RepositoryName, Tag } from "../model/index.ts";
 import { parseRepositoryName, parseTag } from "../model/index.ts";
@@ -9,11 +9,12 @@ import { parseNextLink } from "./challenge.ts";
 import type { RegistryEndpoint, RepositoryEndpoint } from "./endpoint.ts";
 import { repositoryScope, repositoryUrl } from "./endpoint.ts";
 import type { RemoteFailure } from "./failure.ts";
+import { BoundedList, pageBytesMax } from "./lists-limit.ts";
 import type { ListOptions } from "./remote.ts";
 
-export const pageBytesMax = 16 * 1024 * 1024;
-/** Stops endless pagination. */
-export const pagesMax = 10_000;
+/** How much of a list's invalid names is logged. */
+const examplesMax = 10;
+const exampleCharsMax = 300;
 
 export async function ping(
   endpoint: RegistryEndpoint,
@@ -27,10 +28,12 @@ export async function ping(
 }
 
 export async function listRepositories(
+  env: Env,
   endpoint: RegistryEndpoint,
   options: ListOptions,
 ): Promise<Result<RepositoryName[], RemoteFailure>> {
-  return await readPages(endpoint, options, {
+  return await readPages(env, endpoint, options, {
+    name: `the catalog of ${endpoint.registry.host}`,
     url: new URL("/v2/_catalog", endpoint.registry),
     scope: "registry:catalog:*",
     field: "repositories",
@@ -39,10 +42,12 @@ export async function listRepositories(
 }
 
 export async function listTags(
+  env: Env,
   endpoint: RepositoryEndpoint,
   options: ListOptions,
 ): Promise<Result<Tag[], RemoteFailure>> {
-  return await readPages(endpoint, options, {
+  return await readPages(env, endpoint, options, {
+    name: `the tag list of ${endpoint.registry.host}/${endpoint.name}`,
     url: repositoryUrl(endpoint, "tags/list"),
     scope: repositoryScope(endpoint, "pull"),
     field: "tags",
@@ -51,6 +56,7 @@ export async function listTags(
 }
 
 interface List<Name> {
+  readonly name: string;
   readonly url: URL;
   readonly scope: string;
   readonly field: string;
@@ -58,24 +64,24 @@ interface List<Name> {
 }
 
 async function readPages<Name>(
+  env: Env,
   endpoint: RegistryEndpoint,
   options: ListOptions,
   list: List<Name>,
 ): Promise<Result<Name[], RemoteFailure>> {
-  const names: Name[] = [];
+  const entries = new BoundedList<string>(list.name);
   let url = new URL(list.url);
   if (options.pageSize !== undefined) url.searchParams.set("n", `${options.pageSize}`);
-  for (let page = 0; page < pagesMax; page++) {
+  for (;;) {
     const { scope } = list;
     const { signal } = options;
     const answer = await endpoint.exchange({ method: "GET", url, scope, signal, expect: [200] });
     if (!answer.ok) return answer;
-    for (const name of readNames(await answer.value.bytes(pageBytesMax), list)) names.push(name);
+    entries.addPage(readField(await answer.value.bytes(pageBytesMax), list.field));
     const next = parseNextLink(answer.value.header("link"));
-    if (next === null) return ok(names);
+    if (next === null) return ok(validNames(env, entries.items, list));
     url = nextUrl(next, url);
   }
-  throw new IoError("protocol", `the registry's list has more than ${pagesMax} pages`);
 }
 
 export function nextUrl(next: string, current: URL): URL {
@@ -89,13 +95,24 @@ export function nextUrl(next: string, current: URL): URL {
   return url;
 }
 
-function readNames<Name>(body: Uint8Array, list: List<Name>): Name[] {
-  const texts = readField(body, list.field);
-  return texts.map((text) => {
+/** Skips and logs invalid names. They cannot be pulled, and must not hide the valid ones. */
+export function validNames<Name>(
+  { log }: Env,
+  texts: readonly string[],
+  list: Pick<List<Name>, "name" | "parse">,
+): Name[] {
+  const names: Name[] = [];
+  const examples: string[] = [];
+  for (const text of texts) {
     const name = list.parse(text);
-    if (name.ok) return name.value;
-    throw new IoError("protocol", `the registry lists ${JSON.stringify(text)}: ${name.error}`);
-  });
+    if (name.ok) names.push(name.value);
+    else if (examples.length < examplesMax) examples.push(text.slice(0, exampleCharsMax));
+  }
+  const count = texts.length - names.length;
+  if (count > 0) {
+    log.warn(`skipped invalid names in ${list.name}`, { count, names: JSON.stringify(examples) });
+  }
+  return names;
 }
 
 /** null, which distribution sends for a repository without tags, is an empty list. */
@@ -103,7 +120,8 @@ function readField(body: Uint8Array, field: string): string[] {
   const value = parseJson(body);
   const list = typeof value === "object" && value !== null ? Reflect.get(value, field) : undefined;
   if (list === null) return [];
-  if (Array.isArray(list) && list.every((item) => typeof item === "string")) return list;
+  // An entry that is not text counts as an invalid name.
+  if (Array.isArray(list)) return list.map((item) => (typeof item === "string" ? item : ""));
   throw new IoError("protocol", `the registry's list response has no valid ${field} field`);
 }
 

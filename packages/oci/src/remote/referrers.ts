@@ -16,12 +16,12 @@ import type { RepositoryEndpoint } from "./endpoint.ts";
 import { repositoryScope, repositoryUrl } from "./endpoint.ts";
 import type { RemoteFailure } from "./failure.ts";
 import { nextUrl } from "./lists.ts";
+import { BoundedList } from "./lists-limit.ts";
 import { getManifest } from "./manifests.ts";
 import type { Referrers, ReferrersOptions } from "./remote.ts";
 
-/** Stops endless pagination. */
-const pagesMax = 1_000;
-const referrersMax = 10_000;
+/** The annotations of one descriptor may be as large as a manifest. */
+const limits = { pagesMax: 1_000, itemsMax: 10_000, bytesMax: 32 * 2 ** 20 };
 
 export async function listReferrers(
   endpoint: RepositoryEndpoint,
@@ -51,28 +51,22 @@ async function readPages(
   subject: Digest,
   { artifactType, signal }: ReferrersOptions,
 ): Promise<Result<Referrers, RemoteFailure>> {
-  const descriptors: Descriptor[] = [];
+  const name = `the referrers list of ${endpoint.registry.host}/${endpoint.name}@${subject}`;
+  const list = new BoundedList<Descriptor>(name, limits);
   let url = repositoryUrl(endpoint, `referrers/${subject}`);
   if (artifactType !== undefined) url.searchParams.set("artifactType", artifactType);
   const scope = repositoryScope(endpoint, "pull");
   const headers = { accept: mediaTypes.ociIndex };
-  for (let page = 0; page < pagesMax; page++) {
+  for (;;) {
     const request = { method: "GET", url, scope, headers, signal, expect: [200] } as const;
     const answer = await endpoint.exchange(request);
     if (!answer.ok) return answer;
     const bytes = await answer.value.bytes(manifestBytesMax);
-    descriptors.push(...readIndex(endpoint, bytes));
-    if (descriptors.length > referrersMax) {
-      throw new IoError("too-large", `more than ${referrersMax} manifests refer to ${subject}`);
-    }
+    list.addPage(readIndex(endpoint, bytes));
     const next = parseNextLink(answer.value.header("link"));
-    if (next === null) return ok({ descriptors, api: true });
+    if (next === null) return ok({ descriptors: list.items, api: true });
     url = nextUrl(next, url);
   }
-  throw new IoError(
-    "protocol",
-    `${endpoint.registry.host}: the referrers list has more than ${pagesMax} pages`,
-  );
 }
 
 async function readTag(

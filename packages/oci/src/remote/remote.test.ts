@@ -162,7 +162,6 @@ test("a list says null for none, and is refused when it is none or never ends", 
   );
   const bad: Answer[] = [
     json({}),
-    json({ tags: ["../a"] }),
     { status: 200, body: "<html>" },
     { ...json({ tags: [] }), headers: { link: '</v2/library/a/tags/list>; rel="next"' } },
     { ...json({ tags: [] }), headers: { link: '<https://elsewhere.example/>; rel="next"' } },

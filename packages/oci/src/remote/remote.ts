@@ -41,6 +41,8 @@ export interface RemoteOptions extends TlsOptions {
   readonly retriesMax?: number;
   /** The User-Agent header of requests to the registry. Defaults to `sampan/VERSION`. */
   readonly userAgent?: string;
+  /** False if the token service rejects the action `delete`. By default, that is detected. */
+  readonly hasDeleteAction?: boolean | undefined;
 }
 
 export interface RemoteDeps {
@@ -117,7 +119,7 @@ export interface RemoteRepository {
     subject: Digest,
     options?: ReferrersOptions,
   ): Promise<Result<Referrers, RemoteFailure>>;
-  /** All tags, page by page. */
+  /** Fetches all pages. Invalid names are logged and skipped, here and in the catalog. */
   listTags(options?: ListOptions): Promise<Result<Tag[], RemoteFailure>>;
 }
 
@@ -176,14 +178,15 @@ export interface RemoteBlob {
 }
 
 export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions): Remote {
-  const { registry, userAgent } = options;
+  const { registry, userAgent, hasDeleteAction } = options;
   const http = deps.http ?? createHttpClient(env, options);
-  const authorization = createAuthorization(env, { http, credentials: deps.credentials, registry });
+  const { credentials } = deps;
+  const authorization = createAuthorization(env, { http, credentials, registry, hasDeleteAction });
   const retriesMax = options.retriesMax ?? retriesDefault;
   const exchange = createExchange(env, { http, authorization, registry, retriesMax, userAgent });
   return {
     ping: (signal) => ping({ exchange, registry }, signal),
-    listRepositories: (list = {}) => listRepositories({ exchange, registry }, list),
+    listRepositories: (list = {}) => listRepositories(env, { exchange, registry }, list),
     close: () => http.close(),
     repository: (name) => {
       const endpoint = { exchange, registry, name };
@@ -203,7 +206,7 @@ export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions)
         pushBlob: (digest, source, push = {}) =>
           pushBlob(env, endpoint, { ...push, digest, source }),
         listReferrers: (subject, list = {}) => listReferrers(endpoint, subject, list),
-        listTags: (list = {}) => listTags(endpoint, list),
+        listTags: (list = {}) => listTags(env, endpoint, list),
       };
     },
   };

@@ -11,6 +11,7 @@ import {
   type HttpClientOptions,
   type Remote,
   type RemoteRepository,
+  validNames,
 } from "@sampan/oci/remote";
 import { listArtifacts } from "./artifact-list.job.ts";
 import type { RegistryConnection } from "./connection.job.ts";
@@ -85,11 +86,11 @@ export function openClient(env: Env, target: RemoteTarget, options: ClientOption
     credentials: target.credentials,
     retriesMax,
   });
-  const { credentials = target.credentials } = provider;
+  const { credentials = target.credentials, hasDeleteAction } = provider;
   const remote = createRemote(
     env,
     { credentials, http: provider.http ?? http },
-    { registry: origin, stallMs, connectionsMax, retriesMax },
+    { registry: origin, stallMs, connectionsMax, retriesMax, hasDeleteAction },
   );
 
   function repository(given: RepositoryName): RemoteRepository {
@@ -129,8 +130,8 @@ export function openClient(env: Env, target: RemoteTarget, options: ClientOption
       const listed = await listBelow(parents, signal);
       if (!listed.ok) return listed;
       const names = [...new Set([...literals, ...listed.value.filter(matches)])].sort();
-      // A name that is invalid in /v2/ cannot be pulled.
-      return ok(names.map(parseRepositoryName).flatMap((name) => (name.ok ? [name.value] : [])));
+      const list = { name: `the repositories of ${origin.host}`, parse: parseRepositoryName };
+      return ok(validNames(env, names, list));
     },
     async listArtifacts(given, signal, options = {}) {
       const tags = await repository(given).listTags(signal && { signal });

@@ -13,7 +13,7 @@ import {
   paginateDescribeRepositories,
 } from "@aws-sdk/client-ecr";
 import { errorMessage, IoError, ok } from "@sampan/env";
-import type { Credentials, HttpClient } from "@sampan/oci/remote";
+import { BoundedList, type Credentials, type HttpClient } from "@sampan/oci/remote";
 import type { EcrAddress } from "../registry-type.core.ts";
 import { type Answer, refusal, type Signal, type TagDeletion, textIn } from "./provider.job.ts";
 
@@ -32,8 +32,6 @@ interface EcrOptions {
 }
 
 const responseBytesMax = 16 * 1024 * 1024;
-/** Ten times ECR's default quota. Stops endless pagination. */
-const pagesMax = 1_000;
 
 /** ECR returns 400 for all of these. */
 const statuses: Readonly<Record<string, number>> = {
@@ -72,13 +70,14 @@ export function createEcrApi(http: HttpClient, options: EcrOptions): EcrApi {
 
     listRepositories: (signal) =>
       attempt(signal, async (until) => {
-        const pages: string[][] = [];
+        const list = new BoundedList<string>("ECR's list of repositories");
         const paging = { client, pageSize: 1000 };
         for await (const page of paginateDescribeRepositories(paging, { ...account }, until)) {
-          pages.push((page.repositories ?? []).map(({ repositoryName }) => textIn(repositoryName)));
-          if (pages.length > pagesMax) throw new IoError("protocol", "ECR's list does not end");
+          list.addPage(
+            (page.repositories ?? []).map(({ repositoryName }) => textIn(repositoryName)),
+          );
         }
-        return pages.flat();
+        return list.items;
       }),
 
     async ensureRepository(repositoryName, signal) {

@@ -57,7 +57,7 @@ export function createEcrProvider(env: Env, deps: ProviderDeps): Provider {
     const headers = { ...request.headers, authorization: header };
     const response = await http.send({ ...request, url, headers });
     if (response.status === 401 || response.status === 403) cached = null;
-    return response;
+    return url.origin === request.url.origin ? response : withLinksTo(request.url, url, response);
   };
 
   return {
@@ -66,6 +66,24 @@ export function createEcrProvider(env: Env, deps: ProviderDeps): Provider {
     listRepositories: async (_parents, signal) => (await api()).listRepositories(signal),
     prepareRepository: async (name, signal) => (await api()).ensureRepository(name, signal),
     deleteTag: async (deletion) => (await api()).deleteTag(deletion),
+  };
+}
+
+/**
+ * ECR's next-page links name the account's host. The client follows links only to the host that it
+ * addressed, which may be the API's.
+ */
+function withLinksTo(addressed: URL, answering: URL, response: HttpResponse): HttpResponse {
+  return {
+    status: response.status,
+    header(name) {
+      const value = response.header(name);
+      if (name !== "link" || value === null) return value;
+      return value.replaceAll(`<${answering.origin}/`, `<${addressed.origin}/`);
+    },
+    stream: () => response.stream(),
+    bytes: (limit) => response.bytes(limit),
+    discard: () => response.discard(),
   };
 }
 

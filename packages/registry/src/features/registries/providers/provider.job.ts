@@ -3,6 +3,7 @@
 import { type Env, err, IoError, ok, type Result } from "@sampan/env";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
 import {
+  BoundedList,
   type Credentials,
   createAuthorization,
   createJsonApi,
@@ -28,6 +29,8 @@ export interface Provider {
   readonly credentials?: Credentials | null;
   /** The client for /v2/, if the provider authenticates the requests itself. */
   readonly http?: HttpClient;
+  /** False if the token service rejects the action `delete`. */
+  readonly hasDeleteAction?: boolean;
   /** Lists at least the repositories below `parents` (name-filter.core.ts). */
   readonly listRepositories?: (parents: readonly string[], signal: Signal) => Answer<string[]>;
   /** Lists the tags with their push times, and the untagged artifacts if the API has them. */
@@ -97,13 +100,15 @@ export async function listEach<Key, Item>(
   keys: readonly Key[],
   list: (key: Key) => Answer<Item[]>,
 ): Answer<Item[]> {
-  const lists: Item[][] = [];
+  const all = new BoundedList<Item>("the registry's list of repositories", {
+    pagesMax: keys.length,
+  });
   for (const key of keys) {
     const listed = await list(key);
-    if (listed.ok) lists.push(listed.value);
+    if (listed.ok) all.addPage(listed.value);
     else if (listed.error.code !== "not-found") return listed;
   }
-  return ok(lists.flat());
+  return ok(all.items);
 }
 
 const failureCodes: Readonly<Record<number, RemoteFailure["code"]>> = {

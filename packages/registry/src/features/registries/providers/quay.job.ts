@@ -1,5 +1,5 @@
 // Quay. Its token service knows only repository scopes with `pull` and `push`, so the catalog is
-// read without a scope and a tag is deleted with `push`.
+// read without a scope and manifests are deleted with `push`.
 
 import { type Env, ok } from "@sampan/env";
 import type { Credentials } from "@sampan/oci/remote";
@@ -47,6 +47,7 @@ export function createQuayProvider(env: Env, deps: ProviderDeps): Provider {
 
   return {
     credentials,
+    hasDeleteAction: false,
     // The catalog has the account's own repositories, and the API a namespace's public ones.
     async listRepositories(parents, signal) {
       const namespaces = namespacesOf(parents);
@@ -63,15 +64,7 @@ export function createQuayProvider(env: Env, deps: ProviderDeps): Provider {
       // A Quay without anonymous access has no public repositories to add.
       return credentials !== null && open.error.code === "unauthorized" ? own : open;
     },
-    deleteTag({ name, tag, signal }) {
-      const scope = `repository:${name}:pull,push`;
-      return registry.call({
-        method: "DELETE",
-        path: `/v2/${name}/manifests/${tag}`,
-        scope,
-        signal,
-      });
-    },
+    deleteTag: ({ standard }) => standard(),
   };
 }
 
