@@ -11,6 +11,7 @@ import { deriveKeys, encryptionScheme, saltBytes } from "./encryption.ts";
 import { manifestPath, newBackupId, readOwner, writeOwner } from "./layout.ts";
 import { acquireLock, type Lock } from "./locks.ts";
 import { type BackupInfo, describe, encodeManifest, type Manifest } from "./manifest.ts";
+import { passphraseWarnings } from "./passphrase-change.ts";
 import { createMeter, type Meter, type OnProgress } from "./progress.ts";
 import { pruneBackups, removeFolder } from "./prune.ts";
 import type { BackupSession, BackupSource, Origin } from "./source.ts";
@@ -35,7 +36,7 @@ export interface CreateResult {
   readonly copiedBytes: number;
   /** The IDs of the backups that `keep` removed. */
   readonly deleted: readonly string[];
-  /** Why old backups or blobs were not removed. The new backup is complete regardless. */
+  /** A changed passphrase, or why old backups or blobs remain. The new backup is complete regardless. */
   readonly warnings: readonly string[];
 }
 
@@ -47,7 +48,7 @@ export async function createBackup(
   signal: AbortSignal,
 ): Promise<CreateResult> {
   const { source, destination } = deps;
-  const keep = options.keep ?? null;
+  const { keep = null, passphrase = null } = options;
   assert(keep === null || keep >= 1, "at least one backup is kept");
   const meter = createMeter(options.onProgress);
   // Not even a lock may be written into a directory that has another purpose.
@@ -56,7 +57,9 @@ export async function createBackup(
   const lock = await acquireLock(env, destination, { mode: "create", onWait }, signal);
   let backup: BackupInfo;
   let hadLeftovers: boolean;
+  let changes: readonly string[];
   try {
+    changes = await passphraseWarnings(destination, passphrase);
     const session = await source.open(signal);
     try {
       const folders = await listFolders(destination);
@@ -81,20 +84,23 @@ export async function createBackup(
   }
 
   const { copiedBlobs, copiedBytes } = meter.counts;
-  const result = { backup, copiedBlobs, copiedBytes, deleted: [], warnings: [] };
+  const result = { backup, copiedBlobs, copiedBytes, deleted: [], warnings: changes };
   if (keep === null && !hadLeftovers) return result;
   meter.report("pruning");
   try {
     const { deleted, warnings } = await pruneBackups(
       env,
       destination,
-      { keep, origin: backup.origin },
+      { keep, origin: backup.origin, passphrase },
       signal,
     );
-    return { ...result, deleted, warnings };
+    return { ...result, deleted, warnings: [...changes, ...warnings] };
   } catch (error) {
     if (!(error instanceof IoError) && !signal.aborted) throw error;
-    return { ...result, warnings: [`cannot remove old backups: ${errorMessage(error)}`] };
+    return {
+      ...result,
+      warnings: [...changes, `cannot remove old backups: ${errorMessage(error)}`],
+    };
   }
 }
 

@@ -18,6 +18,7 @@ import type { Destination } from "./destinations/destination.ts";
 import { createDigestFilter, type DigestFilter } from "./digest-filter.ts";
 import { backupFolder, damagePath, digestOfPath, manifestPath } from "./layout.ts";
 import { acquireLock, type Lock } from "./locks.ts";
+import { hasOtherPassphrase } from "./passphrase-change.ts";
 import type { Origin } from "./source.ts";
 
 /** The lock is confirmed before each batch. */
@@ -38,7 +39,7 @@ export async function deleteBackup(
   signal: AbortSignal,
 ): Promise<DeleteResult> {
   await requireBackups(destination);
-  const choose = (backups: readonly ListedBackup[]): string[] => {
+  const choose = async (backups: readonly ListedBackup[]): Promise<string[]> => {
     if (!backups.some((backup) => backup.id === id)) throw noSuchBackup(destination, id);
     return [id];
   };
@@ -48,15 +49,37 @@ export async function deleteBackup(
 interface Retention {
   readonly keep: number | null;
   readonly origin: Origin;
+  /** The passphrase of the newest backup, or null if it is not encrypted. */
+  readonly passphrase: string | null;
 }
 
-export function pruneBackups(
+/**
+ * Backups with another passphrase stay. If the passphrase was changed by mistake, they may be the only
+ * ones that the operator can restore.
+ */
+export async function pruneBackups(
   env: Env,
   destination: Destination,
   retention: Retention,
   signal: AbortSignal,
 ): Promise<DeleteResult> {
-  return deleteChosen(env, destination, (backups) => expired(backups, retention), signal);
+  const { passphrase } = retention;
+  const kept: string[] = [];
+  const choose = async (backups: readonly ListedBackup[]): Promise<string[]> => {
+    const chosen: string[] = [];
+    for (const id of expired(backups, retention)) {
+      signal.throwIfAborted();
+      const isKept = passphrase !== null && (await hasOtherPassphrase(destination, id, passphrase));
+      (isKept ? kept : chosen).push(id);
+    }
+    return chosen;
+  };
+  const result = await deleteChosen(env, destination, choose, signal);
+  if (kept.length === 0) return result;
+  const warning =
+    `kept the backups that have another passphrase (${kept.join(", ")}); delete them with ` +
+    "`sampan backup delete` once you have stored the new passphrase";
+  return { ...result, warnings: [...result.warnings, warning] };
 }
 
 /**
@@ -75,12 +98,12 @@ function expired(backups: readonly ListedBackup[], { keep, origin }: Retention):
 async function deleteChosen(
   env: Env,
   destination: Destination,
-  choose: (backups: readonly ListedBackup[]) => string[],
+  choose: (backups: readonly ListedBackup[]) => Promise<string[]>,
   signal: AbortSignal,
 ): Promise<DeleteResult> {
   const lock = await acquireLock(env, destination, { mode: "delete" }, signal);
   try {
-    const deleted = choose(await listBackups(destination));
+    const deleted = await choose(await listBackups(destination));
     await lock.confirm();
     for (const id of deleted) await destination.remove(manifestPath(id));
     await destination.sync();
