@@ -46,7 +46,9 @@ export async function listParents(
   limit: number,
 ): Promise<Digest[]> {
   const parents = referencesRange(digest, "child", repository);
-  return (await reader.scan(parents, { limit, keysOnly: true })).map(({ key }) => parentIn(key));
+  return (await reader.scan(parents, { limit, keysOnly: true })).map(({ key }) =>
+    manifestInReference(key),
+  );
 }
 
 /** Returns true if the manifest is listed as an artifact. Do not call it for an accessory. */
@@ -62,7 +64,9 @@ async function isHidden(reader: Reader, { repository, digest }: ManifestOf): Pro
   for (let range = parents; ; ) {
     const page = await reader.scan(range, { limit: parentsTogether, keysOnly: true });
     if (page.length === 0) return false;
-    const outlines = await reader.getMany(page.map(({ key }) => outlineKey(parentIn(key))));
+    const outlines = await reader.getMany(
+      page.map(({ key }) => outlineKey(manifestInReference(key))),
+    );
     if (outlines.some((outline) => outline !== null && hidesChildren(decodeOutline(outline)))) {
       return true;
     }
@@ -76,7 +80,8 @@ function hidesChildren({ children }: Pick<Outline, "children">): boolean {
   return children.length <= hiddenChildrenMax;
 }
 
-function parentIn(referenceKey: Uint8Array): Digest {
+/** Returns the manifest that holds a blob or child reference. */
+export function manifestInReference(referenceKey: Uint8Array): Digest {
   const segments = readKey(referenceKey);
   segments.digest();
   segments.u8();

@@ -6,7 +6,9 @@
 //   deletion without a lease, and any of them resumes it after a crash.
 // - No push revives the repository while the record exists (manifest-push.ts), and no step commits
 //   once it is gone. A deletion therefore never removes what was pushed after it.
+// - An unreadable record does not stop the deletion (damaged-manifests.ts).
 
+import { isDeepStrictEqual } from "node:util";
 import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
 import type { Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
@@ -14,6 +16,7 @@ import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { type ProjectName, projectOf } from "../core/project-name.ts";
 import { quotaKey } from "../features/quotas/quota-keys.store.ts";
+import { noteCount } from "../features/quotas/usage-count.store.ts";
 import {
   blobLinksRange,
   manifestsRange,
@@ -26,6 +29,14 @@ import { decodeJson, encodeJson } from "../meta/record-bytes.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { condemnLinksPage } from "./blob-links.ts";
 import { addWork, type WorkItem } from "./collection-records.ts";
+import {
+  deleteLeftovers,
+  dropManifest,
+  firstLeftovers,
+  hasStoredParent,
+  isUnreadable,
+  type LeftoversPosition,
+} from "./damaged-manifests.ts";
 import { repositoryDeletionKey, repositoryDeletionsRange } from "./gc-keys.ts";
 import { isChild } from "./listed.ts";
 import { deleteManifestIn } from "./manifest-removal.ts";
@@ -59,6 +70,11 @@ interface DeletionRecord {
   readonly actor: string;
   readonly nowMs: number;
   readonly position: Position;
+  /**
+   * Present after an unreadable record, and null once its leftovers are deleted. That happens between
+   * the two phases. It is not a phase itself, because release 0.2.0 would take it for `links`.
+   */
+  readonly leftovers?: LeftoversPosition | null;
 }
 
 const firstPosition: Position = { phase: "manifests", after: null, hasSkipped: false };
@@ -133,24 +149,45 @@ export async function advanceDeletion(
   store: Store,
   repository: RepositoryName,
 ): Promise<Result<"done" | "more", CommitFailure>> {
-  const step = (limit: number) =>
+  const step = (work: Work) =>
     runTransaction<"done" | "more", never>(store, async (transaction) =>
-      ok(await runStep(transaction, repository, limit)),
+      ok(await runStep(transaction, repository, work)),
     );
   try {
-    const stepped = await step(manifestsPerStep);
+    const stepped = await step((transaction, what) => advance(transaction, what, manifestsPerStep));
     if (stepped.ok) return stepped;
   } catch (error) {
-    if (!(error instanceof StoreError && error.code === "too-large")) throw error;
+    const isTooLarge = error instanceof StoreError && error.code === "too-large";
+    if (!isTooLarge && !isUnreadable(error)) throw error;
   }
   // Large manifests can exceed the size or age limit of a transaction together, but not alone.
-  return step(1);
+  let failedAt: Position | null = null;
+  try {
+    return await step((transaction, what) => {
+      failedAt = what.position;
+      return advance(transaction, what, 1);
+    });
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    return step(async (transaction, what) => {
+      // Another registry may have passed the damage meanwhile.
+      if (!isDeepStrictEqual(what.position, failedAt)) return {};
+      if (what.position.phase === "links" && what.leftovers !== undefined) throw error;
+      await dropNextManifest(transaction, what);
+      return { leftovers: firstLeftovers };
+    });
+  }
 }
+
+type Deletion = RepositoryDeletion & DeletionRecord;
+
+/** Does a part of the deletion. Returns the changes to its record, or null if it has finished. */
+type Work = (transaction: Transaction, what: Deletion) => Promise<Partial<DeletionRecord> | null>;
 
 async function runStep(
   transaction: Transaction,
   repository: RepositoryName,
-  limit: number,
+  work: Work,
 ): Promise<"done" | "more"> {
   const key = repositoryDeletionKey(repository);
   const project = projectOf(repository);
@@ -160,29 +197,52 @@ async function runStep(
   const [value = null, stored = null] = await transaction.getMany([key, repositoryKey(repository)]);
   if (value === null) return "done";
   const record = decodeJson<DeletionRecord>(value, recordVersion);
-  const { position, actor, nowMs } = record;
-  const what = { repository, actor, nowMs };
-  let next: Position | null = null;
+  let changes: Partial<DeletionRecord> | null = null;
   // An older release that shares the store revives a repository without looking for this record.
   if (stored !== null && decodeRepository(stored).state.type === "condemned") {
     await transaction.lock([repositoryKey(repository)]);
-    next =
-      position.phase === "manifests"
-        ? await deleteManifests(transaction, what, { ...position, limit })
-        : await condemnLinks(transaction, what, position.from);
+    changes = await work(transaction, { ...record, repository });
   }
-  if (next === null) {
+  if (changes === null) {
     transaction.delete(key);
     return "done";
   }
-  transaction.put(key, encodeJson(recordVersion, { ...record, position: next }));
+  transaction.put(key, encodeJson(recordVersion, { ...record, ...changes }));
   return "more";
+}
+
+async function advance(
+  transaction: Transaction,
+  what: Deletion,
+  limit: number,
+): Promise<Partial<DeletionRecord> | null> {
+  const { position, repository } = what;
+  if (position.phase === "manifests") {
+    return { position: await deleteManifests(transaction, what, { ...position, limit }) };
+  }
+  if (what.leftovers != null) {
+    const leftovers = await deleteLeftovers(transaction, what, what.leftovers);
+    const project = projectOf(repository);
+    // The dropped manifests were not refunded.
+    if (leftovers === null && project !== null) noteCount(transaction, project);
+    return { leftovers };
+  }
+  const next = await condemnLinks(transaction, what, position.from);
+  return next === null ? null : { position: next };
+}
+
+async function dropNextManifest(transaction: Transaction, what: Deletion): Promise<void> {
+  if (what.position.phase !== "manifests") return;
+  const range = manifestsRange(what.repository, what.position.after);
+  const [entry] = await transaction.scan(range, { limit: 1, keysOnly: true });
+  if (entry !== undefined)
+    await dropManifest(transaction, { ...what, digest: digestIn(entry.key) });
 }
 
 /** Deletes indexes before their children, so that no index is ever incomplete. */
 async function deleteManifests(
   transaction: Transaction,
-  what: RepositoryDeletion,
+  what: Deletion,
   page: { readonly after: Digest | null; readonly hasSkipped: boolean; readonly limit: number },
 ): Promise<Position> {
   let { after, hasSkipped } = page;
@@ -192,7 +252,8 @@ async function deleteManifests(
   const freed: WorkItem[] = [];
   for (const digest of digests) {
     const deletion = { ...what, digest, evenImmutable: true };
-    const isNeeded = () => isChild(transaction, deletion);
+    const hasParent = what.leftovers === undefined ? isChild : hasStoredParent;
+    const isNeeded = () => hasParent(transaction, deletion);
     const deleted = await deleteManifestIn(transaction, { ...deletion, isNeeded, freed });
     assert(deleted.ok, "a manifest that exists is deleted, whatever its tags");
     if (deleted.value === "more") break;

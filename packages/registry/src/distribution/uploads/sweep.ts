@@ -1,6 +1,6 @@
 // Cleans up after pushes: it deletes abandoned uploads, and orphaned bytes that no record
 // references (left by a crash between two steps). It works page by page without locks. Deleting
-// twice is harmless, so any number of processes may sweep.
+// twice is harmless, so any number of processes may sweep. No pass starts in read-only mode.
 
 import { type Env, errorMessage } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
@@ -8,6 +8,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { findLocations } from "../../content/locations.ts";
 import { listUploadsOlder, type Upload, type UploadPage } from "../../content/uploads.ts";
+import { isReadOnly } from "../../features/configuration/configuration.store.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { UploadSessions } from "./sessions.ts";
 import { isAbandoned } from "./upload.core.ts";
@@ -52,6 +53,7 @@ export function createSweep(env: Env, deps: SweepDeps, options: SweepOptions): S
 
   async function pass(signal: AbortSignal): Promise<void> {
     deps.sessions.dropIdle();
+    if (await isReadOnly(deps.store)) return;
     await sweepUploads(env, deps, { options, signal });
     const nowMs = env.clock.monotonic();
     if (nowMs < bytesDueMs) return;

@@ -5,6 +5,7 @@ import { auditTermsOf } from "../../events/audit-terms.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
 
 export const purgeAuditLog = "PURGE_AUDIT_LOG";
 
@@ -24,6 +25,10 @@ export function createPurgeAuditLog({ store }: { readonly store: Store }): JobKi
       // As in Harbor, purge nothing, so that a missing parameter cannot empty the log.
       if (!(hours > 0) || names.size === 0) {
         log.info("nothing to purge: no retention period or no event type is set");
+        return;
+      }
+      if (!dryRun && (await isReadOnly(store))) {
+        log.warn("the registry is in read-only mode; no entries are purged");
         return;
       }
       const purge = {

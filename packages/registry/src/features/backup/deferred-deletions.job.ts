@@ -8,6 +8,7 @@ import type { Store } from "@sampan/kv/txn";
 import { type BlobLocation, type BlobStore, deletedTogetherMax } from "../../blobs/blobs.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
 import {
   deferDeletions,
   deleteExpiredHolds,
@@ -93,7 +94,7 @@ async function deleteDue(
 ): Promise<void> {
   while (!signal.aborted) {
     const due = await withSnapshot(store, (reader) => listDueDeletions(reader, deletedTogetherMax));
-    if (due.length === 0) return;
+    if (due.length === 0 || (await isReadOnly(store))) return;
     // The rows go first, so that a blob that cannot be deleted does not block the queue. The sweep
     // removes what a failure or a crash leaves.
     const keys = due.map(({ key }) => key);

@@ -8,6 +8,7 @@ import { createOutbox } from "../../events/outbox.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { findSetting, putSetting } from "../../meta/settings.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import { switchForwarding } from "../audit/forwarding.store.ts";
 import {
   type Configuration,
@@ -24,6 +25,11 @@ const secretsSetting = "configuration-secrets";
 export async function readConfiguration(reader: Reader): Promise<Configuration> {
   const changed = await findSetting<Partial<Configuration>>(reader, configurationSetting);
   return changed === null ? defaultConfiguration : { ...defaultConfiguration, ...changed };
+}
+
+/** Background work that deletes anything must pause while this returns true. */
+export async function isReadOnly(store: Store): Promise<boolean> {
+  return (await withSnapshot(store, readConfiguration)).read_only;
 }
 
 /** Each secret is encrypted and bound to `url` (configuration-secrets.job.ts). */

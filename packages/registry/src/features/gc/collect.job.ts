@@ -5,7 +5,8 @@
 //   linked     a blob was uploaded or mounted   mark phase after the grace period
 //   condemned  marked by the mark phase         delete phase after the grace period
 //
-// Any number of processes may run it: their transactions conflict, and one of them commits.
+// Any number of processes may run it: their transactions conflict, and one of them commits. It pauses
+// in read-only mode.
 
 import { type Counter, type Env, errorMessage } from "@sampan/env";
 import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
@@ -18,11 +19,13 @@ import {
   readWork,
   type WorkRow,
 } from "../../content/collection-records.ts";
+import { isUnreadable } from "../../content/damaged-manifests.ts";
 import { isPaused } from "../../jobs/queues.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { resumeDeletion } from "../artifacts/artifact-removal.store.ts";
 import { listPendingDeletions } from "../artifacts/pending-deletions.store.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
 import { isRipe } from "./collection.core.ts";
 import { CollectionAgenda } from "./collection-agenda.core.ts";
 import { itemsTogetherMax } from "./collection-items.store.ts";
@@ -162,6 +165,7 @@ class QueueCollector implements Collector {
   }
 
   async #round(signal: AbortSignal): Promise<boolean> {
+    if (await isReadOnly(this.#store)) return false;
     await this.#resumeDeletions(signal);
     const freed = await this.#markPhase("freed", signal);
     const linked = await this.#markPhase("linked", signal);
@@ -177,10 +181,18 @@ class QueueCollector implements Collector {
     for (const pending of await withSnapshot(this.#store, (reader) =>
       listPendingDeletions(reader, rowsPage),
     )) {
-      if (signal.aborted) return;
+      if (signal.aborted || (await isReadOnly(this.#store))) return;
       // Its request may still be running. That is harmless: each step checks what is left to do.
-      const resumed = await resumeDeletion(this.#store, pending);
-      if (resumed.ok) this.#resumeAtMs = startMs;
+      try {
+        if ((await resumeDeletion(this.#store, pending)).ok) this.#resumeAtMs = startMs;
+      } catch (error) {
+        if (!isUnreadable(error)) throw error;
+        const { repository, digest } = pending;
+        this.#env.log.warn(
+          "cannot delete the accessories and children of an artifact: a record is unreadable",
+          { repository, digest, error: errorMessage(error) },
+        );
+      }
     }
   }
 
@@ -332,7 +344,7 @@ class QueueCollector implements Collector {
   ): Promise<boolean> {
     let allCommitted = true;
     for (const group of groupsOf(rows, this.#itemsMax)) {
-      if (signal.aborted) return false;
+      if (signal.aborted || (await isReadOnly(this.#store))) return false;
       const before = this.#env.clock.monotonic();
       const isCommitted = await commitGroup(group);
       const tookMs = this.#env.clock.monotonic() - before;

@@ -14,6 +14,7 @@ import {
 import { type BlobUses, readBlobUses } from "../../content/blob-uses.ts";
 import { encodeWork, type WorkItem, type WorkRow } from "../../content/collection-records.ts";
 import { type ContentRecord, decodeContent } from "../../content/content.ts";
+import { unlessUnreadable } from "../../content/damaged-manifests.ts";
 import { adoptBlobs } from "../../content/optional-blobs.ts";
 import { getGroups } from "../../meta/groups.ts";
 import { blobKey, blobLinkKey, contentKey, referencesRange } from "../../meta/keys.ts";
@@ -69,7 +70,10 @@ export function adoptItems(transaction: Transaction, items: readonly TakenItem[]
   return adoptBlobs(transaction, [...distinct.values()]);
 }
 
-/** The records of the items. Missing records have no entry in the maps. */
+/**
+ * The records of the items. Missing records have no entry in the maps. Neither have unreadable ones,
+ * so their items are kept and do not block the queue.
+ */
 export interface Found {
   /** Keyed by `linkName`. */
   readonly links: ReadonlyMap<string, BlobLinkRecord>;
@@ -116,7 +120,8 @@ function stored<Name, Stored>(
   const found = new Map<Name, Stored>();
   for (const [index, name] of [...names].entries()) {
     const value = values[index] ?? null;
-    if (value !== null) found.set(name, decode(value));
+    const record = value === null ? null : unlessUnreadable(() => decode(value));
+    if (record !== null) found.set(name, record);
   }
   return found;
 }

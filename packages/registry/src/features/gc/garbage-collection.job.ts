@@ -7,7 +7,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { JobContext, JobKind } from "../../jobs/job-kind.ts";
 import type { Attributes } from "../../jobs/records.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
 import type { Collector, Freed } from "./collect.job.ts";
 import { countWork, type StageStatus } from "./collection-status.store.ts";
 import { deleteUntagged, estimateUntagged } from "./untagged.job.ts";
@@ -54,8 +54,8 @@ export function createGarbageCollection(
         return;
       }
       const before = deps.collector.freed;
-      if (untagged && (await isReadOnly(deps.store)))
-        log.warn("the registry is in read-only mode; untagged images are not deleted");
+      if (await isReadOnly(deps.store))
+        log.warn("the registry is in read-only mode; nothing is deleted");
       else if (untagged) await deleteUntagged(walkDeps, walk);
       await collect(env, deps, { graceMs: options.graceMs, signal });
       report(context, difference(deps.collector.freed, before), dryRun);
@@ -72,12 +72,6 @@ function readParameters(parameters: Attributes) {
     deleteUntagged: parameters["delete_untagged"] !== false,
     dryRun: parameters["dry_run"] === true,
   };
-}
-
-async function isReadOnly(store: Store): Promise<boolean> {
-  return withSnapshot(store, async (snapshot) => {
-    return (await readConfiguration(snapshot)).read_only;
-  });
 }
 
 /** Runs rounds until nothing is due. With a short grace period, also waits for the delete phase. */

@@ -1,16 +1,19 @@
 // Scans all repositories for untagged manifests that can be deleted (untagged.store.ts). The
 // garbage collection job uses it to delete them or, in a dry run, to count them.
 
-import type { Env } from "@sampan/env";
+import { type Env, errorMessage } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { isUnreadable } from "../../content/damaged-manifests.ts";
 import type { ManifestOf } from "../../content/manifest-records.ts";
 import { listManifests } from "../../content/manifests.ts";
 import type { RepositoryCursor } from "../../content/repositories.ts";
 import { listRepositoryNames } from "../../content/repositories.ts";
+import { FinalJobError } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact, immutableIn } from "../artifacts/artifact-removal.store.ts";
 import { planDeletion } from "../artifacts/dependants.store.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { isManifestNeeded, type ManifestSet, manifestName, ownBlobs } from "./untagged.store.ts";
 
@@ -37,6 +40,9 @@ export async function deleteUntagged(deps: UntaggedDeps, walk: UntaggedWalk): Pr
   const criteria = { sinceMs: walk.sinceMs, gone: new Set<string>() };
   await eachRepository(deps, (repository) =>
     eachUnneeded(deps, { ...criteria, repository }, async (manifest) => {
+      if (await isReadOnly(store)) {
+        throw new FinalJobError("cannot delete untagged images: the registry is read-only");
+      }
       // A manifest that is needed after all, or whose deletion fails, is left to the next run.
       await deleteArtifact(store, {
         ...manifest,
@@ -94,7 +100,7 @@ export async function estimateUntagged(
 }
 
 async function eachRepository(
-  { store, signal }: UntaggedDeps,
+  { env, store, signal }: UntaggedDeps,
   visit: (repository: RepositoryName) => Promise<void>,
 ): Promise<void> {
   let after: string | null = null;
@@ -103,7 +109,11 @@ async function eachRepository(
     const page = await withSnapshot(store, (reader) => listRepositoryNames(reader, cursor));
     for (const name of page.names) {
       signal.throwIfAborted();
-      await visit(name);
+      await visit(name).catch((error: unknown) => {
+        if (!isUnreadable(error)) throw error;
+        const fields = { repository: name, error: errorMessage(error) };
+        env.log.warn("garbage collection skipped a repository with an unreadable record", fields);
+      });
     }
     after = page.names.at(-1) ?? null;
     if (!page.more) return;

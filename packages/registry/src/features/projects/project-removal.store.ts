@@ -15,8 +15,9 @@ import { condemnBlobLinks } from "../../content/blob-links.ts";
 import { projectCleanups } from "../../content/cleanup.ts";
 import { decodeRepository, encodeRepository, findRepository } from "../../content/repositories.ts";
 import {
+  advanceDeletion,
   finishDeletion,
-  finishProjectDeletions,
+  listDeletions,
   queueDeletion,
   type RepositoryDeletion,
 } from "../../content/repository-removal.ts";
@@ -37,6 +38,7 @@ import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { live } from "../../meta/record-state.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
 import {
   findImmutable,
   readImmutableTags,
@@ -121,6 +123,8 @@ export interface ProjectDeletion {
 
 export type ProjectDeletionFailure =
   | { readonly code: "project-unknown" }
+  /** Read-only mode was turned on while its deleted repositories were being emptied. */
+  | { readonly code: "read-only" }
   /** It has repositories. */
   | { readonly code: "project-not-empty" };
 
@@ -138,7 +142,7 @@ export async function deleteProject(
     readCondemned(transaction, what.name),
   );
   if (!condemned.ok) return condemned;
-  const emptied = await finishProjectDeletions(store, what.name);
+  const emptied = await emptyRepositories(store, what.name);
   if (!emptied.ok) return emptied;
   if (condemned.value.size > 0) await store.outlive();
   for (;;) {
@@ -162,6 +166,19 @@ export async function deleteProject(
     );
     if (!removed.ok) return removed;
     if (removed.value === "done") return ok(null);
+  }
+}
+
+async function emptyRepositories(
+  store: Store,
+  project: ProjectName,
+): Promise<Result<null, ProjectDeletionFailure | CommitFailure>> {
+  for (;;) {
+    const [repository] = await listDeletions(store, project, 1);
+    if (repository === undefined) return ok(null);
+    if (await isReadOnly(store)) return err({ code: "read-only" });
+    const step = await advanceDeletion(store, repository);
+    if (!step.ok) return step;
   }
 }
 

@@ -297,6 +297,8 @@ async function remove(context: Context, request: ApiRequest<Params>): Promise<Ap
       return projectGone(name);
     case "project-not-empty":
       return failed("precondition", hasRepositories({ name }));
+    case "read-only":
+      return failed("denied", `cannot delete project ${name}: the registry is in read-only mode`);
     default:
       return commitFailed(removed.error);
   }

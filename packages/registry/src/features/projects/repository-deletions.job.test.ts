@@ -5,6 +5,7 @@ import test from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import type { Store } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
+import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { findBlob } from "../../content/blob-links.ts";
 import { listManifests } from "../../content/manifests.ts";
 import {
@@ -39,6 +40,8 @@ import {
   withMeta,
 } from "../../meta/testing/meta-world.ts";
 import { createArtifactsFeature } from "../artifacts/index.ts";
+import { changeConfiguration } from "../configuration/configuration.store.ts";
+import { createCollector } from "../gc/collect.job.ts";
 import { setQuota } from "../quotas/quotas.store.ts";
 import { createVerdicts } from "../signing/index.ts";
 import { condemnRepository, deleteProject } from "./project-removal.store.ts";
@@ -83,6 +86,35 @@ test("two registries resume an interrupted deletion, with one event for each art
       deleted.map(({ type, actor }) => `${type} ${actor}`),
       ["repository.deleted tester", ...Array(71).fill("artifact.deleted tester")],
     );
+  }));
+
+test("read-only mode pauses the deletion, a project's deletion and garbage collection", () =>
+  withMeta({}, async (meta) => {
+    const { calm, env, read } = meta;
+    const setReadOnly = async (read_only: boolean) =>
+      value(await changeConfiguration(calm, { change: { read_only }, ...by }));
+    const collector = createCollector(
+      env,
+      { store: calm, blobs: createMemoryBlobs(env) },
+      { graceMs: 0 },
+    );
+    const stop = new AbortController();
+    await fill(meta, 40);
+    value(await condemnRepository(calm, deletion));
+    value(await advanceDeletion(calm, app));
+    await setReadOnly(true);
+    const loops = [createDeletionLoop(env, calm).run(stop.signal), collector.run(stop.signal)];
+    await env.clock.sleep(60_000);
+    const refused = await deleteProject(env, calm, { name: team, ...by });
+    assert.deepEqual(refused, { ok: false, error: { code: "read-only" } });
+    assert.deepEqual([(await digestsLeft(meta)).length, collector.freed.manifests], [8, 0]);
+
+    await setReadOnly(false);
+    await env.clock.sleep(60_000);
+    assert.equal(await read((reader) => isBeingDeleted(reader, app)), false);
+    assert.equal(collector.freed.manifests, 40);
+    stop.abort();
+    await Promise.all(loops);
   }));
 
 test("another registry knows of an unfinished deletion when its request is answered", () =>

@@ -1,4 +1,5 @@
-// Divides the deletion of a repository between its request and a loop that every registry runs.
+// Divides the deletion of a repository between its request and a loop that every registry runs. The
+// loop pauses in read-only mode.
 
 import { type Env, errorMessage, ok, type Result } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
@@ -11,6 +12,7 @@ import {
   type RepositoryDeletion,
 } from "../../content/repository-removal.ts";
 import { type CommitFailure, isStoreFailure } from "../../meta/outcome.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
 import { condemnRepository, type RepositoryDeletionFailure } from "./project-removal.store.ts";
 
 /** A request always does this many steps, so a small repository is emptied even under load. */
@@ -54,6 +56,7 @@ export function createDeletionLoop(env: Env, store: Store) {
   /** Returns false if the deletion has to wait for the next round. */
   async function advance(repository: RepositoryName): Promise<boolean> {
     try {
+      if (await isReadOnly(store)) return false;
       return (await advanceDeletion(store, repository)).ok;
     } catch (error) {
       if (!isStoreFailure(error)) throw error;
