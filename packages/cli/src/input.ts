@@ -2,7 +2,13 @@
 
 import { createReadStream } from "node:fs";
 import { errorMessage, type Result } from "@sampan/env";
-import { decodeText, formatAddress, parseAddress, parseSecret } from "@sampan/env/parse";
+import {
+  decodeText,
+  formatAddress,
+  parseAddress,
+  parseSecret,
+  separatorProblem,
+} from "@sampan/env/parse";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "./failure.ts";
 import type { Terminal } from "./terminal.ts";
@@ -22,6 +28,13 @@ export function expectParsed<Value>(
 /** `cause` is a clause whose subject is the text, such as `has no unit`. */
 export function invalidValue(text: string, cause: string, expected: string): InvalidArgumentError {
   return new InvalidArgumentError(`${JSON.stringify(text)} ${cause}; expected ${expected}`);
+}
+
+/** Like `Number`, but throws a usage error for text such as `1.000`, which it would read as 1. */
+export function numberOf(text: string, flag: string): number {
+  const problem = separatorProblem(text);
+  if (problem === null) return Number(text);
+  throw new CommandFailure(`invalid ${flag}: ${JSON.stringify(text)} ${problem}`, 2);
 }
 
 /** Parses an address to connect to. `schemes` lists the URL schemes that may precede it. */

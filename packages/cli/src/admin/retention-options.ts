@@ -1,5 +1,6 @@
 // The options that describe a retention rule.
 
+import { separatorProblem } from "@sampan/env/parse";
 import {
   type ApiRetentionRule,
   encodeRetentionRule,
@@ -54,7 +55,7 @@ export const ruleOptions: readonly VerbOption[] = [
 
 function parseCount(text: string): number {
   if (/^\s*\d{1,9}\s*$/.test(text)) return Number(text);
-  throw invalidValue(text, "is not a whole number", "a count such as 10");
+  throw invalidValue(text, separatorProblem(text) ?? "is not a whole number", "a count such as 10");
 }
 
 /** An unset shell variable must not turn into a rule for every repository or tag. */

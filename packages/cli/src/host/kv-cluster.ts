@@ -14,7 +14,7 @@ import { errorMessage } from "@sampan/env";
 import { type Address, formatAddress, parseAddress } from "@sampan/env/parse";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
-import { expectParsed } from "../input.ts";
+import { expectParsed, numberOf } from "../input.ts";
 import { readRules } from "../kv/rules.ts";
 import { addStores, readVoters, storeIds } from "../kv/stores.ts";
 import { printTable } from "../output.ts";
@@ -154,7 +154,7 @@ function storeProcesses(
   { nodes, pd, storePort }: UpOptions & { readonly pd: string },
   sites: TrialSites,
 ): readonly ClusterProcess[] {
-  const first = { host: "127.0.0.1", port: Number(storePort) };
+  const first = { host: "127.0.0.1", port: numberOf(storePort, "--store-port") };
   return countUp({ option: "--nodes", count: nodes ?? `${sites.nodes}` }, first).map(
     (address, at) => {
       const words = [
@@ -184,7 +184,7 @@ function countUp(
   { count: given, option }: { readonly option: string; readonly count: string },
   { host, port }: Address,
 ): readonly string[] {
-  const count = Number(given);
+  const count = numberOf(given, option);
   if (!Number.isInteger(count) || count < 1 || count > nodesMax) {
     throw new CommandFailure(
       `invalid ${option} ${given}: expected a whole number from 1 to ${nodesMax}`,

@@ -5,6 +5,7 @@ import { type SettingsTable, settings } from "@sampan/server/config";
 import type { Command } from "commander";
 import { parseWholeUnits } from "../admin/client/times.ts";
 import { CommandFailure } from "../failure.ts";
+import { numberOf } from "../input.ts";
 import { addCache } from "../node/cache.ts";
 import { printJson } from "../output.ts";
 import { commandToJoin, programName } from "../program-name.ts";
@@ -89,7 +90,7 @@ async function createKeys(terminal: Terminal, directory: string): Promise<void> 
 }
 
 async function printToken(terminal: Terminal, options: TokenOptions): Promise<void> {
-  const hours = Number(options.hours) || parseWholeUnits(options.hours, "h");
+  const hours = numberOf(options.hours, "--hours") || parseWholeUnits(options.hours, "h");
   if (!Number.isInteger(hours) || hours < 1 || hours > hoursMax) {
     throw new CommandFailure(`invalid --hours: expected a whole number from 1 to ${hoursMax}`, 2);
   }

@@ -5,7 +5,7 @@ import { decodeText } from "@sampan/env/parse";
 import type { KeyRange, KvClient } from "@sampan/kv/client";
 import type { KeyMode, RuleJson } from "@sampan/kv/core";
 import { CommandFailure } from "../failure.ts";
-import { readSmallFile, rejectUnused } from "../input.ts";
+import { numberOf, readSmallFile, rejectUnused } from "../input.ts";
 import type { Terminal } from "../terminal.ts";
 import { type KeyOptions, keyModeOf, withClient } from "./cluster.ts";
 import { parseKey } from "./text.ts";
@@ -85,10 +85,10 @@ export async function ruleFromFlags(
   const rule = await checked({
     ...parseRuleName(name),
     // An overriding rule sorts after the plain ones, whatever their names are.
-    index: Number(flags.index ?? (flags.override ? 1 : 0)),
+    index: numberOf(flags.index ?? (flags.override ? "1" : "0"), "--index"),
     override: flags.override,
     role,
-    count: Number(flags.count ?? 1),
+    count: numberOf(flags.count ?? "1", "--count"),
     label_constraints: [...sites, ...(flags.label ?? [])].map(parseConstraint),
     location_labels: flags.spread === undefined ? defaultLocationLabels : listOf(flags.spread),
     isolation_level: flags.isolate?.trim(),

@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
+import { numberOf } from "../input.ts";
 import { openTable, printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { addKeyOptions, type KeyOptions, keyModeOf, withClient, withKeys } from "./cluster.ts";
@@ -77,7 +78,7 @@ interface ScanOptions extends ReadOptions {
 const scanLimitMax = 1_000_000;
 
 function parseLimit(text: string): number {
-  const limit = Number(text);
+  const limit = numberOf(text, "--limit");
   if (Number.isInteger(limit) && limit > 0 && limit <= scanLimitMax) return limit;
   throw new InvalidArgumentError(`expected a number from 1 to ${scanLimitMax}`);
 }

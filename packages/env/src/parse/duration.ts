@@ -1,6 +1,7 @@
 // Parses durations such as `500ms`, `1h30m` and `30 days`.
 
 import { err, ok, type Result } from "../result.ts";
+import { separatorProblem } from "./separators.ts";
 
 export interface DurationOptions {
   /** The unit of a number that has none. By default only 0 needs no unit. */
@@ -21,7 +22,8 @@ export function parseDuration(text: string, options: DurationOptions = {}): Resu
   let rest = text.trim();
   if (rest === "") return err("is empty");
   if (/^-\d/.test(rest)) return err("is negative");
-  if (/\d,\d/.test(rest)) return err("contains a comma (use a point for decimals)");
+  const ambiguity = separatorProblem(rest);
+  if (ambiguity !== null) return err(ambiguity);
   if (/^\d+(\.\d+)?$/.test(rest)) {
     if (Number(rest) === 0) return ok(0);
     if (options.bareUnit === undefined) return err("has no unit");

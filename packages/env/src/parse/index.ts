@@ -7,5 +7,6 @@ export { type Address, type AddressOptions, formatAddress, parseAddress } from "
 export { parseBoolean } from "./boolean.ts";
 export { parseDate } from "./date.ts";
 export { type DurationOptions, parseDuration } from "./duration.ts";
+export { separatorProblem } from "./separators.ts";
 export { parseSize, type SizeOptions } from "./size.ts";
 export { decodeText, parseSecret } from "./text.ts";

@@ -25,6 +25,27 @@ function rejects(parse: Parser, table: Readonly<Record<string, RegExp>>): void {
   }
 }
 
+test("a separator that could mean thousands or decimals is refused with both spellings", () => {
+  rejects(parseSize, {
+    "1.500 GB": /write 1500 or 1\.5\)/,
+    "1,000GB": /write 1000 or 1\)/,
+    "1.125GiB": /write 1125 or 1\.1250\)/,
+    "1,5 GB": /write 1\.5\)/,
+    "1 000 MB": /write 1000\)/,
+    "1\u202f000 MB": /write 1000\)/,
+    "1.000.000 B": /write 1000000\)/,
+    "1.234,5 MB": /write 1234\.5\)/,
+    "1,234.5 MB": /write 1234\.5\)/,
+  });
+  rejects(parseDuration, { "1.000d": /write 1000 or 1\)/, "1h 3.600s": /write 3600 or 3\.6\)/ });
+  accepts(parseSize, {
+    "0.125KiB": 128,
+    "1.1250KiB": 1152,
+    "1.25KB": 1250,
+    "1000.500KB": 1_000_500,
+  });
+});
+
 test("G, Gi and GiB are binary and GB is decimal, in any case", () => {
   const GiB = 2 ** 30;
   accepts(parseSize, {

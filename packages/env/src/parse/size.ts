@@ -1,6 +1,7 @@
 // Parses sizes such as `50G`, `50gb` and `1.5 GiB`.
 
 import { err, ok, type Result } from "../result.ts";
+import { separatorProblem } from "./separators.ts";
 
 export interface SizeOptions {
   /** Reads a number without a unit as bytes. By default only 0 needs no unit. */
@@ -17,7 +18,8 @@ export function parseSize(text: string, options: SizeOptions = {}): Result<numbe
   const trimmed = text.trim();
   if (trimmed === "") return err("is empty");
   if (/^-\d/.test(trimmed)) return err("is negative");
-  if (/\d,\d/.test(trimmed)) return err("contains a comma (use a point for decimals)");
+  const ambiguity = separatorProblem(trimmed);
+  if (ambiguity !== null) return err(ambiguity);
   const [, digits, unit = ""] = /^(\d+(?:\.\d+)?|\.\d+)\s*([a-z]*)$/i.exec(trimmed) ?? [];
   if (digits === undefined) return err("is not a size");
 

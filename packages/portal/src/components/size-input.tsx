@@ -1,9 +1,10 @@
 // An input for a storage limit: an amount and its unit. An empty amount means no limit.
 
-import { Group, NativeSelect, NumberInput } from "@mantine/core";
+import { Group, NativeSelect } from "@mantine/core";
 import { type ReactNode, useState } from "react";
 import { defineMessages } from "../i18n/messages.ts";
 import { useCommonText } from "../i18n/shared-messages.ts";
+import { NumberField } from "./number-field.tsx";
 
 const { useText } = defineMessages(
   "size-input",
@@ -47,15 +48,13 @@ export function SizeInput(props: SizeInputProps): ReactNode {
     onChange(bytesOf(next));
   };
   return (
-    <NumberInput
+    <NumberField
+      allowDecimal
       label={label}
       description={description}
       placeholder={common("unlimited")}
       error={error ?? (isStorageLimit(value) ? null : t("outOfRange"))}
       disabled={disabled}
-      hideControls
-      allowNegative={false}
-      maxLength={16}
       value={entry.amount}
       onChange={(amount) => change({ ...entry, amount })}
       styles={{ wrapper: { flex: 1 } }}

@@ -5,7 +5,6 @@ import {
   Button,
   Code,
   NativeSelect,
-  NumberInput,
   PasswordInput,
   SimpleGrid,
   Stack,
@@ -18,6 +17,7 @@ import { type ReactNode, useState } from "react";
 import { request } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
+import { NumberField } from "../../components/number-field.tsx";
 import { PageHeader, Section } from "../../components/page.tsx";
 import { ErrorAlert, Loaded } from "../../components/states.tsx";
 import { SaveSettingsForm } from "../system/save-settings-form.tsx";
@@ -172,17 +172,7 @@ function Field({ name, value, onChange }: FieldProps): ReactNode {
     );
   }
   if (name === "ldap_timeout") {
-    return (
-      <NumberInput
-        {...described}
-        allowDecimal={false}
-        min={1}
-        max={60}
-        hideControls
-        value={value}
-        onChange={onChange}
-      />
-    );
+    return <NumberField {...described} value={value} onChange={onChange} />;
   }
   const input = {
     ...described,

@@ -1,11 +1,12 @@
 // Creates or edits a robot.
 
-import { Button, NativeSelect, NumberInput, SimpleGrid, TextInput } from "@mantine/core";
+import { Button, NativeSelect, SimpleGrid, TextInput } from "@mantine/core";
 import type { ApiRobot, ApiRobotCreated } from "@sampan/registry/schema";
 import { Plus } from "lucide-react";
 import type { ReactNode } from "react";
 import { getJson, path, request } from "../../api/client.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
+import { NumberField } from "../../components/number-field.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { GrantFields } from "./grant-fields.tsx";
@@ -101,14 +102,7 @@ function ExpiryFields({ form, robot }: { form: RobotForm; robot: ApiRobot | null
     <SimpleGrid cols={{ base: 1, xs: 2 }}>
       <NativeSelect label={t("expires")} data={options} {...form.getInputProps("expiry")} />
       {form.values.expiry === "days" && (
-        <NumberInput
-          label={t("days")}
-          hideControls
-          allowDecimal={false}
-          allowNegative={false}
-          maxLength={6}
-          {...form.getInputProps("days")}
-        />
+        <NumberField label={t("days")} {...form.getInputProps("days")} />
       )}
     </SimpleGrid>
   );

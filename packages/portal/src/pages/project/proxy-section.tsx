@@ -1,21 +1,13 @@
 // The settings of a proxy cache project, which the API stores as project metadata.
 
-import {
-  Badge,
-  Button,
-  Checkbox,
-  NativeSelect,
-  NumberInput,
-  SimpleGrid,
-  Stack,
-  TextInput,
-} from "@mantine/core";
+import { Badge, Button, Checkbox, NativeSelect, SimpleGrid, Stack, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import type { ApiMetadata, ApiProjectSummary } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { path, request } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
+import { NumberField } from "../../components/number-field.tsx";
 import { Section } from "../../components/page.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -102,15 +94,11 @@ export function ProxySection({
               {...form.getInputProps("filterKind")}
             />
             {(["speed", "connections"] as const).map((field) => (
-              <NumberInput
+              <NumberField
                 key={field}
                 label={t(field)}
                 description={t(`${field}Hint`)}
                 placeholder={common("unlimited")}
-                hideControls
-                allowDecimal={false}
-                allowNegative={false}
-                maxLength={9}
                 {...form.getInputProps(field)}
               />
             ))}

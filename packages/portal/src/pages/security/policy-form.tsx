@@ -6,7 +6,6 @@ import {
   Button,
   Group,
   NativeSelect,
-  NumberInput,
   Paper,
   SimpleGrid,
   Stack,
@@ -19,6 +18,7 @@ import { type ReactNode, useState } from "react";
 import { path, request } from "../../api/client.ts";
 import { queryClient, useAction, usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
+import { NumberField } from "../../components/number-field.tsx";
 import { Section } from "../../components/page.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { ExportButton } from "./export-dialog.tsx";
@@ -162,7 +162,7 @@ export function PolicyForm(): ReactNode {
               </Button>
               <Button
                 loading={save.isPending}
-                disabled={graceHours > graceHoursMax}
+                disabled={Number.isNaN(graceHours) || graceHours > graceHoursMax}
                 onClick={() => save.mutate()}
               >
                 {common("save")}
@@ -192,22 +192,18 @@ interface GraceInputProps {
 function GraceInput({ hours, disabled, onChange }: GraceInputProps): ReactNode {
   const t = usePolicyText();
   const [prefersDays, setPrefersDays] = useState(hours % 24 === 0);
-  const unitHours = prefersDays && hours % 24 === 0 ? 24 : 1;
+  const unitHours = prefersDays && (hours % 24 === 0 || Number.isNaN(hours)) ? 24 : 1;
   const amount = hours / unitHours;
   const change = (nextAmount: number, nextUnitHours: number): void => {
     setPrefersDays(nextUnitHours === 24);
     onChange(nextAmount * nextUnitHours);
   };
   return (
-    <NumberInput
+    <NumberField
       label={t("grace")}
       description={t("graceHint")}
-      allowDecimal={false}
-      allowNegative={false}
-      maxLength={4}
-      hideControls
       placeholder="0"
-      value={amount || ""}
+      value={amount === 0 ? "" : amount}
       disabled={disabled}
       error={hours > graceHoursMax && t("graceInvalid")}
       onChange={(value) => change(Number(value), unitHours)}

@@ -1,9 +1,10 @@
 // The dialogs that start and schedule a purge of the audit log.
 
-import { Checkbox, Group, NativeSelect, NumberInput, Stack, Text } from "@mantine/core";
+import { Checkbox, Group, NativeSelect, Stack, Text } from "@mantine/core";
 import type { ApiJobExecution } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { FormDialog } from "../../components/dialogs.tsx";
+import { NumberField } from "../../components/number-field.tsx";
 import { text, useText } from "./messages.ts";
 import { type JobParameters, parametersOf, ScheduleDialog, startJob } from "./system-job.tsx";
 
@@ -111,12 +112,8 @@ function PurgeInputs({
   return (
     <>
       <Group gap="xs" align="flex-start" grow>
-        <NumberInput
+        <NumberField
           label={t("olderThan")}
-          allowDecimal={false}
-          allowNegative={false}
-          hideControls
-          maxLength={6}
           value={value.amount}
           error={isValidAge(value) ? null : t("ageOutOfRange")}
           onChange={(amount) => onChange({ ...value, amount })}

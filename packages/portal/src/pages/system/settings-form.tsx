@@ -3,7 +3,6 @@
 import {
   Checkbox,
   NativeSelect,
-  NumberInput,
   SimpleGrid,
   Stack,
   Switch,
@@ -14,6 +13,7 @@ import {
 import type { ApiConfiguration } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { useSession } from "../../api/session.ts";
+import { NumberField } from "../../components/number-field.tsx";
 import { Section } from "../../components/page.tsx";
 import { isStorageLimit, SizeInput } from "../../components/size-input.tsx";
 import { type BannerMessage, bannerColors } from "./banner-message.ts";
@@ -44,11 +44,8 @@ export function SettingsForm({ items }: { items: ApiConfiguration }): ReactNode 
     description: t(`${name}-hint`),
   });
   const duration = (name: (typeof durations)[number], unit: "minutes" | "days"): ReactNode => (
-    <NumberInput
+    <NumberField
       {...described(name)}
-      allowDecimal={false}
-      allowNegative={false}
-      maxLength={10}
       rightSection={
         <Text size="sm" c="dimmed">
           {t(unit)}
