@@ -22,6 +22,7 @@ export const retentionFlow: TabCheck = {
     await button(rule, "Add").click();
     await rule.getByText("Enter a whole number").waitFor();
     await textbox(rule, "Count").fill("1");
+    await rule.getByText("These patterns match 2 tags.").waitFor();
     await submit(rule, "Add");
     await tableRow(page, "Retain the 1 most recently pushed").waitFor();
 

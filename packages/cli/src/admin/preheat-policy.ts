@@ -12,7 +12,9 @@ import { rejectUnused } from "../input.ts";
 import { parsePreheatScope } from "../preheat-scope.ts";
 import { printList } from "./client/lists.ts";
 import { api } from "./client/paths.ts";
+import { patternOf } from "./client/patterns.ts";
 import { confirm, printDone, yesOption } from "./client/results.ts";
+import { countMatches } from "./client/rule-matches.ts";
 import { append, type Call, type Noun, verb } from "./client/verb.ts";
 import {
   policyPath,
@@ -37,8 +39,12 @@ interface PolicyOptions {
   readonly disable?: boolean;
 }
 const policyOptions = [
-  { flags: "--repository <PATTERN>", means: "repositories, without the project (default: **)" },
-  { flags: "--tag <PATTERN>", means: "tags, such as 'v*' (default: **)" },
+  {
+    flags: "--repository <PATTERN>",
+    means: "repositories, without the project (default: **)",
+    parse: patternOf,
+  },
+  { flags: "--tag <PATTERN>", means: "tags, such as 'v*' (default: **)", parse: patternOf },
   {
     flags: "--label <NAME>",
     means: "only images with this label; repeatable, and '' clears it",
@@ -97,7 +103,12 @@ const create = verb<PolicyOptions>({
     const defaults = { name, enabled: true, extra_attrs: '{"scope":"all_peers"}' };
     const policy = await changed(call, project, defaults);
     await call.server.demand("POST", api`/projects/${project}/preheat/policies`, policy);
-    printDone(call, { text: `created preheat policy ${name}`, json: { project, name }, name });
+    const { line, json } = await matchesOf(call, project, policy);
+    printDone(call, {
+      text: `created preheat policy ${name}${line}`,
+      json: { project, name, ...json },
+      name,
+    });
   },
 });
 
@@ -110,8 +121,13 @@ const update = verb<PolicyOptions>({
   async run(call, project, name) {
     const path = policyPath(project, name);
     const before = (await call.server.demand("GET", path)).body as Policy;
-    await call.server.demand("PUT", path, await changed(call, project, before));
-    printDone(call, { text: `updated preheat policy ${name}`, json: { project, name } });
+    const policy = await changed(call, project, before);
+    await call.server.demand("PUT", path, policy);
+    const { line, json } = await matchesOf(call, project, policy);
+    printDone(call, {
+      text: `updated preheat policy ${name}${line}`,
+      json: { project, name, ...json },
+    });
   },
 });
 
@@ -134,6 +150,15 @@ export const preheatPolicyNoun: Noun = {
   description: "Preheat a project's images automatically.",
   verbs: [list, create, update, remove, ...preheatExecutionVerbs],
 };
+
+function matchesOf(
+  call: Call,
+  project: string,
+  policy: Parameters<typeof decodePreheatSettings>[0],
+) {
+  const { repository, tag } = decodePreheatSettings(policy);
+  return countMatches(call, project, { repositories: repository, tags: tag });
+}
 
 async function changed(call: Call<PolicyOptions>, project: string, before: Policy) {
   const { repository, tag, label, trigger, scope, zone, instance, enable, disable } = call.options;

@@ -6,10 +6,12 @@ import type {
   ApiReplicationPolicyRequest,
   ApiReplicationStatus,
 } from "@sampan/registry/schema";
+import { ruleMatchesQuery } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printList } from "./client/lists.ts";
 import { api, withQuery } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
+import { countMatches } from "./client/rule-matches.ts";
 import { binarySize } from "./client/sizes.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
@@ -49,10 +51,24 @@ ${patternNotes}`,
     const body = { ...fields, ...registries };
     const { headers } = await call.server.demand("POST", api`/replication/policies`, body);
     const id = Number(headers.get("location")?.split("/").at(-1));
-    const text = `created replication policy ${name}; ${nextStep(id, body)}`;
-    printDone(call, { text, json: { id, ...body }, name: id });
+    const { line, json } = await matchesOf(call, body);
+    const text = `created replication policy ${name}; ${nextStep(id, body)}${line}`;
+    printDone(call, { text, json: { id, ...body, ...json }, name: id });
   },
 });
+
+/** The tags of a remote source are not counted, because listing them may take minutes. */
+function matchesOf(call: Call, { dest_registry: target, filters }: ApiReplicationPolicyRequest) {
+  const selections = (type: string) =>
+    (filters ?? [])
+      .filter((filter) => filter.type === type)
+      .map(({ value, decoration }) => ({
+        pattern: `${value}`,
+        excludes: decoration === "excludes",
+      }));
+  const rule = { repositories: selections("name"), tags: selections("tag") };
+  return countMatches(call, null, target?.id ? ruleMatchesQuery(rule) : null);
+}
 
 function nextStep(id: number, policy: ApiReplicationPolicyRequest): string {
   const word = /^\w[\w.-]*$/.test(policy.name ?? "") ? policy.name : id;
@@ -167,7 +183,9 @@ ${patternNotes}`,
     const name = call.options.name ?? before.name;
     const body = { ...applyOptions(before, call.options), ...(await registriesOf(call)), name };
     await call.server.demand("PUT", api`/replication/policies/${before.id}`, body);
-    printDone(call, { text: `updated replication policy ${name}`, json: { id: before.id, name } });
+    const { line, json } = await matchesOf(call, body);
+    const text = `updated replication policy ${name}${line}`;
+    printDone(call, { text, json: { id: before.id, name, ...json } });
   },
 });
 

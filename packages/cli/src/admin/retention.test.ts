@@ -19,7 +19,13 @@ test("retention rules are edited and previewed, and delete only after a confirma
   await retention("add library --always --last-pushed 1", /exactly one of/, usage);
   await retention("add library --last-pushed 1.5", /is not a whole number/, usage);
   await retention("add library --always --tags=", /is empty/, usage);
-  await retention("add library --last-pushed 1 --except-tags v*", /^added rule 1: /);
+  await retention("add library --pulled-within 1.000", /write 1000 or 1\)/, usage);
+  await retention("add library --always --tags .*", /use "\*\*"/, failure);
+  await retention("add library --always --except-repositories library/app", /use "app"/, failure);
+  await retention(
+    "add library --last-pushed 1 --except-tags v*",
+    /^added rule 1: .*\n.* 2 tags in 1 repository\n/,
+  );
   await retention("add library --pulled-within 2w --untagged", /14 days .*, and untagged\)/);
   await retention("add library --always --tags v*,stable -q", /^3\n$/);
   await retention("disable library 2", /^disabled rule 2/);

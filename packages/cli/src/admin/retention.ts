@@ -3,12 +3,15 @@
 import {
   type ApiRetentionPolicy,
   type ApiRetentionRule,
+  decodeRetentionRule,
   retentionTrigger,
+  ruleMatchesQuery,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { parseId } from "./client/executions.ts";
 import { parseSchedule, whens } from "./client/recurring.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
+import { countMatches, warnOfProjectPrefix } from "./client/rule-matches.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
 import { newestExecution, retentionExecutionVerbs, summaryOf } from "./retention-executions.ts";
@@ -70,23 +73,22 @@ a rule with --untagged retains them.`,
     const policy = await readPolicy(call, project);
     const rules = [...(policy.rules ?? []), rule];
     await savePolicy(call, { ...policy, rules });
-    warnOfProjectPrefix(call, project);
-    const text = `added rule ${rules.length}: ${ruleText(rule)}\n${nextStep(policy, project)}`;
-    printDone(call, { text, json: { project, rule: rules.length }, name: rules.length });
+    const { line, json } = await countMatches(
+      call,
+      project,
+      ruleMatchesQuery(decodeRetentionRule(rule)),
+    );
+    // A server that counts has also judged the patterns.
+    if (json.matches === undefined) {
+      warnOfProjectPrefix(call, project, [
+        call.options.repositories,
+        call.options.exceptRepositories,
+      ]);
+    }
+    const text = `added rule ${rules.length}: ${ruleText(rule)}${line}\n${nextStep(policy, project)}`;
+    printDone(call, { text, json: { project, rule: rules.length, ...json }, name: rules.length });
   },
 });
-
-/** Such a pattern is valid, because a repository's name may itself start with the project's. */
-function warnOfProjectPrefix({ options, terminal }: Call<RuleOptions>, project: string): void {
-  const patterns = [options.repositories, options.exceptRepositories].flatMap(
-    (pattern) => pattern?.split(/[{,]/) ?? [],
-  );
-  if (!patterns.some((pattern) => pattern.startsWith(`${project}/`))) return;
-  terminal.err(
-    `warning: repository patterns omit the project, so ${project}/NAME does not match ` +
-      "the repository NAME; remove this rule and add it without the prefix\n",
-  );
-}
 
 function nextStep({ trigger }: ApiRetentionPolicy, project: string): string {
   const when = trigger?.settings?.cron ? "the next scheduled execution" : "an execution";

@@ -6,6 +6,7 @@ import { artifactPath, parseArtifact, parseRepository, repositoryPath } from "./
 import { api, withQuery } from "./client/paths.ts";
 import { patternOf } from "./client/patterns.ts";
 import { printDone } from "./client/results.ts";
+import { countMatches, warnOfProjectPrefix } from "./client/rule-matches.ts";
 import { binarySize } from "./client/sizes.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
@@ -109,7 +110,8 @@ const listRules = verb({
         RULE: ({ id }) => id,
         REPOSITORIES: ({ scope_selectors }) => patternsOf(scope_selectors?.["repository"]),
         TAGS: ({ tag_selectors }) => patternsOf(tag_selectors),
-        STATE: ({ disabled }) => (disabled ? "disabled" : "enabled"),
+        STATE: ({ disabled, problem }) =>
+          (disabled ? "disabled" : "enabled") + (problem === undefined ? "" : `, but ${problem}`),
       },
     }),
 });
@@ -122,7 +124,7 @@ const addRule = verb<{ repositories?: string; tags?: string }>({
     { flags: "--tags <PATTERN>", means: "tags to match; default: all", parse: patternOf },
     {
       flags: "--repositories <PATTERN>",
-      means: "repositories to match; default: all",
+      means: "repositories to match, without the project; default: all",
       parse: patternOf,
     },
   ],
@@ -141,8 +143,10 @@ const addRule = verb<{ repositories?: string; tags?: string }>({
       },
     };
     await call.server.demand("POST", api`/projects/${project}/immutabletagrules`, rule);
-    const text = `tags ${tags} of repositories ${repositories} in ${project} are immutable`;
-    printDone(call, { text, json: { project, repositories, tags } });
+    const { line, json } = await countMatches(call, project, { repositories, tags });
+    if (json.matches === undefined) warnOfProjectPrefix(call, project, [repositories]);
+    const text = `tags ${tags} of repositories ${repositories} in ${project} are immutable${line}`;
+    printDone(call, { text, json: { project, repositories, tags, ...json } });
   },
 });
 

@@ -12,7 +12,7 @@ export interface Pattern {
   readonly alternatives: readonly (readonly Term[])[];
 }
 
-type Term =
+export type Term =
   | { readonly type: "character"; readonly character: string }
   /** `?` is a negated empty class. */
   | {
@@ -57,7 +57,7 @@ export function parsePattern(text: string): Result<Pattern, string> {
 }
 
 /** Expands `{one,two}`, including nested braces. */
-function expandBraces(text: string): Result<string[], string> {
+export function expandBraces(text: string): Result<string[], string> {
   const done: string[] = [];
   const open = [text];
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
@@ -180,6 +180,18 @@ function parseClass(text: string): Result<Term, string> {
   return ok({ type: "class", ranges, negated });
 }
 
+/** A pattern of a rule, and whether the rule takes the names that do not match it. */
+export interface Selector {
+  readonly pattern: string;
+  readonly excludes: boolean;
+}
+
+/** Returns a predicate for the names that the selector takes. An invalid pattern takes none. */
+export function selects({ pattern, excludes }: Selector): (name: string) => boolean {
+  const parsed = parsePattern(pattern);
+  return (name) => parsed.ok && matchesPattern(parsed.value, name) !== excludes;
+}
+
 export function matchesPattern(pattern: Pattern, name: string): boolean {
   return pattern.alternatives.some((terms) => matchesTerms(terms, name));
 }
@@ -245,7 +257,7 @@ function putCharacter(
 
 const slash = "/".charCodeAt(0);
 
-function isIn(term: Extract<Term, { type: "class" }>, character: string): boolean {
+export function isIn(term: Extract<Term, { type: "class" }>, character: string): boolean {
   if (character === "/") return false;
   if (term.ranges.length === 0) return term.negated;
   const isMember = term.ranges.some(({ low, high }) => low <= character && character <= high);

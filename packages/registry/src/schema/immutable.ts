@@ -27,6 +27,8 @@ export const immutableRuleSchema = {
     template: text,
     tag_selectors: selectorsSchema,
     scope_selectors: { type: "object", additionalProperties: selectorsSchema },
+    /** Sampan's own, and ignored in a request: why a pattern of a stored rule is wrong. */
+    problem: { type: "string" },
   },
 } as const;
 export type ApiImmutableRule = XStatic<typeof immutableRuleSchema>;

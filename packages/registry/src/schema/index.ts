@@ -29,6 +29,7 @@ export * from "./replication.ts";
 export * from "./retention.ts";
 export * from "./retention-rule.ts";
 export * from "./robot.ts";
+export * from "./rule-matches.ts";
 export * from "./sbom.ts";
 export * from "./scan.ts";
 export * from "./scanner.ts";

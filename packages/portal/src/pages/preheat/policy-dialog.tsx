@@ -11,10 +11,12 @@ import {
   preheatScopes,
 } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { request } from "../../api/client.ts";
+import { path, request } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
+import { useProject } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { joinPatterns } from "../../components/patterns.ts";
+import { RuleMatches } from "../../components/rule-matches.tsx";
 import { isValidSchedule, ScheduleInput, scheduleOf } from "../../components/schedule-input.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
@@ -67,6 +69,8 @@ export function PolicyDialog({ base, policy, onClose }: PolicyDialogProps): Reac
       zone: hasZone ? values.zone.trim() : "",
     }),
   };
+  const project = useProject().project.name;
+  const selections = (text: string) => [{ pattern: joinPatterns(text), excludes: false }];
   const input = (field: "repository" | "tag" | "label" | "zone") => (
     <TextInput
       label={t(field)}
@@ -98,6 +102,10 @@ export function PolicyDialog({ base, policy, onClose }: PolicyDialogProps): Reac
         {input("repository")}
         {input("tag")}
       </SimpleGrid>
+      <RuleMatches
+        base={path`/projects/${project}`}
+        rule={{ repositories: selections(values.repository), tags: selections(values.tag) }}
+      />
       {input("label")}
       <NativeSelect
         label={t("trigger")}

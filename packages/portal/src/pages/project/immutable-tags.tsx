@@ -1,6 +1,6 @@
 // The rules that make a project's tags immutable.
 
-import { Button, Menu, Switch } from "@mantine/core";
+import { Alert, Button, Menu, Switch } from "@mantine/core";
 import type { ApiImmutableRule } from "@sampan/registry/schema";
 import { Lock, Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
@@ -38,7 +38,19 @@ export function ImmutableTagsPage(): ReactNode {
     return `${repositories.pattern}:${tags.pattern}`;
   };
   const columns: Column<ApiImmutableRule>[] = [
-    { title: t("rule"), cell: (rule) => <RuleSentence rule={rule} /> },
+    {
+      title: t("rule"),
+      cell: (rule) => (
+        <>
+          <RuleSentence rule={rule} />
+          {rule.problem && (
+            <Alert color="red" mt="xs" p="xs" className="wrap-anywhere">
+              {rule.problem}
+            </Alert>
+          )}
+        </>
+      ),
+    },
     {
       title: common("enabled"),
       width: 80,

@@ -4,9 +4,11 @@ import { Group, NativeSelect, Paper, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import type { ApiImmutableRule } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { request } from "../../api/client.ts";
+import { path, request } from "../../api/client.ts";
+import { useProject } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { joinPatterns } from "../../components/patterns.ts";
+import { RuleMatches } from "../../components/rule-matches.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { apiRule, type RuleValues, ruleValues } from "./immutable-rule.ts";
 import { useText } from "./messages.ts";
@@ -31,6 +33,11 @@ export function RuleDialog({ target, rule, onClose }: RuleDialogProps): ReactNod
   });
   const isNew = rule.id === undefined;
   const body = { ...rule, ...apiRule(form.values) };
+  const project = useProject().project.name;
+  const selections = (field: keyof RuleValues) => {
+    const { pattern, mode } = form.values[field];
+    return [{ pattern: joinPatterns(pattern), excludes: mode === "Excluding" }];
+  };
   const modes = [
     { value: "Matching", label: t("matching") },
     { value: "Excluding", label: t("excluding") },
@@ -74,6 +81,10 @@ export function RuleDialog({ target, rule, onClose }: RuleDialogProps): ReactNod
       {form.isValid() && (
         <Paper withBorder p="sm" fz="sm">
           <RuleSentence rule={body} />
+          <RuleMatches
+            base={path`/projects/${project}`}
+            rule={{ repositories: selections("repositories"), tags: selections("tags") }}
+          />
         </Paper>
       )}
     </FormDialog>

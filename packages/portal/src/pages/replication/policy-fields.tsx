@@ -6,7 +6,6 @@ import {
   Fieldset,
   Group,
   NativeSelect,
-  NumberInput,
   SimpleGrid,
   Stack,
   TagsInput,
@@ -17,6 +16,9 @@ import type { UseFormReturnType } from "@mantine/form";
 import type { ApiLabel } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { useJson } from "../../api/queries.ts";
+import { NumberField } from "../../components/number-field.tsx";
+import { joinPatterns } from "../../components/patterns.ts";
+import { RuleMatches } from "../../components/rule-matches.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 import { exampleNames, type PolicyForm, speedUnits } from "./policy-form.ts";
@@ -37,6 +39,11 @@ export function FilterFields({
   const { direction, labels, excludedLabels, otherFilters } = form.values;
   const known = useJson<ApiLabel[]>("/labels", { query: { scope: "g", page_size: 100 } });
   const suggestions = direction === "push" ? known.data?.map(({ name }) => name) : [];
+  const selection = (text: string, excludes = false) => ({ pattern: joinPatterns(text), excludes });
+  const patterns = {
+    repositories: [selection(form.values.repositories)],
+    tags: [selection(form.values.tags), selection(form.values.excludedTags, true)],
+  };
   const labelInput = { data: suggestions, maxTags: 32, maxLength: 128 };
   return (
     <Fieldset legend={t("filters")}>
@@ -79,6 +86,7 @@ export function FilterFields({
             </>
           )}
         </SimpleGrid>
+        {direction === "push" && <RuleMatches base="/replication" rule={patterns} />}
         {otherFilters.map((filter, index) => (
           // biome-ignore lint/suspicious/noArrayIndexKey: two filters may be equal.
           <Group key={index} gap="xs" wrap="nowrap">
@@ -152,13 +160,11 @@ export function OptionFields({ form }: FieldsProps): ReactNode {
         {checkbox("singleActive", !isEventBased)}
         {checkbox("chunked")}
         <Group gap="xs" align="flex-end" wrap="nowrap">
-          <NumberInput
+          <NumberField
+            allowDecimal
             label={t("bandwidth")}
             placeholder={common("unlimited")}
             flex={1}
-            hideControls
-            allowNegative={false}
-            maxLength={10}
             {...form.getInputProps("speed")}
           />
           <NativeSelect

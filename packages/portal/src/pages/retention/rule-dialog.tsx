@@ -11,9 +11,11 @@ import {
   retentionTemplates,
 } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
+import { path } from "../../api/client.ts";
 import { useProject } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { joinPatterns } from "../../components/patterns.ts";
+import { RuleMatches } from "../../components/rule-matches.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 import { replaceRule } from "./policy-changes.ts";
@@ -129,6 +131,7 @@ export function RuleDialog({ rule, onClose }: RuleDialogProps): ReactNode {
       {form.isValid() && (
         <Paper withBorder p="sm">
           <RuleSummary rule={edited} />
+          <RuleMatches base={path`/projects/${project}`} rule={decodeRetentionRule(edited)} />
         </Paper>
       )}
     </FormDialog>

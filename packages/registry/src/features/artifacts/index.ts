@@ -16,6 +16,7 @@ import { copyRoutes } from "./copy.api.ts";
 import { iconRoutes } from "./icons.api.ts";
 import { repositoryRoutes } from "./repositories.api.ts";
 import { repositoryTagRoutes } from "./repository-tags.api.ts";
+import { ruleMatchesRoutes } from "./rule-matches.api.ts";
 import { tagRoutes } from "./tags.api.ts";
 
 export { createPolicyViolationsFeature } from "./policy-violations.api.ts";
@@ -34,6 +35,7 @@ export function createArtifactsFeature(
       ]),
       ...withDeps({ store: deps.store, artifactContent }, copyRoutes),
       ...tagRoutes,
+      ...ruleMatchesRoutes,
       ...iconRoutes,
       ...withDeps({ artifactContent, charts: createChartReader() }, additionRoutes),
     ],

@@ -2,9 +2,8 @@
 // (without the project) and one for tags. A tag is immutable if any rule matches. Creating a new
 // tag is always allowed.
 
-import type { Result } from "@sampan/env";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import { matchesPattern, parsePattern } from "../../core/doublestar.ts";
+import { type Selector, selects } from "../../core/doublestar.ts";
 
 /** Per project, as in Harbor. */
 export const immutableRulesMax = 15;
@@ -14,19 +13,6 @@ export interface ImmutableRule {
   readonly disabled: boolean;
   readonly repositories: Selector;
   readonly tags: Selector;
-}
-
-export interface Selector {
-  readonly pattern: string;
-  /** Selects the names that do not match the pattern. */
-  readonly excludes: boolean;
-}
-
-export function checkSelector({ pattern }: Selector): Result<null, string> {
-  if (pattern === "")
-    return { ok: false, error: "the pattern is missing; use ** to match everything" };
-  const parsed = parsePattern(pattern);
-  return parsed.ok ? { ok: true, value: null } : parsed;
 }
 
 /** Returns a tag predicate for each enabled rule that applies to the repository. */
@@ -39,7 +25,7 @@ export function rulesFor(
   return own.map((rule) => selects(rule.tags));
 }
 
-function selects({ pattern, excludes }: Selector): (name: string) => boolean {
-  const parsed = parsePattern(pattern);
-  return (name) => parsed.ok && matchesPattern(parsed.value, name) !== excludes;
+/** Returns the rule's selectors as lists, as other kinds of rule have them. */
+export function selectorsOf({ repositories, tags }: Pick<ImmutableRule, "repositories" | "tags">) {
+  return { repositories: [repositories], tags: [tags] };
 }

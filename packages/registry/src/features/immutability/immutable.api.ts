@@ -4,6 +4,8 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
+import { findRuleProblem, hasSameSelectors } from "../../content/rule-matches.ts";
+import type { Selector } from "../../core/doublestar.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
@@ -11,8 +13,8 @@ import { projectIn, projectParams, read, reply } from "../../management/route.ts
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ApiImmutableRule, ApiSelector } from "../../schema/index.ts";
 import { arrayOf, immutableRuleSchema } from "../../schema/index.ts";
-import type { ImmutableRule, Selector } from "./immutability.core.ts";
-import { checkSelector, immutableRulesMax } from "./immutability.core.ts";
+import type { ImmutableRule } from "./immutability.core.ts";
+import { immutableRulesMax, selectorsOf } from "./immutability.core.ts";
 import type { ImmutableRuleFailure } from "./immutable-tags.store.ts";
 import {
   changeImmutableRule,
@@ -74,9 +76,15 @@ export const immutableRoutes: readonly Route[] = [
 
 async function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
   const { name } = projectIn(request);
-  const rules = await read(context, (reader) => listImmutableRules(reader, name));
-  const body = pageOf(rules, request.query).map(apiRule);
-  return pagedReply(request.url, request.query, { total: rules.length, body });
+  return read(context, async (reader) => {
+    const rules = await listImmutableRules(reader, name);
+    const body: ApiImmutableRule[] = [];
+    for (const rule of pageOf(rules, request.query)) {
+      const problem = await findRuleProblem(reader, name, selectorsOf(rule));
+      body.push({ ...apiRule(rule), ...(problem === null ? {} : { problem }) });
+    }
+    return pagedReply(request.url, request.query, { total: rules.length, body });
+  });
 }
 
 /** Harbor has one action and one template, and its clients expect both fields. */
@@ -109,7 +117,7 @@ async function create(
   context: Context,
   request: ApiRequest<unknown, unknown, ApiImmutableRule>,
 ): Promise<ApiReply> {
-  const rule = ruleOf(request.body);
+  const rule = await checkedRule(context, request, null);
   if (!rule.ok) return failed("bad-request", rule.error);
   const what = { ...byOf(context, request), rule: rule.value };
   const made = await createImmutableRule(context.store, what);
@@ -125,7 +133,7 @@ async function update(
   const id = request.params.rule;
   if (request.body.id !== id)
     return failed("bad-request", "the rule ID in the body does not match the ID in the path");
-  const rule = ruleOf(request.body);
+  const rule = await checkedRule(context, request, id);
   if (!rule.ok) return failed("bad-request", rule.error);
   const what = { ...byOf(context, request), rule: { ...rule.value, id } };
   const changed = await changeImmutableRule(context.store, what);
@@ -141,6 +149,25 @@ async function remove(context: Context, request: ApiRequest<RuleParams>): Promis
 function byOf(context: Context, request: ApiRequest) {
   const project = projectIn(request).name;
   return { project, actor: actorOf(request.identity), nowMs: context.env.clock.now() };
+}
+
+/** `id` is that of the rule to replace. A stored rule with a wrong pattern can still be disabled. */
+async function checkedRule(
+  context: Context,
+  request: ApiRequest<unknown, unknown, ApiImmutableRule>,
+  id: number | null,
+): Promise<Result<Omit<ImmutableRule, "id">, string>> {
+  const rule = ruleOf(request.body);
+  if (!rule.ok) return rule;
+  const { name } = projectIn(request);
+  const selectors = selectorsOf(rule.value);
+  return read(context, async (reader) => {
+    const before = (await listImmutableRules(reader, name)).find((each) => each.id === id);
+    const isSame = before !== undefined && hasSameSelectors(selectorsOf(before), selectors);
+    if (isSame && rule.value.disabled) return rule;
+    const problem = await findRuleProblem(reader, name, selectors);
+    return problem === null ? rule : err(problem);
+  });
 }
 
 function ruleOf(body: ApiImmutableRule): Result<Omit<ImmutableRule, "id">, string> {
@@ -165,9 +192,8 @@ function selectorOf(
   if (decoration !== decorations.matches && decoration !== decorations.excludes) {
     return err(`the selector decoration must be ${decorations.matches} or ${decorations.excludes}`);
   }
-  const found = { pattern: selector.pattern ?? "", excludes: decoration === decorations.excludes };
-  const checked = checkSelector(found);
-  return checked.ok ? ok(found) : checked;
+  if (!selector.pattern) return err("the pattern is missing; use ** to match everything");
+  return ok({ pattern: selector.pattern, excludes: decoration === decorations.excludes });
 }
 
 function ruleFailed(failure: ImmutableRuleFailure | CommitFailure): ApiReply {

@@ -3,6 +3,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
+import { findRuleProblem, hasSameSelectors } from "../../content/rule-matches.ts";
 import { failed } from "../../management/failure.ts";
 import type { PageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
@@ -19,7 +20,7 @@ import {
 import { type Instance, nameProblem } from "./instance.core.ts";
 import type { PreheatDeps } from "./open-provider.job.ts";
 import { deletePolicy, savePolicy } from "./policies.job.ts";
-import { type Policy, parseSettings } from "./policy.core.ts";
+import { type Policy, parseSettings, selectorsOf } from "./policy.core.ts";
 import { listInstances, listPolicies } from "./records.store.ts";
 import { listQuery, listReply, replyTo } from "./replies.api.ts";
 import { runPolicy } from "./triggers.job.ts";
@@ -135,10 +136,10 @@ async function get(context: Context, request: ApiRequest<PolicyParams>): Promise
 
 async function update(context: Context, request: SettingsRequest<PolicyParams>): Promise<ApiReply> {
   const found = await policyIn(context, request);
-  return found.ok ? save(context, request, found.value.id) : found.error;
+  return found.ok ? save(context, request, found.value) : found.error;
 }
 
-async function save(context: Context, request: SettingsRequest, id: number | null) {
+async function save(context: Context, request: SettingsRequest, before: Policy | null) {
   const { name = "", description = "", filters = "", trigger = "", ...body } = request.body;
   const problem = nameProblem(name);
   if (problem !== null) return failed("bad-request", problem);
@@ -147,6 +148,13 @@ async function save(context: Context, request: SettingsRequest, id: number | nul
   const own = { name, description, instanceId: body.provider_id ?? 0 };
   const fields = { ...settings.value, ...own, enabled: body.enabled === true };
   const { id: projectId, name: project } = projectIn(request);
+  const selectors = selectorsOf(fields.selection);
+  // A stored policy with a wrong pattern can still be disabled.
+  if (fields.enabled || !before || !hasSameSelectors(selectorsOf(before.selection), selectors)) {
+    const wrong = await read(context, (reader) => findRuleProblem(reader, project, selectors));
+    if (wrong !== null) return failed("bad-request", wrong);
+  }
+  const id = before?.id ?? null;
   const by = requestActor(context, request.identity);
   const saved = await savePolicy(context.store, { id, project, projectId, fields }, by);
   return replyTo(saved, id === null ? locationOf({ project, name }) : undefined);

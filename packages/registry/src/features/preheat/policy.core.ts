@@ -57,6 +57,14 @@ export function followsEvents({ enabled, trigger }: Policy): boolean {
   return enabled && trigger.type === "event_based";
 }
 
+export function selectorsOf({ repository, tag }: Selection) {
+  return {
+    repositories: [{ pattern: repository, excludes: false }],
+    tags: [{ pattern: tag, excludes: false }],
+  };
+}
+
+/** Only the syntax of the patterns is checked here; what they can match depends on the project. */
 export function parseSettings(texts: SettingsTexts): Result<Settings, string> {
   const selection = parseFilters(texts.filters);
   if (!selection.ok) return selection;

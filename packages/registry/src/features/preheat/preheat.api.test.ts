@@ -46,6 +46,8 @@ test("a policy with invalid settings is rejected with the reason", async (t) => 
     [{ filters: "{" }, /filters must be a JSON list/],
     [{ filters: '[{"type":"size","value":"1"}]' }, /repository, tag or label/],
     [policy("p", { tag: "{a" }), /invalid tag filter/],
+    [policy("p", { tag: "^v.*" }), /is a regular expression/],
+    [policy("p", { repository: "team/app" }), /patterns omit the project/],
     [{ trigger: "null" }, /trigger must be/],
     [policy("p", { trigger: "scheduled", cron: "soon" }), /cron/],
     [policy("p", { scope: "world" }), /scope must be/],

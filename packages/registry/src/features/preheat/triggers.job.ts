@@ -4,6 +4,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { ManifestOf } from "../../content/manifest-records.ts";
+import { findRuleProblem } from "../../content/rule-matches.ts";
 import type { EventConsumer, EventConsumerGroup } from "../../events/consumer.ts";
 import type { LogEvent } from "../../events/event.ts";
 import {
@@ -22,7 +23,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { labelledArtifact } from "../replication/consumer.job.ts";
 import { isEnabled, type PreheatDeps, whyDisabled } from "./open-provider.job.ts";
-import { followsEvents, type Policy } from "./policy.core.ts";
+import { followsEvents, type Policy, selectorsOf } from "./policy.core.ts";
 import {
   cursorName,
   findInstance,
@@ -104,6 +105,8 @@ async function planRun(
   if (others.length > 0) notes.push(`skipped ${refusals.length} images, such as ${first}`);
   else if (first !== undefined) notes.push(`skipped ${first}`);
   else if (images.length === 0) notes.push("no image matches the filters");
+  const problem = await findRuleProblem(reader, policy.project, selectorsOf(policy.selection));
+  if (problem !== null) notes.push(problem);
   return ok({ images, note: notes.join("; ") });
 }
 

@@ -6,7 +6,7 @@ import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { projectIn, projectParams, reply } from "../../management/route.ts";
 import { type ApiMetadata, metadataSchema } from "../../schema/index.ts";
-import { parseRepositoryFilter } from "../proxy-cache/repository-filter.job.ts";
+import { filterChangeProblem } from "../proxy-cache/repository-filter.job.ts";
 import { apiMetadata } from "./project.api.ts";
 import { readMetadata } from "./project-metadata.api.ts";
 import { changeProject } from "./projects.store.ts";
@@ -132,8 +132,8 @@ async function write(
   if (key === "retention_id" && Object.hasOwn(metadata, key)) {
     return failed("bad-request", "cannot remove retention_id; delete the retention policy instead");
   }
-  const filter = parseRepositoryFilter({ ...metadata, [key]: value ?? "" });
-  if (!filter.ok) return failed("bad-request", filter.error);
+  const problem = filterChangeProblem(metadata, { [key]: value ?? "" });
+  if (problem !== null) return failed("bad-request", problem);
   const change = key === "public" ? { public: value === "true" } : { metadata: { [key]: value } };
   const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
   const changed = await changeProject(context.store, { name, ...change, ...by });

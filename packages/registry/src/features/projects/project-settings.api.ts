@@ -1,9 +1,9 @@
 // Parses the project settings in a request. Harbor's clients send every setting they support, most
 // of them disabled.
 
-import { ok, type Result } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { ApiProjectRequest, ApiProjectUpdate } from "../../schema/index.ts";
-import { parseRepositoryFilter } from "../proxy-cache/repository-filter.job.ts";
+import { filterChangeProblem } from "../proxy-cache/repository-filter.job.ts";
 import { readAllowlist } from "./allowlist.api.ts";
 import { isMetadataKey, readMetadata } from "./project-metadata.api.ts";
 import type { CveAllowlist, ProjectMetadata } from "./projects.store.ts";
@@ -33,8 +33,8 @@ export function readSettings(
     if (!parsed.ok) return parsed;
     if (parsed.value !== null) metadata[key] = parsed.value;
   }
-  const filter = parseRepositoryFilter({ ...proxyMetadata, ...metadata });
-  if (!filter.ok) return filter;
+  const problem = filterChangeProblem(proxyMetadata ?? {}, metadata);
+  if (problem !== null) return err(problem);
   const { public: flag, ...others } = metadata;
   const isPublic = flag === undefined ? body.public : flag === "true";
   return ok({

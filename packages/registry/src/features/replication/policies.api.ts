@@ -191,14 +191,15 @@ async function getPolicy(
 
 async function checkRequest(
   context: Context,
-  body: ApiReplicationPolicyRequest,
+  { body, headers }: Pick<ApiRequest, "headers"> & { readonly body: ApiReplicationPolicyRequest },
   before: Policy | null,
 ): Promise<Result<PolicyFields, ApiReply>> {
-  const fields = parsePolicyRequest(body, before);
+  const sourceId = body.src_registry?.id;
+  const source = sourceId ? await read(context, (at) => findRemoteRegistry(at, sourceId)) : null;
+  const fields = parsePolicyRequest(body, before, source?.url ?? context.originOf(headers));
   if (!fields.ok) return err(failed("bad-request", fields.error));
-  const { direction, filters, registryId, destNamespace } = fields.value;
+  const { direction, filters, destNamespace } = fields.value;
   if (direction === "pull" && filters.some(({ type }) => type === "label")) {
-    const source = await read(context, (reader) => findRemoteRegistry(reader, registryId));
     if (source !== null && source.type !== "harbor") {
       const cause = `registry ${source.name} has the type ${source.type}`;
       return err(failed("bad-request", `a label filter needs a source of type harbor; ${cause}`));
@@ -219,10 +220,10 @@ async function checkRequest(
 
 async function createPolicy(
   context: Context,
-  { body, identity }: ApiRequest<unknown, unknown, ApiReplicationPolicyRequest>,
+  { body, headers, identity }: ApiRequest<unknown, unknown, ApiReplicationPolicyRequest>,
   replication: Replication,
 ): Promise<ApiReply> {
-  const fields = await checkRequest(context, body, null);
+  const fields = await checkRequest(context, { body, headers }, null);
   if (!fields.ok) return fields.error;
   const created = await replication.createPolicy(fields.value, requestActor(context, identity));
   if (!created.ok) return replicationFailed(created.error);
@@ -237,7 +238,7 @@ async function updatePolicy(
   const id = request.params.policy;
   const before = await replication.findPolicy(id);
   if (before === null) return policyUnknown(id);
-  const fields = await checkRequest(context, request.body, before);
+  const fields = await checkRequest(context, request, before);
   if (!fields.ok) return fields.error;
   const by = requestActor(context, request.identity);
   const updated = await replication.updatePolicy(id, fields.value, by);

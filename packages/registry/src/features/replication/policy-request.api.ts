@@ -1,10 +1,11 @@
 // Validates the body that creates or replaces a policy. A field that would have no effect is an
 // error. The checks that need stored data, and the cron expression, are left to replication.job.ts.
 
+import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import { parseRepositoryName } from "@sampan/oci/model";
-import { parsePattern } from "../../core/doublestar.ts";
 import type { ApiReplicationPolicyRequest } from "../../schema/index.ts";
+import { filtersProblem } from "./filters.core.ts";
 import type { PolicyFields, PolicyFilter, PolicyTrigger } from "./policy.core.ts";
 
 type Request = ApiReplicationPolicyRequest;
@@ -17,6 +18,7 @@ const labelCharsMax = 128;
 export function parsePolicyRequest(
   request: Request,
   before: PolicyFields | null,
+  sourceUrl: string,
 ): Result<PolicyFields, string> {
   const name = request.name?.trim() ?? "";
   if (name === "") return err("name must not be empty");
@@ -46,6 +48,14 @@ export function parsePolicyRequest(
     if (filter.value !== null) filters.push(filter.value);
   }
 
+  const direction = sourceId === 0 ? "push" : "pull";
+  const enabled = request.enabled ?? false;
+  // A stored policy with a wrong pattern can still be disabled.
+  if (enabled || !isDeepStrictEqual(before?.filters, filters)) {
+    const problem = filtersProblem({ direction, filters }, hostOf(sourceUrl));
+    if (problem !== null) return err(problem);
+  }
+
   const trigger = parseTrigger(request.trigger);
   if (!trigger.ok) return trigger;
   const deletion = parseDeletion(request, before);
@@ -62,7 +72,7 @@ export function parsePolicyRequest(
   return ok({
     name,
     description: request.description ?? "",
-    direction: sourceId === 0 ? "push" : "pull",
+    direction,
     registryId: sourceId === 0 ? destinationId : sourceId,
     destNamespace,
     destNamespaceReplaceCount: request.dest_namespace_replace_count ?? -1,
@@ -70,12 +80,20 @@ export function parsePolicyRequest(
     trigger: trigger.value,
     deletion: deletion.value,
     override: request.override ?? false,
-    enabled: request.enabled ?? false,
+    enabled,
     // Harbor's clients send -1 for no limit, and Harbor returns it as 0.
     speed: Math.max(request.speed ?? 0, 0),
     copyByChunk: request.copy_by_chunk ?? false,
     singleActiveReplication,
   });
+}
+
+/** Returns the host as an image reference has it. */
+function hostOf(url: string): string | undefined {
+  const host = URL.canParse(url) ? new URL(url).host : undefined;
+  // Without a dot or a port, the first part of a reference is not a host.
+  if (host === undefined || !/[.:]/.test(host)) return undefined;
+  return /(?:^|\.)docker\.(?:io|com)$/.test(host) ? "docker.io" : host;
 }
 
 /** The flag has two names. A client that reads a policy and sends it back may change only one. */
@@ -113,15 +131,10 @@ function parseFilter(filter: FilterRequest): Result<PolicyFilter | null, string>
   }
   switch (type) {
     case "name":
-    case "tag": {
+    case "tag":
       if (typeof value !== "string") return err(`the value of a ${type} filter must be a string`);
       if (value === "") return ok(null);
-      const pattern = parsePattern(value);
-      if (!pattern.ok) return err(`invalid ${type} filter: ${pattern.error}`);
-      if (type === "tag") return ok({ type, value, decoration });
-      if (!/[:@]/.test(value)) return ok({ type, value });
-      return err(`the name filter "${value}" must be a repository, without a host or tag`);
-    }
+      return ok(type === "tag" ? { type, value, decoration } : { type, value });
     case "label":
       if (!isLabelList(value)) {
         return err(

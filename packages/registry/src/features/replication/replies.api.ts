@@ -15,6 +15,7 @@ import type {
 } from "../../schema/index.ts";
 import type { RemoteRegistry } from "../registries/remote-registries.store.ts";
 import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
+import { whyStopped } from "./filters.core.ts";
 import type { Policy, PolicyFilter } from "./policy.core.ts";
 import type { DryRun, PolicyStatus, ReplicationFailure } from "./replication.job.ts";
 
@@ -158,6 +159,7 @@ const outcomes = { Succeed: "succeeded", Failed: "failed", Stopped: "stopped" } 
 function stateOf(status: PolicyStatus): ApiReplicationStatus["state"] {
   const { policy, lastExecution: last } = status;
   if (!policy.enabled) return "disabled";
+  if (whyStopped(policy) !== null) return "failing";
   if (status.isPaused) return "paused";
   if (status.error !== "") return "waiting_for_registry";
   if (status.failing > 0) return "failing";
@@ -169,7 +171,9 @@ function stateOf(status: PolicyStatus): ApiReplicationStatus["state"] {
 }
 
 /** An unavailable registry comes first, because it explains the other failures. */
-function lastErrorOf({ error, failures: [first], lastExecution }: PolicyStatus): string {
+function lastErrorOf({ policy, error, failures: [first], lastExecution }: PolicyStatus): string {
+  const stopped = whyStopped(policy);
+  if (stopped !== null) return stopped;
   if (error !== "") return error;
   if (first !== undefined) {
     return `${artifactName(first.repository, first.reference)}: ${first.message}`;

@@ -11,7 +11,7 @@ import { readConfiguration } from "../configuration/configuration.store.ts";
 import { createProject, findProject } from "../projects/projects.store.ts";
 import { proxyNamesOf } from "../proxy-cache/names.core.ts";
 import type { Connect, RegistryConnection } from "../registries/connection.job.ts";
-import { compileFilters, type Filters, subjectOfTag } from "./filters.core.ts";
+import { compileFilters, type Filters, subjectOfTag, whyStopped } from "./filters.core.ts";
 import { type CopyItem, compareTags, isDigest } from "./item.core.ts";
 import { listLocalItems, listLocalRepositories } from "./local-source.store.ts";
 import type { Policy } from "./policy.core.ts";
@@ -31,6 +31,8 @@ const actor = "replication";
 export class Sides {
   readonly policy: Policy;
   readonly filters: Filters;
+  /** Set if a stored filter is wrong. Nothing is then listed, copied or deleted. */
+  readonly refusal: CopyFailure | null;
   readonly #env: Env;
   readonly #deps: ReplicationDeps;
 
@@ -39,10 +41,13 @@ export class Sides {
     this.#deps = deps;
     this.policy = policy;
     this.filters = compileFilters(policy.filters);
+    const message = whyStopped(policy);
+    this.refusal = message === null ? null : { code: "refused", status: 400, message };
   }
 
   /** Connects again for each use, so that a changed address or password applies at once. */
   async connected<Value>(use: (remote: RegistryConnection) => Attempted<Value>): Attempted<Value> {
+    if (this.refusal !== null) return err(this.refusal);
     const remote = await this.#deps.connect(this.policy.registryId);
     if (!remote.ok) return err({ code: "unauthorized", message: remote.error.message });
     try {
@@ -110,6 +115,7 @@ export class Sides {
   }
 
   async listRepositories(signal: AbortSignal): Attempted<RepositoryName[]> {
+    if (this.refusal !== null) return err(this.refusal);
     const { filters } = this;
     if (this.#isPush) {
       return ok(await withSnapshot(this.#deps.store, (at) => listLocalRepositories(at, filters)));

@@ -119,7 +119,7 @@ export class PolicyWorker {
     for (const execution of open.reverse()) this.#attend(execution, isPaused);
     // Resuming the queue does not signal any work, so the worker has to keep looking.
     if (isPaused && open.length > 0) this.#seenStamp = null;
-    if (!followsEvents(sides.policy)) {
+    if (!followsEvents(sides.policy) || sides.refusal !== null) {
       this.#retryAtMs = Number.POSITIVE_INFINITY;
       return true;
     }

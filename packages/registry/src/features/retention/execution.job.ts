@@ -23,6 +23,7 @@ import {
 } from "./records.store.ts";
 import { type RetentionDeps, whyToEnd } from "./removal.job.ts";
 import { applyRules, type Progress, pause, type Run } from "./repository.job.ts";
+import { whyNotToRun } from "./rule-problems.store.ts";
 import { newRowBudget, type RowBudget, TaskLog } from "./task-log.core.ts";
 
 const repositoriesPage = 100;
@@ -108,6 +109,8 @@ async function prepare(given: RetentionDeps & RunParameters, id: number): Promis
     executions: await listExecutions(reader, vendorOf(given.policy)),
   }));
   if (policy === null || reason !== null) throw new FinalJobError(reason ?? "");
+  const problem = await withSnapshot(store, (reader) => whyNotToRun(reader, policy));
+  if (problem !== null) throw new FinalJobError(problem);
   const earlier = executions.find(
     (each) => each.id < id && each.status === "Running" && each.attributes["isDryRun"] !== true,
   );

@@ -17,7 +17,13 @@ import {
   retentionPolicySchema,
   retentionTemplates,
 } from "../../schema/index.ts";
-import { deletePolicy, policyNotFound, type RetentionFailure, savePolicy } from "./policies.job.ts";
+import {
+  deletePolicy,
+  type PolicyChange,
+  policyNotFound,
+  type RetentionFailure,
+  savePolicy,
+} from "./policies.job.ts";
 import {
   apiRule,
   type Policy,
@@ -26,6 +32,7 @@ import {
   tagDecorations,
 } from "./policy.core.ts";
 import { findPolicy, vendorOf } from "./records.store.ts";
+import { whyNotToSave } from "./rule-problems.store.ts";
 import { parseRules } from "./rules.api.ts";
 
 const all = "/api/v2.0/retentions";
@@ -146,8 +153,7 @@ async function create(context: Context, request: ApiRequest<unknown, unknown, Ap
   if (projectId === undefined) return failed("bad-request", "scope.ref must be a project's id");
   const fields = fieldsOf(request.body, "artifact");
   if (!fields.ok) return retentionFailed(fields.error);
-  const by = requestActor(context, request.identity);
-  const saved = await savePolicy(context.store, { ...fields.value, id: null, projectId }, by);
+  const saved = await save(context, request, { ...fields.value, id: null, projectId });
   if (!saved.ok) return retentionFailed(saved.error);
   return { status: 201, headers: { Location: `${all}/${saved.value}` }, body: null };
 }
@@ -177,9 +183,18 @@ async function update(
   }
   const fields = fieldsOf(request.body, unit);
   if (!fields.ok) return retentionFailed(fields.error);
-  const by = requestActor(context, request.identity);
-  const saved = await savePolicy(context.store, { ...fields.value, id, projectId }, by);
+  const saved = await save(context, request, { ...fields.value, id, projectId });
   return saved.ok ? reply(200, null) : retentionFailed(saved.error);
+}
+
+async function save(
+  context: Context,
+  { identity }: ApiRequest,
+  change: PolicyChange,
+): ReturnType<typeof savePolicy> {
+  const message = await read(context, (reader) => whyNotToSave(reader, change));
+  if (message !== null) return err({ code: "bad-request", message });
+  return savePolicy(context.store, change, requestActor(context, identity));
 }
 
 async function remove(context: Context, request: ApiRequest<PolicyParams>, { id }: Policy) {

@@ -1,8 +1,8 @@
 // Validates the retention rules that a client sends. Harbor ignores some invalid
 // rules, or runs them with a default. That could delete the wrong artifacts, so Sampan refuses them.
+// The patterns are checked against the project, in rule-problems.store.ts.
 
 import { err, ok, type Result } from "@sampan/env";
-import { parsePattern } from "../../core/doublestar.ts";
 import {
   type ApiRetentionRule,
   type RetentionTemplate,
@@ -94,13 +94,6 @@ function parseSelectors(given: ApiSelectors, decorations: Decorations): Result<S
       return err(`decoration must be ${decorations.join(" or ")}`);
     }
     if (!pattern) return err("the pattern is missing; use ** to match everything");
-    // No name has a space, so `{a, b}` would silently fail to retain b.
-    if (/\s/.test(pattern)) return err(`remove the spaces from ${JSON.stringify(pattern)}`);
-    if (pattern.includes(",") && !/[{[]/.test(pattern)) {
-      return err(`put the alternatives in braces: {${pattern}}`);
-    }
-    const parsed = parsePattern(pattern);
-    if (!parsed.ok) return parsed;
     const untagged = extras ? parseUntagged(extras) : ok(null);
     if (!untagged.ok) return untagged;
     selectors.push({ pattern, excludes: decoration === decorations[1], untagged: untagged.value });

@@ -16,6 +16,11 @@ export interface ExportFilter {
 const fields = ["repositories", "tags", "cveIds"] as const;
 type Field = (typeof fields)[number];
 
+/** No name contains a comma, so a list without braces would silently select nothing. */
+export function exportPattern(text: string): string {
+  return text.includes(",") && !/^\{[^{}]*\}$/.test(text) ? `{${text}}` : text || "**";
+}
+
 /** Returns the filter, or an error message. */
 export function parseExportFilter(
   criteria: Readonly<Record<Field, string>>,
@@ -24,9 +29,7 @@ export function parseExportFilter(
   for (const field of fields) {
     const text = criteria[field];
     if (text === "") continue;
-    if (/\s/.test(text)) return { ok: false, error: `invalid ${field}: remove the spaces` };
-    // No name contains a comma, so a list without braces would silently select nothing.
-    const pattern = parsePattern(text.includes(",") ? `{${text}}` : text);
+    const pattern = parsePattern(exportPattern(text));
     if (!pattern.ok) return { ok: false, error: `invalid ${field}: ${pattern.error}` };
     patterns[field] = pattern.value;
   }

@@ -3,10 +3,12 @@
 
 import { Readable } from "node:stream";
 import { assert, err, ok, type Result } from "@sampan/env";
-import type { Reader } from "@sampan/kv/txn";
+import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import type { Identity } from "../../auth/auth.ts";
 import { subjectIn } from "../../auth/permissions.ts";
+import { findRuleProblem } from "../../content/rule-matches.ts";
+import { patternProblem } from "../../core/pattern-check.ts";
 import { mayInProject } from "../../core/rbac.ts";
 import { emitJobEvent } from "../../jobs/actor.ts";
 import { addExecution, listExecutions, numbersSetting } from "../../jobs/executions.ts";
@@ -32,7 +34,7 @@ import {
 import { findProjectById } from "../projects/projects.store.ts";
 import { type ExportParameters, type ExportResult, scanDataExport } from "./export.job.ts";
 import { findExportFile, isExpired, readChunks } from "./export-files.store.ts";
-import { parseExportFilter } from "./export-filter.core.ts";
+import { exportPattern } from "./export-filter.core.ts";
 
 /** How many exports of one requester may be pending or running. */
 const unfinishedMax = 3;
@@ -86,6 +88,20 @@ export const exportRoutes: readonly Route[] = [
   },
 ];
 
+async function findFilterProblem(
+  reader: Snapshot,
+  given: ExportParameters,
+): Promise<string | null> {
+  const project = await findProjectById(reader, given.projectId);
+  if (project === null) return "the project was deleted";
+  const selectors = (text: string) => [{ pattern: exportPattern(text), excludes: false }];
+  const rule = { repositories: selectors(given.repositories), tags: selectors(given.tags) };
+  return (
+    (await findRuleProblem(reader, project.name, rule)) ??
+    patternProblem(exportPattern(given.cveIds), { kind: "vulnerability" })
+  );
+}
+
 async function start(
   context: Context,
   { identity, body, headers }: ApiRequest<unknown, unknown, ApiScanExportRequest>,
@@ -109,8 +125,8 @@ async function start(
     tags: body.tags ?? "",
     cveIds: body.cveIds ?? "",
   };
-  const filter = parseExportFilter(parameters);
-  if (!filter.ok) return failed("bad-request", filter.error);
+  const problem = await read(context, (reader) => findFilterProblem(reader, parameters));
+  if (problem !== null) return failed("bad-request", problem);
 
   const nowMs = context.env.clock.now();
   const started = await runTransaction(context.store, async (transaction, attempt) => {

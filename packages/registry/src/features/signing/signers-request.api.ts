@@ -2,6 +2,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import { type Signer, TrustError } from "@sampan/trust/model";
+import { wildcardProblem } from "../../core/pattern-check.ts";
 import type { ApiSignerRequest } from "../../schema/index.ts";
 
 type Field = Exclude<keyof ApiSignerRequest, "name" | "type">;
@@ -58,6 +59,8 @@ async function signerOf(body: ApiSignerRequest): Promise<Signer> {
         else if (text.includes("*")) {
           throw new TrustError("it is matched exactly; to use *, give an identity pattern");
         }
+        const problem = isPattern ? wildcardProblem(text) : null;
+        if (problem !== null) throw new TrustError(problem);
         return text;
       });
       const issuer = parseField(body, "issuer", parseIssuer);

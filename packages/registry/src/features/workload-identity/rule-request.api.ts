@@ -2,6 +2,7 @@
 
 import { createPublicKey, type JsonWebKey } from "node:crypto";
 import { err, ok, type Result } from "@sampan/env";
+import { wildcardProblem } from "../../core/pattern-check.ts";
 import type { ApiWorkloadRuleRequest } from "../../schema/index.ts";
 import { unsafeUrlReason } from "../oidc/issuer-url.core.ts";
 import { createAddressGuard, mayBeReachable } from "../webhooks/address-guard.job.ts";
@@ -35,6 +36,10 @@ export function parseRule(
   }
   const badName = Object.keys(claims).find((name) => !claimName.test(name));
   if (badName !== undefined) return err(`${JSON.stringify(badName)} is not the name of a claim`);
+  for (const [name, patterns] of Object.entries(claims)) {
+    const wrong = patterns.map(wildcardProblem).find((problem) => problem !== null);
+    if (wrong !== undefined) return err(`claim ${name}: ${wrong}`);
+  }
   const problem =
     (keySet === null ? issuerProblem(issuer, privateAddresses) : keySetProblem(keySet.keys)) ??
     tooBroadReason(issuer, claims);

@@ -1,0 +1,172 @@
+// Finds the patterns that cannot do what their author meant, for every kind of rule and filter.
+//
+// A pattern is wrong if one of its alternatives matches no valid name. It is in doubt if it could
+// match, but is probably a regular expression (`release-.*`) or a name with its project. An existing
+// name that it matches settles the doubt, and so does a class around a character (`v[.]*`).
+
+import { expandBraces, parsePattern, patternCharsMax, selects } from "./doublestar.ts";
+import { canMatch, type NameKind } from "./pattern-grammar.ts";
+import {
+  type NameScope,
+  quotes,
+  regexStar,
+  regexSyntax,
+  repairPattern,
+  withoutProject,
+  wordsInClass,
+} from "./pattern-repair.ts";
+
+export interface PatternScope extends NameScope {
+  /** Existing names. They matter only if `isInDoubt` returns true. */
+  readonly names?: readonly string[];
+}
+
+interface Fault {
+  /** A clause whose subject is the pattern. */
+  readonly cause: string;
+  readonly isRegex?: boolean;
+  /** The spelling that keeps the meaning of a pattern in doubt. */
+  readonly literal?: string | undefined;
+}
+
+const nouns: Readonly<Record<NameKind, string>> = {
+  tag: "tag",
+  repository: "repository",
+  "full-name": "repository",
+  vulnerability: "vulnerability",
+};
+
+/** Returns a message that names the pattern, its fault and the remedy, or null if it is sound. */
+export function patternProblem(text: string, scope: PatternScope): string | null {
+  if (text.length > patternCharsMax) {
+    return `a ${nouns[scope.kind]} pattern must have at most ${patternCharsMax} characters`;
+  }
+  const fault = faultOf(text, scope);
+  if (fault === null) return null;
+  const guess = repairPattern(text, scope, fault.isRegex === true);
+  const isSound = guess !== "" && faultOf(guess, { ...scope, names: [] }) === null;
+  const remedy = isSound ? `use "${guess}"` : "a pattern has *, **, ?, [a-z] and {a,b}";
+  const literal =
+    fault.literal === undefined ? "" : `, or "${fault.literal}" if it is as you meant`;
+  return `the ${nouns[scope.kind]} pattern "${text}" ${fault.cause}; ${remedy}${literal}`;
+}
+
+/** Returns true if the existing names decide whether the pattern has a problem. */
+export function isInDoubt(text: string, scope: PatternScope): boolean {
+  return alternativesOf(text).some((each) => doubtOf(each, scope) !== null);
+}
+
+function alternativesOf(text: string): readonly string[] {
+  const expanded = parsePattern(text).ok ? expandBraces(text) : null;
+  return expanded?.ok === true ? expanded.value.toReversed() : [];
+}
+
+/** In a class without escapes, `+` and `|` are only members. */
+const plainClass = /\[[^\]\\[:]+\](?!\{)/g;
+const isRegexCause = "is a regular expression, which patterns do not support";
+
+function faultOf(text: string, scope: PatternScope): Fault | null {
+  const { kind, names = [] } = scope;
+  if (regexSyntax.test(text.replace(plainClass, "x"))) return { cause: isRegexCause };
+  const parsed = parsePattern(text);
+  if (!parsed.ok) return { cause: `is invalid: ${parsed.error}` };
+  if (text.includes("[!")) return { cause: "has [!, but a class is negated with [^" };
+  if (text.match(wordsInClass)) return { cause: "has words in [], which matches one character" };
+  // An empty alternative, as in `{a,b,}`, does no harm.
+  const alternatives = alternativesOf(text).filter((each) => each !== "");
+  if (alternatives.length === 0) return { cause: "is empty" };
+  // A valid name without a project is wrong only if it leaves the pattern with nothing to match.
+  const hasFullName = kind === "full-name" && alternatives.some((each) => isPossible(each, kind));
+  for (const each of alternatives) {
+    const which = each === text ? "" : `has the alternative "${each}", which `;
+    if (!isPossible(each, hasFullName ? "repository" : kind)) {
+      return { cause: `${which}can match no ${nouns[kind]}: ${whyImpossible(each, kind)}` };
+    }
+    const doubt = doubtOf(each, scope);
+    if (doubt === null || matchesAny(each, names)) continue;
+    if (doubt.unlessNoneMatch === undefined || matchesAny(doubt.unlessNoneMatch, names)) {
+      return { ...doubt, cause: which + doubt.cause, literal: which ? undefined : doubt.literal };
+    }
+  }
+  return null;
+}
+
+function isPossible(alternative: string, kind: NameKind): boolean {
+  if (kind === "vulnerability" && /^(?:cve|ghsa)-/.test(alternative)) return false;
+  const parsed = parsePattern(alternative);
+  return parsed.ok && parsed.value.alternatives.some((terms) => canMatch(terms, kind));
+}
+
+function matchesAny(pattern: string, names: readonly string[]): boolean {
+  return names.some(selects({ pattern, excludes: false }));
+}
+
+function whyImpossible(text: string, kind: NameKind): string {
+  const isRepository = nouns[kind] === "repository";
+  if (text.match(quotes)) return "remove the quotes";
+  if (/\s/.test(text)) return "remove the spaces";
+  if (text.includes(",")) return "alternatives must be in braces";
+  if (text.startsWith("!")) return "! does not negate; exclude the names instead";
+  if (regexStar.test(text)) return "it is read as a dot and any text, not as a regular expression";
+  if (kind === "vulnerability") return "an ID looks like CVE-2024-3094";
+  if (/[:@]/.test(text)) {
+    return `write the name alone, without a ${isRepository ? "host or tag" : "repository"}`;
+  }
+  const [foreign] = /[^\w.*?/[\]^\\-]/u.exec(text) ?? [];
+  if (foreign !== undefined) {
+    const code = foreign.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0");
+    return `a name cannot contain "${foreign}" (U+${code})`;
+  }
+  if (!isRepository) {
+    if (text.includes("/")) return "a tag has no slash";
+    return "a tag starts with a letter, digit or _, and has at most 128 characters";
+  }
+  if (/[A-Z]/.test(text)) return "repository names are in lower case";
+  if (isPossible(text, "repository")) return "a name starts with its project, as in PROJECT/NAME";
+  return "each part of a name starts and ends with a letter or digit, and has single separators";
+}
+
+interface Doubt extends Fault {
+  /** The doubt is dropped if this other reading matches no existing name either. */
+  readonly unlessNoneMatch?: string;
+}
+
+function doubtOf(text: string, { project, host }: PatternScope): Doubt | null {
+  const literal = `[${text[0]}]${text.slice(1)}`;
+  if (project !== undefined && withoutProject(text, project) !== text) {
+    return { cause: `would match only ${project}/${text}: patterns omit the project`, literal };
+  }
+  if (host !== undefined && text.startsWith(`${host}/`)) {
+    return { cause: "starts with the registry's host, which is not part of a name", literal };
+  }
+  const regex = {
+    cause: "looks like a regular expression, but here .* matches only text that starts with a dot",
+    isRegex: true,
+    literal: text.replaceAll(".*", "[.]*"),
+  };
+  if (regexStar.test(text)) return regex;
+  // `1.2.*` and `*-rc.*` are ordinary patterns, while `main.*` may be either.
+  if (!/[^\d\\]\.\*/.test(text) || /(?<!\.)\*/.test(text)) return null;
+  return { ...regex, unlessNoneMatch: text.replaceAll(".*", "*") };
+}
+
+/** A workflow's identity continues with `.github/` here, so this `.*` matches as it was meant. */
+const githubWorkflows = /^(?:https:\/\/github\.com\/)?[\w.-]+\/[\w.-]+\/\.\*$/;
+
+/** Like `patternProblem`, for an identity or a claim, in whose pattern only `*` is special. */
+export function wildcardProblem(text: string): string | null {
+  const named = `the pattern "${text}"`;
+  if (/^["'\u2018-\u201f].*["'\u2018-\u201f]$|^\s|\s$/s.test(text)) {
+    return `${named} has quotes or spaces around it; use "${text.replace(quotes, "").trim()}"`;
+  }
+  if (/\{[^{}]*,[^{}]*\}|\([^()]*\|[^()]*\)/.test(text)) {
+    return `${named} has alternatives, but only * is special; give each as a pattern of its own`;
+  }
+  const isWorkflow = githubWorkflows.test(text) && !text.startsWith("refs/");
+  const hasRegexStar = /(?:^|[-_/:@]|\/v)\.\*/.test(text) && !isWorkflow;
+  if (!hasRegexStar && !/^\^|[*+]\$$|\\\.|[.\]]\+|\\d[+*]/.test(text)) return null;
+  const guess = text
+    .replace(/^\^|\$$/g, "")
+    .replace(/\\\.|(?:\.|\\[dw]|\[[^\]]*\])[*+]/g, (token) => (token === "\\." ? "." : "*"));
+  return `${named} is a regular expression, but only * is special; use "${guess}"`;
+}
