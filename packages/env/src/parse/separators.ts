@@ -9,7 +9,8 @@ export function separatorProblem(text: string): string | null {
       const decimal = Number(`${whole}.${fraction}`);
       const spelled = fraction.endsWith("0") ? `${decimal}` : `${decimal}0`;
       const name = separator === "," ? "comma" : "point";
-      return `has a ${name} that may separate thousands or decimals (write ${whole}${fraction} or ${spelled})`;
+      const remedy = `write ${whole}${fraction} or ${spelled}`;
+      return `has a ${name} that may separate thousands or decimals (${remedy})`;
     }
     const [, groups, , decimals] =
       /^([1-9]\d{0,2}([.,'’_\s])\d{3}(?:\2\d{3})*)(?:(?!\2)[.,](\d+))?$/.exec(number) ?? [];
