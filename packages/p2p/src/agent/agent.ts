@@ -15,6 +15,7 @@ import type { PieceStore } from "../pieces/piece-store.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
 import { withProofs } from "../source/outage.ts";
 import { PublicContent } from "../source/public-content.ts";
+import type { Upstream } from "../source/registry-location.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { createAccess } from "./access.ts";
@@ -27,6 +28,7 @@ import { createManifests } from "./manifests.ts";
 import { createMirror, type HttpHandler } from "./mirror.ts";
 import { createAgentLoader } from "./preheat-loader.ts";
 import type { SupernodeConnection } from "./supernode-connection.ts";
+import type { UpstreamListStore } from "./supernode-upstreams.ts";
 import { createSupernodes } from "./supernodes.ts";
 import { guardTokens } from "./token-routes.ts";
 import { runUpkeep } from "./upkeep.ts";
@@ -65,6 +67,8 @@ export interface AgentDeps {
   readonly publicContent?: PublicContent;
   /** Saves the supernode addresses for the next start. Null if the list is fixed. */
   readonly keepSupernodes: ((addresses: readonly string[]) => void) | null;
+  /** Stores the `upstreams` of the supernodes for the next start. */
+  readonly upstreamLists?: UpstreamListStore | undefined;
 }
 
 export interface AgentOptions {
@@ -72,6 +76,8 @@ export interface AgentOptions {
   readonly supernodes: readonly string[];
   /** The registry for requests that do not name one. */
   readonly registryDefault: string;
+  /** The registries that `source` reads from other hosts. */
+  readonly upstreams?: readonly Upstream[];
 }
 
 /** How long downloads wait for a supernode to restart before they go back to source. */
@@ -84,6 +90,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     {
       dialer,
       saveAddresses: deps.keepSupernodes,
+      upstreamLists: deps.upstreamLists,
       attach: (link) => exchange.attach(link),
       changed: () => follow(),
     },
@@ -106,7 +113,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const publicContent =
     deps.publicContent ??
     new PublicContent(env.clock, null, { maxAgeMs: 3_600_000, tagMaxAgeMs: null });
-  const routes = guardTokens(env, { supernodes, source: deps.source });
+  const routes = guardTokens(env, { supernodes, source: deps.source }, options.upstreams ?? []);
   const source = withProofs(routes.source, publicContent);
   const downloads = new Downloads(env, { exchange, store, source, hasSupernode });
   const access = createAccess(env, { ...routes, publicContent, store });

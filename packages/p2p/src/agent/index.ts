@@ -14,3 +14,4 @@ export type {
   /** @deprecated Use `SupernodeConnection`. */
   SupernodeConnection as SupernodeLine,
 } from "./supernode-connection.ts";
+export type { UpstreamListStore, UpstreamLists } from "./supernode-upstreams.ts";

@@ -9,6 +9,7 @@ import type { BlobRequest, Message, MessageOf } from "../wire/messages.ts";
 import { orAborted } from "./signals.ts";
 import type { SupernodeConnection, SupernodeRequest } from "./supernode-connection.ts";
 import { SupernodeConnections, type SupernodeConnectionsDeps } from "./supernode-connections.ts";
+import { isToken, SupernodeUpstreams, type UpstreamListStore } from "./supernode-upstreams.ts";
 
 type ReplyType = "found" | "manifest-found" | "file-found";
 
@@ -22,6 +23,8 @@ export interface Supernodes {
   findFile(subject: string, wanted: FileQuery, signal: AbortSignal): Promise<Answer<"file-found">>;
   find(wanted: BlobRequest, signal: AbortSignal): Promise<Answer<"found">>;
   manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<Answer<"manifest-found">>;
+  /** Returns the host whose tokens clients get through supernodes, or null if it is unknown. */
+  tokenHost(registry: string): string | null;
   /** Handles a message. Returns false if it is not a supernode's response or announcement. */
   take(link: Link, message: Message): boolean;
   /** Records that the supernode on `link` is alive. */
@@ -40,11 +43,12 @@ export interface SupernodesOptions {
 
 export function createSupernodes(
   env: Env,
-  deps: SupernodeConnectionsDeps,
+  deps: SupernodeConnectionsDeps & { readonly upstreamLists?: UpstreamListStore | undefined },
   options: SupernodesOptions,
 ): Supernodes {
   const connections = new SupernodeConnections(env, deps, options.addresses);
   const opened = untilOpened(env, connections.all);
+  const upstreams = new SupernodeUpstreams(env.clock, deps.upstreamLists);
 
   const ask = async <Type extends ReplyType>(
     subject: string,
@@ -54,7 +58,16 @@ export function createSupernodes(
     await orAborted(opened, signal);
     for (const connection of rankConnections(connections.all, subject)) {
       if (about.query.type === "find-file" && !connection.link?.supports("files")) continue;
-      const reply = await connection.ask(supportedBy(connection, about.query), signal);
+      const query = supportedBy(connection, about.query);
+      // A supernode that reads another host gets no token, and its challenges reach no client.
+      const { link } = connection;
+      const differs =
+        "registry" in query && link !== null && upstreams.differs(link, query.registry);
+      const withholds = differs && isToken(query.credential);
+      const reply = await connection.ask(withholds ? { ...query, credential: "" } : query, signal);
+      if (reply !== "late" && reply?.type === "refused" && differs) {
+        if (withholds || reply.status === 401) continue;
+      }
       if (reply === "late") return err(lateRefusal);
       if (reply?.type === "refused") return err(refusalOf(reply));
       if (reply?.type === about.expected) return ok(reply as MessageOf<Type>);
@@ -76,7 +89,12 @@ export function createSupernodes(
       const query = { type: isPreheat ? "preheat-manifest" : "manifest", ...wanted } as const;
       return ask(subject, { query, expected: "manifest-found" }, signal);
     },
+    tokenHost: (registry) => upstreams.tokenHost(registry),
     take(link, message) {
+      if (message.type === "upstreams" && link.role === "supernode") {
+        upstreams.announce(link, message.upstreams);
+        return true;
+      }
       const isTold = message.type === "supernodes" && link.role === "supernode";
       if (isTold) connections.follow(message.addresses);
       return isTold || connections.all.some((connection) => connection.take(link, message));

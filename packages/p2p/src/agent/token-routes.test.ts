@@ -4,6 +4,7 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { err } from "@sampan/env";
 import { createMemorySource } from "../source/index.ts";
+import { tokenLifeMs } from "./supernode-upstreams.ts";
 import { runSupernode } from "./testing/parts.ts";
 import { play, type VirtualCluster } from "./testing/virtual-cluster.ts";
 
@@ -59,3 +60,58 @@ for (const first of ["supernode", "agent"]) {
     });
   }
 }
+
+/** Starts a supernode that reads `registry.example` from `host`. */
+function supernodeAt(cluster: VirtualCluster, name: string, host: string) {
+  const { keys, network, world } = cluster;
+  const source = createMemorySource();
+  source.putBlob("library/app", content);
+  const seen = protect(source, host);
+  const upstreams = [{ registry: "registry.example", host, prefix: "" }];
+  const settings = { name, others: [], upstreams };
+  return { seen, ...runSupernode(world.env, { keys, network, source }, settings) };
+}
+
+for (const restarts of [false, true]) {
+  for (const host of ["mirror.example", "registry.example"]) {
+    const agentState = restarts ? "has restarted" : "saw no challenge";
+    test(`a token for ${host}, if the supernode fails and the agent ${agentState}`, () =>
+      play(async (cluster, clock) => {
+        const digest = cluster.source.putBlob("library/app", content);
+        const atAgent = protect(cluster.source, "registry.example");
+        const supernode = supernodeAt(cluster, "supernode", host);
+        let agent = cluster.agent("a");
+        equal((await agent.get(digest, withToken)).status, 200);
+        await supernode.stop();
+        if (restarts) {
+          await agent.stop();
+          agent = cluster.agent("a");
+        }
+        await clock.sleep(10_000);
+        const { status } = await agent.get(digest, withToken);
+        deepEqual(
+          [status, atAgent],
+          host === "mirror.example" ? [403, []] : [200, ["Bearer good"]],
+        );
+        await clock.sleep(tokenLifeMs);
+        equal((await agent.get(digest)).status, 401);
+      }));
+  }
+}
+
+test("a mirror's token does not reach a second supernode that reads the original registry", () =>
+  play(async (cluster, clock) => {
+    const digest = cluster.source.putBlob("library/app", content);
+    const atAgent = protect(cluster.source, "registry.example");
+    const mapped = supernodeAt(cluster, "s1", "mirror.example");
+    const plain = supernodeAt(cluster, "s2", "registry.example");
+    cluster.supernodes = [mapped.address, plain.address];
+    const agent = cluster.agent("a");
+    await clock.sleep(1_000);
+    match((await agent.get(digest)).headers["www-authenticate"] ?? "", /mirror\.example/);
+    equal((await agent.get(digest, withToken)).status, 200);
+    await mapped.stop();
+    await clock.sleep(10_000);
+    deepEqual([(await agent.get(digest, withToken)).status, plain.seen, atAgent], [403, [], []]);
+    await plain.stop();
+  }));

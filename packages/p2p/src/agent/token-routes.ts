@@ -3,11 +3,14 @@
 // A request reaches a registry by one of two routes: through a supernode, or directly. If their
 // `upstreams` differ, the routes end at different hosts, and a token that answers the challenge of
 // one must not be sent on the other. So the first route to challenge clients owns that registry's
-// tokens, and the other gets them only after it has returned the same challenge.
+// tokens, and the other gets them only after it has returned the same challenge. If the agent has
+// seen no challenge, as after a restart or in a preheat, the `upstreams` of the supernodes decide.
 
 import { type Env, err, type Result } from "@sampan/env";
+import { type Upstream, upstreamHost } from "../source/registry-location.ts";
 import type { Refusal, Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
+import { isToken, tokenLifeMs } from "./supernode-upstreams.ts";
 import type { Supernodes } from "./supernodes.ts";
 
 export interface Routes {
@@ -27,12 +30,19 @@ interface Challenged {
   readonly at: number;
 }
 
-/** Tokens are assumed to be out of use this long after the last challenge. */
-const tokenLifeMs = 3_600_000;
 /** The registry with the oldest challenge is evicted first. */
 const registriesMax = 1_024;
 
-export function guardTokens(env: Env, { source, supernodes }: Routes): Routes {
+/** `upstreams` are those of `source`. */
+export function guardTokens(
+  env: Env,
+  { source, supernodes }: Routes & { readonly supernodes: Pick<Supernodes, "tokenHost"> },
+  upstreams: readonly Upstream[],
+): Routes {
+  const differsFromSupernodes = (registry: string): boolean => {
+    const host = supernodes.tokenHost(registry);
+    return host !== null && host !== upstreamHost(registry, upstreams);
+  };
   const challenges = new Map<string, Challenged>();
   const current = (registry: string): Challenged | null => {
     const known = challenges.get(registry);
@@ -57,12 +67,14 @@ export function guardTokens(env: Env, { source, supernodes }: Routes): Routes {
     ask: (wanted: Wanted) => Promise<Reply>,
   ): Promise<Reply | Result<never, Refusal>> => {
     const registry = wanted.registry.toLowerCase();
-    const isForeign = current(registry)?.routes.has(route) === false;
-    const withholds = isForeign && /^Bearer /i.test(wanted.credential);
+    const known = current(registry);
+    const isExcluded = known === null && route === "source" && differsFromSupernodes(registry);
+    const isForeign = isExcluded || known?.routes.has(route) === false;
+    const withholds = isForeign && isToken(wanted.credential);
     const answer = await ask(withholds ? { ...wanted, credential: "" } : wanted);
     const issuer = issuerOf(answer);
     if (issuer === null) return answer;
-    if (note(route, registry, issuer)) return withholds ? await ask(wanted) : answer;
+    if (!isExcluded && note(route, registry, issuer)) return withholds ? await ask(wanted) : answer;
     const message =
       `cannot authorize a pull from ${registry}: the agent and the supernode read it from ` +
       "different hosts; give both the same --upstreams";

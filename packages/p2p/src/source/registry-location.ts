@@ -28,14 +28,28 @@ interface Repository {
 
 const dockerHub: readonly string[] = ["docker.io", "index.docker.io", "registry-1.docker.io"];
 
+export type UpstreamHost = Omit<Upstream, "prefix">;
+
+function findUpstream<Each extends UpstreamHost>(
+  registry: string,
+  upstreams: readonly Each[],
+): Each | undefined {
+  const names = isDockerHub(registry) ? dockerHub : [registry.toLowerCase()];
+  return upstreams.find((each) => names.includes(each.registry));
+}
+
 /** Returns the registry and repository to read from. Mappings are not chained. */
 export function upstreamOf(of: Repository, upstreams: readonly Upstream[]): Repository {
-  const registry = of.registry.toLowerCase();
-  const names = dockerHub.includes(registry) ? dockerHub : [registry];
-  const upstream = upstreams.find((each) => names.includes(each.registry));
+  const upstream = findUpstream(of.registry, upstreams);
   if (upstream === undefined) return of;
   const prefix = upstream.prefix === "" ? "" : `${upstream.prefix}/`;
   return { registry: upstream.host, repository: `${prefix}${fullRepository(of)}` };
+}
+
+/** Returns the host that the registry is read from, the same for every spelling of its name. */
+export function upstreamHost(registry: string, upstreams: readonly UpstreamHost[]): string {
+  const host = (findUpstream(registry, upstreams)?.host ?? registry).toLowerCase();
+  return isDockerHub(host) ? "docker.io" : host;
 }
 
 export function isDockerHub(registry: string): boolean {

@@ -20,9 +20,10 @@ import type { FileSource } from "../files/file-source.ts";
 import { type Signer, type Trust, ticketLifeMs, type Verifier } from "../identity/identity.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
+import type { Upstream } from "../source/registry-location.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
-import type { NodeId } from "../wire/messages.ts";
+import { type NodeId, upstreamsMax } from "../wire/messages.ts";
 import { Activity } from "./activity.ts";
 import { AgentRequests } from "./agent-requests.ts";
 import type { Preheater } from "./preheat.ts";
@@ -67,6 +68,8 @@ export interface SupernodeOptions {
   readonly uploadRate: number | null;
   /** `host:port` of other supernodes. One running one is enough, and this one may be listed. */
   readonly supernodes: readonly string[];
+  /** The registries that `source` reads from other hosts. */
+  readonly upstreams?: readonly Upstream[];
 }
 
 /** Maximum pieces in flight to all agents together. */
@@ -81,6 +84,7 @@ export function createSupernode(
   // Every request in flight adds a listener.
   setMaxListeners(0, ending.signal);
   const links = new Set<Link>();
+  const upstreams = (options.upstreams ?? []).slice(0, upstreamsMax);
   const activity = new Activity(env.clock);
 
   const createTicket = (digest: Digest, node: NodeId, trust: Trust): Uint8Array => {
@@ -159,6 +163,7 @@ export function createSupernode(
       });
       exchange.attach(link);
       tellOthers(link);
+      if (link.supports("upstreams")) link.send({ type: "upstreams", upstreams });
     },
     async run(signal) {
       const end = (): void => ending.abort(signal.reason);

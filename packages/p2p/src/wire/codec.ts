@@ -41,6 +41,8 @@ import {
   type MessageType,
   type PeerAddress,
   wireVersion,
+  type UpstreamFields,
+  upstreamsMax,
 } from "./messages.ts";
 import { preheatForms } from "./preheat-messages.ts";
 
@@ -94,6 +96,12 @@ const forms: Forms<ControlMessage> = {
   renew: form(11, { publicKey }),
   joined: form(12, { certificate: pem, authority: pem, signingKey: pem }),
   supernodes: form(13, { addresses: list(address, supernodesMax) }),
+  upstreams: form(14, {
+    upstreams: list(
+      record<UpstreamFields>({ registry: text(nameBytesMax), host: text(nameBytesMax) }),
+      upstreamsMax,
+    ),
+  }),
 
   find: form(20, {
     request,

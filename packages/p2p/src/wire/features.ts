@@ -17,6 +17,8 @@ export const allFeatures = [
   "want",
   /** An agent marks the manifest requests of a preheat, which are not pulls. */
   "preheat-manifest",
+  /** A supernode sends its `upstreams` to an agent. */
+  "upstreams",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

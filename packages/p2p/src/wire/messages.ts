@@ -41,6 +41,14 @@ export interface BlobRequest {
   readonly credential: string;
 }
 
+export interface UpstreamFields {
+  readonly registry: string;
+  readonly host: string;
+}
+
+/** An `upstreams` message has at most this many entries. */
+export const upstreamsMax = 1_024;
+
 interface ManifestFields extends Omit<BlobRequest, "digest"> {
   readonly request: RequestNumber;
   /** A tag or a digest. */
@@ -105,6 +113,8 @@ export type Message =
    * and to agents when they connect and when the list changes.
    */
   | { readonly type: "supernodes"; readonly addresses: readonly string[] }
+  /** The registries that a supernode reads from other hosts. It needs the feature of the same name. */
+  | { readonly type: "upstreams"; readonly upstreams: readonly UpstreamFields[] }
 
   // Requests from an agent to a supernode, and their responses.
   | ({ readonly type: "find"; readonly request: RequestNumber } & BlobRequest)

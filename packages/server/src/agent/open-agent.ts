@@ -3,7 +3,7 @@
 import { hostname } from "node:os";
 import { dirname } from "node:path";
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { type Agent, createAgent } from "@sampan/p2p/agent";
+import { type Agent, createAgent, type UpstreamListStore } from "@sampan/p2p/agent";
 import { createMesh } from "@sampan/p2p/core";
 import { createExchange } from "@sampan/p2p/exchange";
 import type { ClusterMember } from "@sampan/p2p/identity";
@@ -35,6 +35,7 @@ export interface AgentDeps {
   readonly supernodes: readonly string[];
   /** Saves a changed list of supernodes. Null if the list is fixed. */
   readonly keepSupernodes: ((addresses: readonly string[]) => void) | null;
+  readonly upstreamLists?: UpstreamListStore;
   /** The piece cache's directory, created if it is missing. */
   readonly directory: string;
   readonly acceptsPreheat: boolean;
@@ -96,6 +97,7 @@ export async function openAgent(
       publicContent,
       origin: originLimit.files(origin),
       keepSupernodes: parts.keepSupernodes,
+      upstreamLists: parts.upstreamLists,
       exchange: (owner) => {
         const seed = env.random.int(2 ** 32);
         const mesh = createMesh({ seed, superSeeds: false, sendingMax, neighboursAim });
@@ -108,7 +110,11 @@ export async function openAgent(
         });
       },
     },
-    { supernodes: parts.supernodes, registryDefault: config.defaultRegistry },
+    {
+      supernodes: parts.supernodes,
+      registryDefault: config.defaultRegistry,
+      upstreams: config.upstreams,
+    },
   );
   const server = await listenForPeers(env, { agent, config, identity, introduction });
   closers.add("pieces port", () => server.close());

@@ -17,6 +17,7 @@ import { describeAgent } from "../agent/describe-agent.ts";
 import { clientStallMs, createMirrorServer } from "../agent/mirror-server.ts";
 import { openAgent, type RunningAgent } from "../agent/open-agent.ts";
 import { readSupernodeList, saveSupernodeList } from "../agent/supernode-list.ts";
+import { openUpstreamLists } from "../agent/supernode-upstreams.ts";
 import { runWatchdog, watchdogDefaults } from "../agent/watchdog.ts";
 import { Closers } from "../closers.ts";
 import type { AgentConfig } from "../config/agent-config.ts";
@@ -70,7 +71,8 @@ export async function runAgent(
     const keepSupernodes =
       config.supernodes === null ? supernodeListSaver(env, directory.path) : null;
     const parts = { config, member, supernodes, keepSupernodes, directory: directory.pieces };
-    const running = await openAgent(env, { ...parts, acceptsPreheat }, closers);
+    const upstreamLists = await openUpstreamLists(env, directory.path, closers);
+    const running = await openAgent(env, { ...parts, upstreamLists, acceptsPreheat }, closers);
 
     const life = createLife({ stats: () => ({ hasFailed: false }) });
     const background = createBackground(env, life);

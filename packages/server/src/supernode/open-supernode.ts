@@ -117,6 +117,7 @@ export async function openSupernode(
       zone: "",
       uploadRate: null,
       supernodes: config.supernodes.map(formatAddress),
+      upstreams: config.upstreams,
     },
   );
   const server = await createLinkServer(

@@ -7,10 +7,11 @@ import { createExchange } from "../../exchange/index.ts";
 import type { createKeys } from "../../exchange/testing/keys.ts";
 import type { FileSource } from "../../files/index.ts";
 import { createMemoryPieces, type PieceStore } from "../../pieces/index.ts";
-import type { Source } from "../../source/index.ts";
+import type { Source, Upstream } from "../../source/index.ts";
 import { createSupernode, type Supernode } from "../../supernode/index.ts";
 import type { MemoryNetwork, MemoryNode, NodeId } from "../../wire/index.ts";
 import { type Agent, createAgent } from "../agent.ts";
+import type { UpstreamListStore } from "../supernode-upstreams.ts";
 
 export const MiB = 1024 * 1024;
 
@@ -25,6 +26,13 @@ export interface Cluster {
 export interface AgentSettings {
   readonly supernodes: readonly string[];
   readonly store: PieceStore;
+  readonly upstreamLists?: UpstreamListStore;
+}
+
+export interface SupernodeSettings {
+  readonly name: string;
+  readonly others: readonly string[];
+  readonly upstreams?: readonly Upstream[];
 }
 
 export interface Running {
@@ -49,6 +57,7 @@ export function runAgent(
       ...(cluster.files === undefined ? {} : { origin: cluster.files }),
       store: settings.store,
       keepSupernodes: () => undefined,
+      upstreamLists: settings.upstreamLists,
       exchange: (owner) => {
         const mesh = createMesh({ seed: 1, superSeeds: false, sendingMax: 8, neighboursAim: 24 });
         const { verifier } = keys;
@@ -65,7 +74,7 @@ export function runAgent(
 export function runSupernode(
   env: Env,
   cluster: Cluster,
-  { name, others }: { readonly name: string; readonly others: readonly string[] },
+  { name, others, upstreams = [] }: SupernodeSettings,
 ): Running & { readonly supernode: Supernode } {
   const self = nodeOf("supernode", name, `${name}:8002`);
   const supernode = createSupernode(
@@ -78,7 +87,7 @@ export function runSupernode(
       dialer: cluster.network.dialer(self),
       pieces: createMemoryPieces(env, { bytesMax: 256 * MiB }),
     },
-    { zone: "", uploadRate: null, supernodes: others },
+    { zone: "", uploadRate: null, supernodes: others, upstreams },
   );
   return { supernode, ...run(cluster.network, self, supernode) };
 }

@@ -12,6 +12,7 @@ import { createMemoryPieces, type MemoryPieces } from "../../pieces/index.ts";
 import { createMemorySource } from "../../source/index.ts";
 import { createMemoryNetwork } from "../../wire/index.ts";
 import type { Agent } from "../agent.ts";
+import type { UpstreamLists } from "../supernode-upstreams.ts";
 import { type Got, get } from "./node.ts";
 import { MiB, type Running, runAgent, runSupernode } from "./parts.ts";
 
@@ -34,6 +35,8 @@ export class VirtualCluster {
   readonly keys = createKeys();
   /** The supernode addresses given to agents started from now on. */
   supernodes: readonly string[] = ["supernode:8002"];
+  /** The lists that an agent has saved, which agents started from now on load. */
+  upstreamLists: UpstreamLists = [];
   readonly #running = new Set<Running>();
   #processes = 0;
 
@@ -52,7 +55,11 @@ export class VirtualCluster {
     const env = this.#env(name);
     const store = pieces?.restart() ?? createMemoryPieces(env, { bytesMax });
     const { supernodes } = this;
-    const running = this.#track(runAgent(env, this, { name, supernodes, store }));
+    const save = (lists: UpstreamLists): void => {
+      this.upstreamLists = lists;
+    };
+    const upstreamLists = { loaded: this.upstreamLists, save };
+    const running = this.#track(runAgent(env, this, { name, supernodes, store, upstreamLists }));
     const { agent } = running;
     const request = (path: string, options?: RequestOptions): Promise<Got> => {
       const url = `http://agent/v2/library/app/${path}?ns=registry.example`;

@@ -27,6 +27,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   renew: { type: "renew", publicKey: bytes },
   joined: { type: "joined", certificate: "a", authority: "b", signingKey: "c" },
   supernodes: { type: "supernodes", addresses: ["s2.example:8002", "[::1]:8002"] },
+  upstreams: { type: "upstreams", upstreams: [{ registry: "docker.io", host: "mirror.example" }] },
   find: { type: "find", request, ...image, digest, ...authorization },
   found: { type: "found", request, bytes: 2 ** 40 + 1, ticket: bytes, content: new Uint8Array(0) },
   "preheat-manifest": {
