@@ -252,7 +252,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   const localRepository: OpenLocalRepository = (name, actor) =>
     services.localRepository(name, actor);
   // Replication has its own backoff for outages, so a request gives up early.
-  const pool = createConnect(env, { store }, { retriesMax: 2 });
+  const pool = createConnect(env, { store }, { retriesMax: 2, isReplication: true });
   const replication = createReplicationFeature(
     env,
     { store, localRepository, connect: deps.connect ?? pool },

@@ -47,7 +47,7 @@ export interface UpstreamFields {
 }
 
 /** An `upstreams` message has at most this many entries. */
-export const upstreamsMax = 1_024;
+export const upstreamsMax = 1_000;
 
 interface ManifestFields extends Omit<BlobRequest, "digest"> {
   readonly request: RequestNumber;

@@ -119,7 +119,7 @@ export function createPullCounter(
 
   function orLog(writing: Promise<void>): Promise<void> {
     return writing.catch((error: unknown) => {
-      if (!(error instanceof IoError || error instanceof StoreError)) throw error;
+      if (!isFailureOfStore(error)) throw error;
       env.log.warn("cannot update pull counts", { error: errorMessage(error) });
     });
   }
@@ -176,7 +176,11 @@ export function createPullCounter(
       await open();
       let writtenMs = env.clock.monotonic();
       const poll = async (): Promise<void> => {
-        const request = await withSnapshot(store, readFlushRequest);
+        // An outage is logged by the next write, not by every poll.
+        const request = await withSnapshot(store, readFlushRequest).catch((error: unknown) => {
+          if (!isFailureOfStore(error)) throw error;
+          return 0;
+        });
         const isRequested = request !== 0 && request !== stored?.request;
         if (!isRequested && env.clock.monotonic() - writtenMs < writeMs) return;
         writtenMs = env.clock.monotonic();
@@ -186,6 +190,10 @@ export function createPullCounter(
       await orLog(write({ isLast: true }));
     },
   };
+}
+
+function isFailureOfStore(error: unknown): boolean {
+  return error instanceof IoError || error instanceof StoreError;
 }
 
 function committed<Value>(result: Result<Value, CommitFailure>): Value {

@@ -2,7 +2,7 @@
 // registry's type from providers/.
 
 import { type Env, ok } from "@sampan/env";
-import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
+import { parseRepositoryName, type RepositoryName, uncountedUserAgent } from "@sampan/oci/model";
 import {
   type Credentials,
   createHttpClient,
@@ -53,6 +53,8 @@ export interface RegistryClient extends Omit<RegistryConnection, "registry">, Pi
 
 export interface ClientOptions extends Pick<HttpClientOptions, "stallMs" | "connectionsMax"> {
   readonly retriesMax: number;
+  /** Asks a Harbor or a Sampan not to count the reads as pulls. */
+  readonly isReplication?: boolean;
   /** Sends the requests. By default, a client of the network with the target's TLS settings. */
   readonly http?: HttpClient;
 }
@@ -87,10 +89,12 @@ export function openClient(env: Env, target: RemoteTarget, options: ClientOption
     retriesMax,
   });
   const { credentials = target.credentials, hasDeleteAction } = provider;
+  const isUncounted = options.isReplication === true && type === "harbor";
+  const identity = isUncounted ? { userAgent: uncountedUserAgent } : {};
   const remote = createRemote(
     env,
     { credentials, http: provider.http ?? http },
-    { registry: origin, stallMs, connectionsMax, retriesMax, hasDeleteAction },
+    { registry: origin, stallMs, connectionsMax, retriesMax, hasDeleteAction, ...identity },
   );
 
   function repository(given: RepositoryName): RemoteRepository {

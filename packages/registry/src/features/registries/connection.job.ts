@@ -95,7 +95,7 @@ const clientOptions = { stallMs: 60_000, connectionsMax: 64, retriesMax: 5 };
 export function createConnect(
   env: Env,
   { store }: { readonly store: Store },
-  options: { readonly retriesMax?: number } = {},
+  options: { readonly retriesMax?: number; readonly isReplication?: boolean } = {},
 ): Connect & { close(): void } {
   const pool = new Map<number, Pooled>();
 
