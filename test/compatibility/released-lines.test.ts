@@ -53,6 +53,12 @@ test("the admin commands of release 0.1.0 warn about ignored input", async (cont
     assertContains(await show("label list"), [{ name: "a", description: "y" }], "labels");
   });
 
+  await context.test("adding an immutability rule again leaves one rule", async () => {
+    await show("tag immutable add library --tags stable");
+    await run("tag immutable add library --tags stable", /already has this rule/);
+    assert.equal((await show("tag immutable list library")).length, 1);
+  });
+
   await context.test("options without a schedule do not change or start one", async () => {
     await show("gc schedule weekly");
     await run("gc schedule --delete-untagged", /no effect unless you set a schedule/);

@@ -1,6 +1,7 @@
 // `sampan tag`: tags and tag immutability rules.
 
 import type { ApiArtifact, ApiImmutableRule, ApiSelector } from "@sampan/registry/schema";
+import { warn } from "../ignored-flags.ts";
 import { pagesOf, printList, printRows } from "./client/lists.ts";
 import { artifactPath, parseArtifact, parseRepository, repositoryPath } from "./client/names.ts";
 import { api, withQuery } from "./client/paths.ts";
@@ -142,7 +143,10 @@ const addRule = verb<{ repositories?: string; tags?: string }>({
         repository: [{ kind: "doublestar", decoration: "repoMatches", pattern: repositories }],
       },
     };
-    await call.server.demand("POST", api`/projects/${project}/immutabletagrules`, rule);
+    const answer = await call.server.ask("POST", api`/projects/${project}/immutabletagrules`, rule);
+    if (answer.status === 409 && answer.text.includes("already exists")) {
+      warn(call.terminal, `${project} already has this rule`);
+    } else if (answer.status >= 300) throw call.server.refused(answer);
     const { line, json } = await countMatches(call, project, { repositories, tags });
     if (json.matches === undefined) warnOfProjectPrefix(call, project, [repositories]);
     const text = `tags ${tags} of repositories ${repositories} in ${project} are immutable${line}`;
