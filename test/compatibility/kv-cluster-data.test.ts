@@ -11,6 +11,7 @@ import { createGrpcTransport, openClient } from "@sampan/kv/client";
 import { readFlags } from "@sampan/server/config";
 import { kvSettings, resolveKvConfig } from "@sampan/server/config/kv";
 import { runPd } from "@sampan/server/roles/kv";
+import { main } from "sampan";
 import { assertContains } from "./contains.ts";
 import {
   configOf,
@@ -20,8 +21,9 @@ import {
   kvRole,
   listenWhenFree,
   version,
+  waitUntil,
 } from "./sandbox.ts";
-import { sampan } from "./terminal.ts";
+import { createRecordingTerminal, sampan } from "./terminal.ts";
 
 interface Expected {
   readonly madeAt: string;
@@ -38,19 +40,30 @@ interface Expected {
 /** The nodes have stored each other's addresses. A test run holds the first port as its lock. */
 const addressAt = (offset: number): string => `127.0.0.1:${27_720 + offset}`;
 const nodes = [1, 2, 3];
+const unreachableCode = 3;
 
 async function readExpected(fixture: string): Promise<Expected> {
   return JSON.parse(await readFile(join(fixture, "expected.json"), "utf8"));
 }
 
+/** The command gives up after two seconds, so it is repeated while PD has no leader. */
+async function runKv(pd: string, args: readonly string[]): Promise<string> {
+  let output = "";
+  await waitUntil("PD responds", async () => {
+    const terminal = createRecordingTerminal();
+    const code = await main(["kv", ...args, "--json", "--pd", pd], terminal);
+    if (code === unreachableCode) return false;
+    assert.equal(code, 0, terminal.stderr.join(""));
+    output = terminal.stdout.join("");
+    return true;
+  });
+  return output;
+}
+
 async function assertKeys(pd: string, { views }: Expected): Promise<void> {
   assert.equal(views.length, 4);
   for (const { args, json } of views) {
-    assertContains(
-      JSON.parse(await sampan(["kv", ...args, "--json", "--pd", pd])),
-      json,
-      args.join(" "),
-    );
+    assertContains(JSON.parse(await runKv(pd, args)), json, args.join(" "));
   }
   const options = { endpoints: pd.split(","), keyspace: "orders" };
   const client = await openClient(createQuietEnv(), { transport: createGrpcTransport() }, options);
@@ -91,8 +104,7 @@ test("a KV cluster of release 0.2.0 opens with all its data", async (context) =>
     return sandbox.start(kvRole(join(fixture, `store-${node}`), flags, envAfterStop()));
   });
   await Promise.all([...members, ...stores]);
-  const kv = async (...args: string[]) =>
-    JSON.parse(await sampan(["kv", ...args, "--json", "--pd", pd]));
+  const kv = async (...args: string[]) => JSON.parse(await runKv(pd, args));
 
   await context.test("raw and transactional keys have their values", () =>
     assertKeys(pd, expected),

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { once } from "node:events";
+import { once, setMaxListeners } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import type { Server } from "node:net";
 import { tmpdir } from "node:os";
@@ -27,6 +27,8 @@ export const version = "0.0.0";
 /** Only ends a wait for work that hangs. */
 const waitMsMax = 120_000;
 const pollMs = 50;
+/** All roles of a test listen to one signal. */
+const listenersMax = 100;
 
 type Role<Ready> = (
   showReady: (ready: Ready) => void,
@@ -44,6 +46,7 @@ export interface Sandbox {
 export async function createSandbox(context: TestContext): Promise<Sandbox> {
   const directory = await mkdtemp(join(tmpdir(), "sampan-compatibility-"));
   const stopping = new AbortController();
+  setMaxListeners(listenersMax, stopping.signal);
   const running: Promise<unknown>[] = [];
   context.after(async () => {
     stopping.abort();
