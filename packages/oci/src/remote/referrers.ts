@@ -31,6 +31,7 @@ export async function listReferrers(
   const listed = await readPages(endpoint, subject, options);
   // Registries without the API should return 404, but some return 400 or 405.
   const absent = !listed.ok && [400, 404, 405].includes(listed.error.status);
+  if (absent && options.skipFallbackTag === true) return ok({ descriptors: [], api: false });
   const found = absent ? await readTag(endpoint, subject, options) : listed;
   if (!found.ok || options.artifactType === undefined) return found;
   // Server-side filtering is optional, so the client always filters too.

@@ -131,6 +131,8 @@ export interface ListOptions {
 
 export interface ReferrersOptions {
   readonly artifactType?: string;
+  /** If true, a registry without the API gives an empty list, and its fallback tag is not read. */
+  readonly skipFallbackTag?: boolean;
   readonly signal?: AbortSignal;
 }
 

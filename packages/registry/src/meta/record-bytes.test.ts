@@ -47,6 +47,7 @@ const codecs = {
         bytes: 429,
         pushedMs: 1_700_000_000_000,
         tagVersion: 7,
+        isReplicated: true,
       },
       {
         digest: sha512,
@@ -54,6 +55,7 @@ const codecs = {
         bytes: 0,
         pushedMs: 0,
         tagVersion: 0,
+        isReplicated: false,
       },
     ],
   }),

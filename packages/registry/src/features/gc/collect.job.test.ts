@@ -13,6 +13,7 @@ import { commitBlob, deleteBlob, findBlob, mountBlob } from "../../content/blob-
 import { listWork } from "../../content/collection-records.ts";
 import { deleteManifest } from "../../content/manifest-removal.ts";
 import { findManifest } from "../../content/manifests.ts";
+import { setPaused } from "../../jobs/queues.ts";
 import { keyPrefixes } from "../../meta/keys.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {
@@ -137,6 +138,24 @@ test("a deleted image is freed when the grace time is over, what others name sta
       )) !== null,
     );
     assert.deepEqual(await world.read(brokenInvariants), []);
+  }));
+
+test("nothing is collected while the job queue is paused", () =>
+  withCollector({}, async (world) => {
+    const { store, env, collector } = world;
+    const pause = (paused: boolean) =>
+      persist(() => setPaused(store, "GARBAGE_COLLECTION", { paused, actor: "tester", nowMs: 0 }));
+    await upload(world, repo, testImage("unused", { layers: [] }).blobs);
+    await pause(true);
+    const end = new AbortController();
+    const running = collector.run(end.signal);
+    await env.clock.sleep(4 * graceMs);
+    assert.equal(collector.freed.links, 0);
+    await pause(false);
+    await env.clock.sleep(4 * graceMs);
+    end.abort();
+    await running;
+    await assertEmpty(world);
   }));
 
 test("a blob that no manifest came to name goes, and not before its time", () =>

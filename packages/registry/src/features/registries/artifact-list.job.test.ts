@@ -106,3 +106,24 @@ test("a refused API leaves the tags and a warning, unless labels are needed", as
   assert.match(warnings.join(), /untagged artifacts of acme\/app: .* 403/);
   assert.equal((await client.listArtifacts(app, undefined, { withLabels: true })).ok, false);
 });
+
+test("aws-ecr lists untagged artifacts and push times", async (t) => {
+  const host = "123456789012.dkr.ecr.eu-west-1.amazonaws.com";
+  const imageDetails = manifests.map(({ digest, tags }) => ({
+    imageDigest: digest,
+    imagePushedAt: pushedMs / 1_000,
+    ...(tags.length === 0 ? {} : { imageTags: tags }),
+  }));
+  const authorizationData = [{ authorizationToken: "token", proxyEndpoint: `https://${host}` }];
+  const { client } = await openStandIn(
+    t,
+    { type: "aws-ecr", url: `https://${host}`, credentials },
+    {
+      [`GET ${host}/v2/acme/app/tags/list`]: { json: { tags: ["v1"] } },
+      "POST api.ecr.eu-west-1.amazonaws.com/": ({ operation }) => ({
+        json: operation === "DescribeImages" ? { imageDetails } : { authorizationData },
+      }),
+    },
+  );
+  assert.deepEqual(await client.listArtifacts(app), { ok: true, value: expected });
+});

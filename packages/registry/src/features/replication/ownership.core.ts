@@ -1,7 +1,6 @@
 // Decides whether a tag or manifest at the destination is the policy's own copy, which it may delete.
 
 import type { Digest } from "@sampan/oci/model";
-import type { ManifestHead } from "@sampan/oci/remote";
 import type { DeletionItem } from "./item.core.ts";
 import type { Policy } from "./policy.core.ts";
 
@@ -18,9 +17,13 @@ export interface CopyRecord {
   readonly sparedVersion?: number;
 }
 
-export type Found = Pick<ManifestHead, "tagVersion" | "tagOrigin" | "pushedMs"> & {
+/** The state of a reference. Only a Sampan reports the optional fields. */
+export interface Found {
   readonly digest: Digest;
-};
+  readonly tagVersion?: number;
+  readonly tagOrigin?: "local" | "replicated";
+  readonly pushedMs?: number;
+}
 
 type Owner = Pick<Policy, "hasCopyRecords">;
 

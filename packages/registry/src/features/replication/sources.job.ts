@@ -51,8 +51,8 @@ export function preferringLocal(
 const noHead = { mediaType: "", size: null, digest: null };
 
 /**
- * Lists referrers without a request once the source has shown that it has no referrers API, unless
- * `tags`, its list of accessory tags, has the fallback tag.
+ * Uses `tags`, the source's accessory tags, to spare a source without the referrers API any request for a
+ * manifest that has no fallback tag. `withoutApi` remembers such sources.
  */
 export function withKnownReferrers(
   source: RemoteRepository,
@@ -62,12 +62,19 @@ export function withKnownReferrers(
   return {
     ...source,
     async listReferrers(subject, options) {
-      if (withoutApi.has(tags) && !tags.has(referrersTag(subject))) {
-        return ok({ descriptors: [], api: false });
+      if (!withoutApi.has(tags)) {
+        const listed = await source.listReferrers(subject, { ...options, skipFallbackTag: true });
+        if (!listed.ok || listed.value.api) return listed;
+        withoutApi.add(tags);
       }
-      const listed = await source.listReferrers(subject, options);
-      if (listed.ok && !listed.value.api) withoutApi.add(tags);
-      return listed;
+      const tag = referrersTag(subject);
+      const found = tags.has(tag)
+        ? await source.getManifest(referenceOf(tag), options?.signal)
+        : null;
+      if (found?.ok === false && found.error.code !== "not-found") return found;
+      const index = found?.ok ? parseManifest(found.value.bytes, found.value.mediaType) : null;
+      const descriptors = index?.ok && index.value.type === "index" ? index.value.children : [];
+      return ok({ descriptors, api: false });
     },
   };
 }

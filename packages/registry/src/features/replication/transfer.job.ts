@@ -296,7 +296,7 @@ export class Transfers {
       );
     const copied = await copy(true);
     const isForced = copied.ok && copied.value.outcome === "kept" && overridesNewer;
-    return isForced && policy.override ? await copy(false) : copied;
+    return isForced ? await copy(false) : copied;
   }
 
   /**

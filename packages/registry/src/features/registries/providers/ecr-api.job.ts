@@ -10,17 +10,27 @@ import {
   ECRClient,
   ECRServiceException,
   GetAuthorizationTokenCommand,
+  paginateDescribeImages,
   paginateDescribeRepositories,
 } from "@aws-sdk/client-ecr";
 import { errorMessage, IoError, ok } from "@sampan/env";
 import { BoundedList, type Credentials, type HttpClient } from "@sampan/oci/remote";
 import type { EcrAddress } from "../registry-type.core.ts";
-import { type Answer, refusal, type Signal, type TagDeletion, textIn } from "./provider.job.ts";
+import {
+  type Answer,
+  type ArtifactDetail,
+  detailsOf,
+  refusal,
+  type Signal,
+  type TagDeletion,
+  textIn,
+} from "./provider.job.ts";
 
 export interface EcrApi {
   /** `token` is the value of a Basic header. */
   getAuthorization(signal: Signal): Answer<{ readonly token: string; readonly endpoint: string }>;
   listRepositories(signal: Signal): Answer<string[]>;
+  listDetails(name: string, signal: Signal): Answer<ArtifactDetail[]>;
   ensureRepository(name: string, signal: Signal): Answer<null>;
   deleteTag(deletion: TagDeletion): Answer<null>;
 }
@@ -75,6 +85,23 @@ export function createEcrApi(http: HttpClient, options: EcrOptions): EcrApi {
         for await (const page of paginateDescribeRepositories(paging, { ...account }, until)) {
           list.addPage(
             (page.repositories ?? []).map(({ repositoryName }) => textIn(repositoryName)),
+          );
+        }
+        return list.items;
+      }),
+
+    listDetails: (repositoryName, signal) =>
+      attempt(signal, async (until) => {
+        const list = new BoundedList<ArtifactDetail>(
+          `ECR's list of the images in ${repositoryName}`,
+        );
+        const paging = { client, pageSize: 1000 };
+        const input = { ...account, repositoryName };
+        for await (const { imageDetails = [] } of paginateDescribeImages(paging, input, until)) {
+          list.addPage(
+            imageDetails.flatMap(({ imageDigest, imageTags, imagePushedAt }) =>
+              detailsOf(imageDigest, imageTags, imagePushedAt?.getTime()),
+            ),
           );
         }
         return list.items;

@@ -64,6 +64,7 @@ export function createEcrProvider(env: Env, deps: ProviderDeps): Provider {
     credentials: null,
     http: { ...http, send },
     listRepositories: async (_parents, signal) => (await api()).listRepositories(signal),
+    listDetails: async (name, signal) => (await api()).listDetails(name, signal),
     prepareRepository: async (name, signal) => (await api()).ensureRepository(name, signal),
     deleteTag: async (deletion) => (await api()).deleteTag(deletion),
   };
