@@ -266,7 +266,8 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   ];
   auth.external.register(features.flatMap((feature) => feature.loginProvider ?? []));
   const checks = features.flatMap((feature) => feature.pullChecks ?? []);
-  const proxyCache = createProxyCacheFeature(env, { store, blobs, auth, checks }, options);
+  const proxyDeps = { store, blobs, auth, checks, flushPulls };
+  const proxyCache = createProxyCacheFeature(env, proxyDeps, options);
   const services = createDistributionServices(
     env,
     {
@@ -341,6 +342,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
         consumers,
         jobs,
         auth.failedLogins,
+        proxyCache.eviction,
         ...features.flatMap((feature) => feature.loops ?? []),
       ];
       await Promise.all(loops.map((loop) => loop.run(signal)));

@@ -15,6 +15,9 @@ test("proxy options accept rates with units and the usual booleans", async (cont
   const withUnit = await create("--proxy-speed", "1MiB/s", "--proxy-referrers", "yes");
   match(withUnit.asked.join(), /"proxy_speed_kb":"8192","proxy_referrer_api":"true"/);
   match((await create("--proxy-speed", "500")).asked.join(), /"proxy_speed_kb":"500"/);
+  const limited = await create("--proxy-size-limit", "2GiB");
+  match(limited.asked.join(), /"proxy_cache_size_limit":"2147483648"/);
+  match((await create("--proxy-size-limit", "200")).err, /expected a size such as 200GiB/);
   const noValue = await create("--proxy-keep-deleted", "--public");
   match(noValue.err, /--proxy-keep-deleted.*expected true or false/);
 });

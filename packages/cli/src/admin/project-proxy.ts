@@ -1,7 +1,7 @@
 // The options of `sampan project create` and `update` for proxy cache projects. The server validates
 // the filter.
 
-import { parseBoolean } from "@sampan/env/parse";
+import { parseBoolean, parseSize } from "@sampan/env/parse";
 import type { ApiProject, ApiProjectSummary } from "@sampan/registry/schema";
 import { expectParsed } from "../input.ts";
 import { parseSpeed } from "./replication-options.ts";
@@ -14,11 +14,24 @@ function parseKilobits(text: string): string {
   return /^(\d+|-1)$/.test(text) ? text : String(parseSpeed(text) * kilobitsPerKiB);
 }
 
+/** A number without a unit is refused, because `200` bytes would empty the cache. */
+function parseSizeLimit(text: string): string {
+  if (/^(unlimited|-1|0)$/i.test(text.trim())) return "-1";
+  return String(expectParsed(text, parseSize(text), "a size such as 200GiB, or unlimited"));
+}
+
 function parseSwitch(text: string): string {
   return String(expectParsed(text, parseBoolean(text), "true or false"));
 }
 
 const settings = [
+  {
+    option: "proxySizeLimit",
+    key: "proxy_cache_size_limit",
+    flags: "--proxy-size-limit <SIZE>",
+    means: "evict the least recently pulled images above this size, such as 200GiB; 0 for no limit",
+    parse: parseSizeLimit,
+  },
   {
     option: "proxySpeed",
     key: "proxy_speed_kb",

@@ -34,6 +34,13 @@ export { createMountCache } from "./mount-cache.ts";
 export { openConnection } from "./open-connection.ts";
 export type { PlatformChoice } from "./platform.ts";
 export { choosePlatform, formatPlatform, parsePlatform, platformsOf } from "./platform.ts";
+export type { ReportFailure } from "./pull-reports.ts";
+export {
+  intervalMsMax as pullReportIntervalMsMax,
+  PullReports,
+  pullOf,
+  retryMs as pullReportRetryMs,
+} from "./pull-reports.ts";
 export type { PushOptions, PushOutcome, UploadSessionStore } from "./push.ts";
 export { sendFollowing } from "./redirects.ts";
 export { referrersTag } from "./referrers.ts";

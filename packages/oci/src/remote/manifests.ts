@@ -12,6 +12,7 @@ import {
   manifestMediaTypes,
   parseDigest,
   parseTagVersion,
+  pulledAgoHeader,
   pushTimeHeader,
   tagOriginHeader,
   tagVersionHeader,
@@ -21,6 +22,7 @@ import type { RepositoryEndpoint } from "./endpoint.ts";
 import { repositoryScope, repositoryUrl } from "./endpoint.ts";
 import type { RemoteFailure } from "./failure.ts";
 import type { HttpResponse } from "./http-client.ts";
+import { pullOf } from "./pull-reports.ts";
 import type { ManifestContent, ManifestHead, RemoteManifest } from "./remote.ts";
 import type { TagWriteOptions, WriteState } from "./tag-versions.ts";
 
@@ -53,16 +55,18 @@ export async function getManifest(
 export async function headManifest(
   endpoint: RepositoryEndpoint,
   reference: Reference,
-  signal: AbortSignal | undefined,
+  read: Omit<ManifestRead, "method" | "reference">,
 ): Promise<Result<ManifestHead, RemoteFailure>> {
-  const answer = await readManifest(endpoint, { method: "HEAD", reference, signal });
+  const answer = await readManifest(endpoint, { ...read, method: "HEAD", reference });
   if (!answer.ok) return answer;
   answer.value.discard();
+  const digest = digestHeader(answer.value);
   const length = answer.value.header("content-length");
   return ok({
     mediaType: mediaTypeHeader(answer.value),
-    digest: digestHeader(answer.value),
+    digest,
     size: length === null ? null : Number(length),
+    ...(read.pulledAgoMs === undefined ? {} : pullOf(answer.value, digest)),
     ...writeStateOf(answer.value),
   });
 }
@@ -116,17 +120,19 @@ interface ManifestRead {
   readonly method: "GET" | "HEAD";
   readonly reference: Reference;
   readonly signal: AbortSignal | undefined;
+  readonly pulledAgoMs?: number;
 }
 
 function readManifest(
   endpoint: RepositoryEndpoint,
   read: ManifestRead,
 ): Promise<Result<HttpResponse, RemoteFailure>> {
+  const report = read.pulledAgoMs === undefined ? {} : { [pulledAgoHeader]: `${read.pulledAgoMs}` };
   return endpoint.exchange({
     method: read.method,
     url: manifestUrl(endpoint, read.reference),
     scope: repositoryScope(endpoint, "pull"),
-    headers: { accept, [tagVersionHeader]: "?" },
+    headers: { accept, [tagVersionHeader]: "?", ...report },
     signal: read.signal,
     expect: [200],
   });

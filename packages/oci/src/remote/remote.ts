@@ -70,9 +70,11 @@ export interface RemoteRepository {
     reference: Reference,
     signal?: AbortSignal,
   ): Promise<Result<RemoteManifest, RemoteFailure>>;
+  /** With `report`, the request also reports a pull that a cache has served. */
   headManifest(
     reference: Reference,
     signal?: AbortSignal,
+    report?: { readonly pulledAgoMs: number },
   ): Promise<Result<ManifestHead, RemoteFailure>>;
   putManifest(
     reference: Reference,
@@ -167,6 +169,8 @@ export interface RemoteManifest extends ManifestContent, WriteState {
 
 export interface ManifestHead extends WriteState {
   readonly mediaType: string;
+  /** After a report, it is absent if only a GET makes the registry count the pull. */
+  readonly pull?: "counted" | "limited";
   /** Null if the registry sent no Docker-Content-Digest header. */
   readonly digest: Digest | null;
   /** In bytes. Null if the registry sent no Content-Length header. */
@@ -194,7 +198,8 @@ export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions)
       const endpoint = { exchange, registry, name };
       return {
         getManifest: (reference, signal) => getManifest(endpoint, reference, signal),
-        headManifest: (reference, signal) => headManifest(endpoint, reference, signal),
+        headManifest: (reference, signal, report) =>
+          headManifest(endpoint, reference, { ...report, signal }),
         putManifest: (reference, manifest, signal, write) =>
           putManifest(endpoint, reference, { ...manifest, ...write, signal }),
         deleteManifest: (reference, signal, write) =>

@@ -3,8 +3,11 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { type Clock, IoError } from "@sampan/env";
+import {
+  pullReportIntervalMsMax as intervalMsMax,
+  pullReportRetryMs as retryMs,
+} from "@sampan/oci/remote";
 import { randomImage, seededRandom } from "@sampan/oci/testing";
-import { intervalMsMax, retryMs } from "../source/pull-reports.ts";
 import { play, type VirtualCluster } from "./testing/virtual-cluster.ts";
 
 const repository = "library/app";

@@ -18,6 +18,7 @@ import {
   createHttpClient,
   type HttpClient,
   type HttpResponse,
+  pullOf,
   sendFollowing,
 } from "@sampan/oci/remote";
 import type { BlobRequest } from "../wire/messages.ts";
@@ -389,16 +390,6 @@ async function readManifest(
     return ok({ ...counted, ...whole.value, content: null });
   }
   return ok({ mediaType, digest, bytes, content: null, ...pullOf(response, digest) });
-}
-
-function pullOf(response: HttpResponse, digest: string): Pick<FoundManifest, "pull"> {
-  if (response.header(pulledAgoHeader) !== null) return { pull: "counted" };
-  const hasLimit = ["ratelimit-limit", "ratelimit-remaining", "docker-ratelimit-source"].some(
-    (name) => response.header(name) !== null,
-  );
-  // Harbor omits the quotes only if a proxy cache project has not stored the manifest.
-  const isPassedOn = response.header("etag") === digest;
-  return hasLimit || isPassedOn ? { pull: "limited" } : {};
 }
 
 /** Returns the content's digest, checked against the reference or else the registry's header. */

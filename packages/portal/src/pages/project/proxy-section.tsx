@@ -9,6 +9,7 @@ import { useAction } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { NumberField } from "../../components/number-field.tsx";
 import { Section } from "../../components/page.tsx";
+import { isStorageLimit, SizeInput } from "../../components/size-input.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
@@ -19,6 +20,8 @@ interface ProxyValues {
   /** Empty for no limit, like `connections`. */
   readonly speed: number | string;
   readonly connections: number | string;
+  /** Bytes, or -1 for no limit. */
+  readonly sizeLimit: number;
   readonly keepDeleted: boolean;
   readonly referrers: boolean;
 }
@@ -31,6 +34,7 @@ function valuesOf(metadata: ApiMetadata): ProxyValues {
     filterKind: metadata["proxy_cache_filter_kind"] || "doublestar",
     speed: limit("proxy_speed_kb"),
     connections: limit("max_upstream_conn"),
+    sizeLimit: Number(limit("proxy_cache_size_limit")) || -1,
     keepDeleted: metadata["proxy_cache_local_on_not_found"] === "true",
     referrers: metadata["proxy_referrer_api"] === "true",
   };
@@ -42,6 +46,7 @@ function metadataOf(values: ProxyValues): ApiMetadata {
     proxy_cache_filter_kind: values.filterKind,
     proxy_speed_kb: String(Number(values.speed) || -1),
     max_upstream_conn: String(Number(values.connections) || -1),
+    proxy_cache_size_limit: String(values.sizeLimit),
     proxy_cache_local_on_not_found: String(values.keepDeleted),
     proxy_referrer_api: String(values.referrers),
   };
@@ -61,6 +66,9 @@ export function ProxySection({
       request("PUT", path`/projects/${project.name}`, { body: { metadata: metadataOf(values) } }),
     { success: common("saved"), showsError: true },
   );
+  const submit = form.onSubmit((values) => {
+    if (isStorageLimit(values.sizeLimit)) save.mutate(values);
+  });
   const isHealthy = upstream.status === "healthy";
   return (
     <Section
@@ -74,7 +82,7 @@ export function ProxySection({
         <Badge color={isHealthy ? "green" : "red"}>{t(isHealthy ? "healthy" : "unhealthy")}</Badge>
       }
     >
-      <form onSubmit={form.onSubmit((values) => save.mutate(values))}>
+      <form onSubmit={submit}>
         <Stack>
           <SimpleGrid cols={{ base: 1, sm: 2 }} style={{ alignItems: "end" }}>
             <TextInput
@@ -103,6 +111,12 @@ export function ProxySection({
               />
             ))}
           </SimpleGrid>
+          <SizeInput
+            label={t("sizeLimit")}
+            description={t("sizeLimitHint")}
+            value={form.values.sizeLimit}
+            onChange={(bytes) => form.setFieldValue("sizeLimit", bytes)}
+          />
           <Checkbox
             label={t("keepDeleted")}
             {...form.getInputProps("keepDeleted", { type: "checkbox" })}

@@ -2,6 +2,7 @@
 // "false".
 
 import { err, ok, type Result } from "@sampan/env";
+import { storageLimitBytesMax } from "../quotas/quota.core.ts";
 
 type Rule =
   /** A boolean; both values are accepted. */
@@ -13,6 +14,8 @@ type Rule =
   | "retention"
   /** A positive 32-bit integer, or -1 or 0 for no limit. */
   | "limit"
+  /** A number of bytes, or -1 or 0 for no limit. */
+  | "size"
   /** Part of the repository filter, whose pattern and kind are validated together. */
   | "filter";
 
@@ -44,6 +47,8 @@ const proxyRules: Readonly<Record<string, Rule>> = {
   proxy_referrer_api: "flag",
   proxy_cache_filter_pattern: "filter",
   proxy_cache_filter_kind: "filter",
+  // A setting that Harbor lacks.
+  proxy_cache_size_limit: "size",
 };
 
 const severities = ["none", "low", "medium", "high", "critical"];
@@ -81,6 +86,11 @@ export function readMetadata(
     case "limit":
       if (/^(?:-1|\d{1,10})$/.test(value) && Number(value) < 2 ** 31) return ok(`${Number(value)}`);
       return err(`metadata ${key} must be a whole number below 2^31, or -1 for no limit`);
+    case "size":
+      if (/^(?:-1|\d{1,16})$/.test(value) && Number(value) <= storageLimitBytesMax) {
+        return ok(`${Number(value)}`);
+      }
+      return err(`metadata ${key} must be a whole number of bytes up to 2^50, or -1 for no limit`);
     case "filter":
       return ok(value);
     case undefined:

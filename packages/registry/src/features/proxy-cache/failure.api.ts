@@ -42,6 +42,8 @@ export function fetchFailureReply(
       return quotaExceededReply(failure);
     case "read-only":
       return tryAgainReply("cannot cache the image for the pull policy: the registry is read-only");
+    case "unstored":
+      return tryAgainReply(`cannot cache the image for the pull policy (${failure.cause})`);
     case "failed":
       return tryAgainReply(
         `not cached, and fetching it from the upstream registry failed (${failure.cause})`,

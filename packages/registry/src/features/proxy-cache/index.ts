@@ -4,6 +4,7 @@ import type { Env } from "@sampan/env";
 import type { FindMissHandler } from "../../distribution/miss-handler.ts";
 import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
 import { createConnect } from "../registries/connection.job.ts";
+import { createEviction, type Eviction, type EvictionDeps } from "./eviction.job.ts";
 import type { ProxyCache, ProxyCacheDeps } from "./proxy-cache.api.ts";
 import type { RevalidationOptions } from "./revalidation.job.ts";
 
@@ -13,13 +14,14 @@ export type ProxyCacheOptions = RevalidationOptions;
 
 export interface ProxyCacheFeature {
   readonly findMissHandler: FindMissHandler;
+  readonly eviction: Eviction;
   /** Aborts the downloads in progress. */
   close(): Promise<void>;
 }
 
 export function createProxyCacheFeature(
   env: Env,
-  deps: Omit<ProxyCacheDeps, "connect"> & ProjectCacheDeps,
+  deps: Omit<ProxyCacheDeps, "connect"> & ProjectCacheDeps & EvictionDeps,
   options: ProxyCacheOptions,
 ): ProxyCacheFeature {
   // A client is waiting, and either the cached copy or its own retry serves it better than a backoff.
@@ -33,6 +35,7 @@ export function createProxyCacheFeature(
       );
       return (await loaded).handlerOf(project, project.registryId);
     }),
+    eviction: createEviction(env, deps),
     async close() {
       await (await loaded)?.close();
       connect.close();

@@ -18,3 +18,6 @@ export function proxyNamesOf(requested: string, registryType: string | null): Pr
   const local = parseRepositoryName([project, ...path].join("/"));
   return remote.ok && local.ok ? { remote: remote.value, local: local.value } : null;
 }
+
+/** The user name of the cache's writes and evictions in the audit log. */
+export const proxyCacheActor = "proxy-cache";

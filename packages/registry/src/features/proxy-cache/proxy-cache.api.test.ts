@@ -7,19 +7,12 @@ import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { mediaTypes } from "@sampan/oci/model";
-import type { TestImage, TestLayer } from "@sampan/oci/testing";
 import { buildArtifact, buildImage, buildIndex, content, descriptorOf } from "@sampan/oci/testing";
 import { errorCodes, jsonOf } from "../../distribution/testing/http-client.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { findIncompleteIndexes } from "../storage/missing-children.store.ts";
-import { openProxyWorld } from "./testing/proxy-world.ts";
+import { imageOf, layerOf, openProxyWorld } from "./testing/proxy-world.ts";
 
-function layerOf(text: string, bytes = 1_000): TestLayer {
-  const layer = content(mediaTypes.ociLayerGzip, Buffer.alloc(bytes, text));
-  return { ...layer, diffId: layer.digest };
-}
-
-const imageOf = (text: string, bytes?: number): TestImage => buildImage([layerOf(text, bytes)]);
 const one = imageOf("one");
 const two = imageOf("two");
 

@@ -1,24 +1,14 @@
 // Answers the /v2/ requests of proxy cache projects. Stored content is served by the ordinary handlers.
-// A manifest that is not stored yet is served from memory, but only if the project enforces no pull
-// policy: the gates judge stored images.
 
 import { type Env, IoError } from "@sampan/env";
-import { parseDigest, parseReference } from "@sampan/oci/model";
+import { parseDigest } from "@sampan/oci/model";
 import type { PullCheck } from "../../auth/pull-check.ts";
-import type { DistributionContext } from "../../distribution/context.ts";
 import { blobReply, getBlob } from "../../distribution/endpoints/blobs.ts";
-import {
-  getManifest,
-  headManifest,
-  manifestReply,
-  pullerOf,
-} from "../../distribution/endpoints/manifests.ts";
+import { getManifest, headManifest } from "../../distribution/endpoints/manifests.ts";
 import { getReferrers } from "../../distribution/endpoints/referrers.ts";
 import { getTags } from "../../distribution/endpoints/tags.ts";
 import { afterDeletion, type MissHandler } from "../../distribution/miss-handler.ts";
-import { failureReply, type Reply, tooBusyReply, tryAgainReply } from "../../distribution/reply.ts";
-import type { Call } from "../../distribution/request.ts";
-import type { RepositoryRoute } from "../../distribution/routes.ts";
+import { failureReply, type Reply, tooBusyReply } from "../../distribution/reply.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Project } from "../projects/projects.store.ts";
 import type { Connect } from "../registries/connection.job.ts";
@@ -26,12 +16,13 @@ import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { createBlobDownloads } from "./blob-downloads.job.ts";
 import { fetchFailureReply } from "./failure.api.ts";
 import { getMergedReferrers, getMergedTags } from "./lists.api.ts";
-import { createManifestFills, manifestTimeoutMs } from "./manifest-fills.job.ts";
+import { manifestTimeoutMs } from "./manifest-fills.job.ts";
+import { createServeManifest, headersWaitMs, type ProxyRequest } from "./manifests.api.ts";
 import { proxyNamesOf } from "./names.core.ts";
 import { parseRepositoryFilter } from "./repository-filter.job.ts";
-import { createRevalidation, type Resolved, type RevalidationOptions } from "./revalidation.job.ts";
-import { createSignatures } from "./signatures.job.ts";
+import type { Resolved, RevalidationOptions } from "./revalidation.job.ts";
 import { type CacheDeps, type CachedRepository, createTasks, waitAtMost } from "./upstream.job.ts";
+import { createUpstreamPulls } from "./upstream-pulls.job.ts";
 
 export interface ProxyCacheDeps extends Omit<CacheDeps, "tasks"> {
   readonly connect: Connect;
@@ -43,15 +34,7 @@ export interface ProxyCache {
   close(): Promise<void>;
 }
 
-interface ProxyRequest {
-  readonly context: DistributionContext;
-  readonly route: RepositoryRoute;
-  readonly call: Call;
-  readonly repository: CachedRepository;
-}
-
-/** containerd gives up if the response headers take 30 seconds. */
-const headersWaitMs = 25_000;
+const dockerHubUrl = /^https?:\/\/(?:[\w-]+\.)*docker\.(?:io|com)(?::\d+)?$/i;
 
 export function createProxyCache(
   env: Env,
@@ -60,13 +43,13 @@ export function createProxyCache(
 ): ProxyCache {
   const tasks = createTasks(env);
   const downloads = createBlobDownloads(env, { ...deps, tasks });
-  const fills = createManifestFills(env, { ...deps, tasks, downloads });
-  const revalidation = createRevalidation(env, { ...deps, tasks, fills }, options);
-  const signatures = createSignatures(env, { tasks, revalidation });
+  const upstreamPulls = createUpstreamPulls(env, { tasks });
   const requests = env.metrics.counter("sampan_registry_proxy_cache_requests_total", {
     help: "Requests to proxy cache projects, by kind (manifest, blob) and result (hit, miss, stale, error).",
     labels: ["project", "kind", "result"],
   });
+  const manifestDeps = { ...deps, tasks, downloads, upstreamPulls, count };
+  const serveManifest = createServeManifest(env, manifestDeps, options);
 
   function count(
     { project }: CachedRepository,
@@ -74,48 +57,6 @@ export function createProxyCache(
     result: Resolved["result"] | "error",
   ): void {
     requests.add(1, { project: project.name, kind, result });
-  }
-
-  async function serveManifest(request: ProxyRequest): Promise<Reply> {
-    const { context, route, call, repository } = request;
-    const reference = parseReference(call.argument);
-    if (!reference.ok) return route.handle(context, call);
-    const deadlineMs = env.clock.monotonic() + headersWaitMs;
-    const resolved = await revalidation.resolve(repository, reference.value);
-    count(repository, "manifest", resolved.ok ? resolved.value.result : "error");
-    if (!resolved.ok) return fetchFailureReply(resolved.error, "manifest-unknown");
-    const { digest, fill } = resolved.value;
-    const checks = deps.checks.filter((check) => check.modeOf(repository.project) !== "off");
-    const needsSignatures = checks.some(({ name }) => name === "signature");
-    const signed = needsSignatures ? signatures.refresh(repository, digest) : Promise.resolve();
-
-    if (fill !== null) {
-      const waits = fill.isIndex || checks.length > 0;
-      const leftMs = deadlineMs - env.clock.monotonic();
-      const stored = waits ? await waitAtMost(env, leftMs, fill.stored) : null;
-      if (stored?.ok !== true) {
-        if (checks.some((check) => check.modeOf(repository.project) === "enforce")) {
-          if (stored !== null) return fetchFailureReply(stored.error, "manifest-unknown");
-          return tryAgainReply("the image is being cached for the pull policy to check; try again");
-        }
-        if (call.request.method === "GET") {
-          const puller = pullerOf(call, reference.value);
-          void fill.stored.then(
-            ({ ok }) => ok && context.pulls.note(call.repository, digest, puller),
-          );
-        }
-        const { mediaType, bytes } = fill.content;
-        const stat = { digest, mediaType, bytes: bytes.length };
-        return manifestReply(call, stat, { type: "bytes", bytes });
-      }
-    }
-
-    if (!needsSignatures) return route.handle(context, call);
-    const leftMs = deadlineMs - env.clock.monotonic();
-    await waitAtMost(env, fill === null ? revalidation.waitMs(repository) : leftMs, signed);
-    const reply = await route.handle(context, call);
-    if (reply.status >= 400) signatures.expire(repository, digest);
-    return reply;
   }
 
   async function serveBlob({ context, call, repository }: ProxyRequest): Promise<Reply> {
@@ -143,15 +84,15 @@ export function createProxyCache(
     count(repository, "blob", started?.ok === true ? "miss" : "error");
     if (started === null) return tooBusyReply("the download from the upstream has not started yet");
     if (!started.ok) return fetchFailureReply(started.error, "blob-unknown");
-    const spool = started.value;
-    if (spool === null) return getBlob(context, call);
+    const blob = started.value;
+    if (blob === null) return getBlob(context, call);
     return blobReply(call, {
       digest,
-      bytes: spool.bytes,
+      bytes: blob.bytes,
       body: (range) => ({
         type: "stream",
         bytes: range.end - range.start,
-        open: async () => spool.read(range),
+        open: async () => blob.read(range),
       }),
     });
   }
@@ -177,6 +118,7 @@ export function createProxyCache(
     const registry = await withSnapshot(deps.store, (reader) =>
       findRemoteRegistry(reader, registryId),
     );
+    const isOnDockerHub = registry?.type === "docker-hub" || dockerHubUrl.test(registry?.url ?? "");
     const filter = parseRepositoryFilter(project.metadata);
     return (context, route, call) => {
       if (route.needs === "push") {
@@ -193,6 +135,7 @@ export function createProxyCache(
       const repository: CachedRepository = {
         project,
         name: local,
+        isOnDockerHub,
         async upstream(signal) {
           const connection = await deps.connect(registryId);
           if (!connection.ok) throw new IoError("unavailable", connection.error.message);
@@ -207,5 +150,11 @@ export function createProxyCache(
     };
   }
 
-  return { handlerOf, close: () => tasks.close() };
+  return {
+    handlerOf,
+    close() {
+      upstreamPulls.close();
+      return tasks.close();
+    },
+  };
 }

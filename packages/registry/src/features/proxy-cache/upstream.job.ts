@@ -10,13 +10,12 @@ import { readConfiguration } from "../configuration/configuration.store.ts";
 import type { Project } from "../projects/projects.store.ts";
 import type { QuotaExcess } from "../quotas/quota.core.ts";
 
-/** The user name of the cache's writes in the audit log. */
-export const proxyCacheActor = "proxy-cache";
-
 export interface CachedRepository {
   readonly project: Project;
   /** The local name, including the project. */
   readonly name: RepositoryName;
+  /** Docker Hub limits pulls and has no retention by pull time, so none are reported to it. */
+  readonly isOnDockerHub: boolean;
   /** The connection is held until the signal is aborted. Throws if the registry is unusable. */
   upstream(signal: AbortSignal): Promise<RemoteRepository>;
 }
@@ -28,8 +27,11 @@ export type FetchFailure =
   | { readonly code: "read-only" }
   /** A limit of this process was reached. */
   | { readonly code: "busy"; readonly message: string }
-  /** The upstream or the local storage failed. `cause` is an error code, safe to show to clients. */
-  | { readonly code: "failed"; readonly cause: string; readonly message: string };
+  /**
+   * The upstream failed, or the local storage did (`unstored`). `cause` is an error code, safe to
+   * show to clients.
+   */
+  | { readonly code: "failed" | "unstored"; readonly cause: string; readonly message: string };
 
 export type Fetched<Value> = Result<Value, FetchFailure>;
 
@@ -42,7 +44,18 @@ type QuotaExceeded = FetchFailure & { readonly code: "quota-exceeded" };
 /** Converts the failure of a write to the metadata store. */
 export function storeFailed(error: QuotaExceeded | { readonly code: string }): Fetched<never> {
   if ("hardBytes" in error) return err(error);
-  return fetchFailed(error.code, `cannot store the content: ${error.code}`);
+  const message = `cannot store the content: ${error.code}`;
+  return err({ code: "unstored", cause: error.code, message });
+}
+
+/** Converts an error of the local storage. */
+export function storageThrew(error: unknown): Fetched<never> {
+  if (error instanceof AssertionError) throw error;
+  return err({
+    code: "unstored",
+    cause: errorCode(error) ?? "error",
+    message: errorMessage(error),
+  });
 }
 
 /** In read-only mode, the cache passes missing content through without storing it. */
@@ -126,7 +139,7 @@ export function singleFlight<Value>(
 /** Returns a numeric setting of the project, or Infinity if it sets no limit. */
 export function limitOf(
   { metadata }: Project,
-  key: "proxy_speed_kb" | "max_upstream_conn",
+  key: "proxy_speed_kb" | "max_upstream_conn" | "proxy_cache_size_limit",
 ): number {
   const limit = Number(metadata[key] ?? 0);
   return limit > 0 ? limit : Number.POSITIVE_INFINITY;

@@ -6,6 +6,7 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { listTagsOf } from "../../content/tags.ts";
 import type { EventConsumer, EventConsumerGroup } from "../../events/consumer.ts";
 import type { LogEvent } from "../../events/event.ts";
+import { proxyCacheActor } from "../proxy-cache/names.core.ts";
 import { type NewChange, queueChanges, queueComparison } from "./changes.store.ts";
 import { compileFilters, type Filters, subjectOfTag } from "./filters.core.ts";
 import { cursorName, listPolicies } from "./policies.store.ts";
@@ -52,6 +53,8 @@ export function wantsEvent(
     return filters.repository(event.repository);
   }
   if (event.type === "artifact.deleted" || event.type === "tag.deleted") {
+    // An eviction only makes room in a cache. The destination may have the only other copy.
+    if (event.actor === proxyCacheActor) return false;
     return policy.deletion && filters.repository(event.repository);
   }
   const labelled = filters.hasLabels ? labelledArtifact(event) : null;

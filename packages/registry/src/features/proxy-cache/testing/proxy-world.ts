@@ -11,7 +11,14 @@ import type { TestContext } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
-import type { Content, TestImage } from "@sampan/oci/testing";
+import { mediaTypes, pulledAgoHeader } from "@sampan/oci/model";
+import {
+  buildImage,
+  type Content,
+  content,
+  type TestImage,
+  type TestLayer,
+} from "@sampan/oci/testing";
 import { createFilesystemBlobs } from "../../../blobs/filesystem.ts";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { createHttpClient } from "../../../distribution/testing/http-client.ts";
@@ -20,6 +27,10 @@ import { createHttpServer, createRegistry, initialise } from "../../../registry.
 export interface Upstream {
   /** `METHOD PATH` of each request so far, without `/v2/`. */
   readonly requests: string[];
+  /** The paths of the pull reports, which are not in `requests`. */
+  readonly reports: string[];
+  /** The headers of the response to a report. By default it is counted, as by a Sampan registry. */
+  reportHeaders: Readonly<Record<string, string>>;
   /** The content by path, without `/v2/`. `add` puts images into the repository `team/app`. */
   readonly contents: Map<string, Pick<Content, "mediaType" | "bytes"> & { digest?: string }>;
   /** Returns true if it handles the request, which it may leave unanswered. */
@@ -36,6 +47,15 @@ export interface ProxyWorldOptions {
   readonly runsJobs?: boolean;
 }
 
+export function layerOf(text: string, bytes = 1_000): TestLayer {
+  const layer = content(mediaTypes.ociLayerGzip, Buffer.alloc(bytes, text));
+  return { ...layer, diffId: layer.digest };
+}
+
+export function imageOf(text: string, bytes?: number, architecture = "amd64"): TestImage {
+  return buildImage([layerOf(text, bytes)], { platform: { os: "linux", architecture } });
+}
+
 async function listen(server: Server): Promise<number> {
   await once(server.listen(0, "127.0.0.1"), "listening");
   return (server.address() as AddressInfo).port;
@@ -44,6 +64,8 @@ async function listen(server: Server): Promise<number> {
 function createUpstream(): { upstream: Upstream; server: Server } {
   const upstream: Upstream = {
     requests: [],
+    reports: [],
+    reportHeaders: { [pulledAgoHeader]: "0" },
     contents: new Map(),
     intercept: () => false,
     add({ manifest, config, layers }, tag) {
@@ -54,9 +76,13 @@ function createUpstream(): { upstream: Upstream; server: Server } {
       }
     },
   };
-  const server = createServer(({ method, url = "" }, response) => {
+  const server = createServer(({ method, url = "", headers: given }, response) => {
     const path = url.slice("/v2/".length).replace(/\?.*/, "");
     if (path === "") return void response.end("{}");
+    if (pulledAgoHeader in given) {
+      upstream.reports.push(path);
+      return void response.writeHead(200, upstream.reportHeaders).end();
+    }
     upstream.requests.push(`${method} ${path}`);
     if (upstream.intercept(`${method} ${path}`, response)) return;
     const found = upstream.contents.get(path);
@@ -70,8 +96,12 @@ function createUpstream(): { upstream: Upstream; server: Server } {
 
 export async function openProxyWorld(context: TestContext, options: ProxyWorldOptions = {}) {
   const stream = { write: () => {} };
-  const env = createNodeEnv({ service: "test", log: { level: "error", format: "json", stream } });
-  const store = await openTestStore(env, { engine: createMemoryEngine(env, {}) });
+  const real = createNodeEnv({ service: "test", log: { level: "error", format: "json", stream } });
+  let skippedMs = 0;
+  const now = () => real.clock.now() + skippedMs;
+  const monotonic = () => real.clock.monotonic() + skippedMs;
+  const env = { ...real, clock: { ...real.clock, now, monotonic } };
+  const store = await openTestStore(real, { engine: createMemoryEngine(real, {}) });
   assert.ok((await initialise(env, store, { adminPassword: "correct-horse-1" })).ok);
   const root = options.onDisk === true ? await mkdtemp(join(tmpdir(), "proxy-cache-")) : null;
   const blobs =
@@ -133,6 +163,12 @@ export async function openProxyWorld(context: TestContext, options: ProxyWorldOp
     api,
     get,
     origin: `http://127.0.0.1:${port}`,
+    /** The counter writes its pulls when it stops. */
+    flushPulls: () => registry.runForPulls(AbortSignal.abort()),
+    /** Moves the registry's clocks forward. No timer fires because of it. */
+    skip(ms: number): void {
+      skippedMs += ms;
+    },
     /** Pulls the image and compares every byte. */
     async pull(reference: string, { manifest, config, layers }: TestImage): Promise<void> {
       const paths = [config, ...layers].map((blob) => [`blobs/${blob.digest}`, blob] as const);

@@ -1,0 +1,179 @@
+// Reports the pulls that a cache has served to their registry, whose retention rules would
+// otherwise delete the images that are used most.
+//
+// The first pull of a manifest is reported after a second. While it stays in use, the interval doubles
+// up to five minutes, and the last pull is always reported. Harbor records the time of the report, so
+// the reports of one repository are sent together, in the order of the pulls.
+
+import { setMaxListeners } from "node:events";
+import type { Env, Timer } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
+import { pulledAgoHeader } from "../model/index.ts";
+import type { HttpResponse } from "./http-client.ts";
+
+/** A runtime's GET follows its HEAD within this time, and may make the report unnecessary. */
+const firstDelayMs = 1_000;
+const intervalMsMin = 5_000;
+export const intervalMsMax = 5 * 60_000;
+export const retryMs = 10_000;
+/** A report that has failed for this long is dropped, and with it the client's credential. */
+const ageMsMax = 7 * 24 * 3_600_000;
+/** Pulls of further manifests are dropped with a warning. */
+const pendingMax = 50_000;
+/** The oldest interval is evicted first, and the next pull of its manifest is reported early. */
+const intervalsMax = 50_000;
+const concurrentMax = 8;
+
+export interface ServedPull {
+  /** Identifies the repository and its registry. */
+  readonly repository: string;
+  readonly digest: string;
+  /** True if the registry counted this very pull. */
+  readonly isCounted: boolean;
+  /** The age of a pull that another cache has served. */
+  readonly agoMs?: number;
+  /** Reports by digest, because the tag may have moved. Resolves with null unless that fails. */
+  report(pulledAgoMs: number): Promise<ReportFailure | null>;
+}
+
+export interface ReportFailure {
+  /** An HTTP status. A transient one is retried. */
+  readonly status: number;
+  readonly message: string;
+}
+
+interface Pull extends Pick<ServedPull, "report"> {
+  /** On the monotonic clock, like all times in this file. */
+  readonly pulledMs: number;
+}
+
+interface Queue {
+  readonly name: string;
+  /** By digest, least recently pulled first. */
+  readonly pulls: Map<string, Pull>;
+  timer: Timer | null;
+  /** Infinity if no timer is set, and -Infinity while the reports are being sent or retried. */
+  dueMs: number;
+}
+
+export class PullReports {
+  readonly #env: Env;
+  readonly #signal: AbortSignal;
+  readonly #queues = new Map<string, Queue>();
+  /** When each manifest was last reported, and how long its next report waits. */
+  readonly #intervals = new Map<string, { readonly sentMs: number; readonly waitMs: number }>();
+  readonly #slots = new Semaphore(concurrentMax);
+  #pending = 0;
+  #dropped = 0;
+
+  /** `signal` aborts when the process stops. */
+  constructor(env: Env, signal: AbortSignal) {
+    this.#env = env;
+    this.#signal = signal;
+    setMaxListeners(0, signal);
+    signal.addEventListener("abort", () => {
+      for (const queue of this.#queues.values()) queue.timer?.cancel();
+    });
+  }
+
+  /** Notes that a client was served. */
+  note({ repository: name, digest, isCounted, agoMs = 0, report }: ServedPull): void {
+    if (this.#signal.aborted) return;
+    const queue = this.#queues.get(name) ?? newQueue(name);
+    const pulledMs = this.#env.clock.monotonic() - agoMs;
+    if (pulledMs < (queue.pulls.get(digest)?.pulledMs ?? pulledMs)) return;
+    if (queue.pulls.delete(digest)) this.#pending -= 1;
+    // Otherwise the reports that are still to be sent would make this pull look older than theirs.
+    if (isCounted && queue.pulls.size === 0) return;
+    if (this.#pending >= pendingMax) {
+      if (this.#dropped++ % pendingMax === 0) this.#warn(name, `${pendingMax} reports are waiting`);
+      return;
+    }
+    queue.pulls.set(digest, { report, pulledMs });
+    this.#pending += 1;
+    this.#queues.set(name, queue);
+    this.#schedule(queue, digest);
+  }
+
+  #schedule(queue: Queue, digest: string): void {
+    const nowMs = this.#env.clock.monotonic();
+    const last = this.#intervals.get(`${queue.name}@${digest}`);
+    const dueMs = Math.max(nowMs + firstDelayMs, last ? last.sentMs + last.waitMs : 0);
+    if (dueMs >= queue.dueMs) return;
+    queue.dueMs = dueMs;
+    this.#sendAfter(queue, dueMs - nowMs);
+  }
+
+  #sendAfter(queue: Queue, delayMs: number): void {
+    queue.timer?.cancel();
+    queue.timer = this.#env.clock.timer(delayMs, () => {
+      queue.dueMs = Number.NEGATIVE_INFINITY;
+      void this.#slots
+        .run(1, () => this.#send(queue))
+        .then((isSent) => {
+          if (this.#signal.aborted) return;
+          if (!isSent) return this.#sendAfter(queue, retryMs);
+          queue.dueMs = Number.POSITIVE_INFINITY;
+          if (queue.pulls.size === 0) this.#queues.delete(queue.name);
+          for (const digest of queue.pulls.keys()) this.#schedule(queue, digest);
+        });
+    });
+  }
+
+  /** Returns false if the registry is unavailable. */
+  async #send({ name, pulls }: Queue): Promise<boolean> {
+    for (const [digest, pull] of [...pulls]) {
+      const failure = await pull.report(Math.round(this.#env.clock.monotonic() - pull.pulledMs));
+      const isExpired = this.#env.clock.monotonic() - pull.pulledMs > ageMsMax;
+      if (failure !== null && isTransient(failure) && !isExpired) return false;
+      if (failure === null) this.#lengthenInterval(`${name}@${digest}`);
+      else if (failure.status !== 404) this.#warn(name, failure.message);
+      if (pulls.get(digest) === pull && pulls.delete(digest)) this.#pending -= 1;
+    }
+    return true;
+  }
+
+  #lengthenInterval(key: string): void {
+    const sentMs = this.#env.clock.monotonic();
+    const last = this.#intervals.get(key);
+    const isBusy = last !== undefined && sentMs - last.sentMs < 2 * intervalMsMax;
+    const waitMs = isBusy ? Math.min(2 * last.waitMs, intervalMsMax) : intervalMsMin;
+    this.#intervals.delete(key);
+    this.#intervals.set(key, { sentMs, waitMs });
+    if (this.#intervals.size > intervalsMax) {
+      this.#intervals.delete(this.#intervals.keys().next().value ?? "");
+    }
+  }
+
+  #warn(repository: string, reason: string): void {
+    this.#env.log.warn("cannot report a pull to the registry; its pull time stays unchanged", {
+      repository,
+      reason,
+    });
+  }
+}
+
+/**
+ * Reads from a manifest response whether a GET is needed to report a pull. It is not if the registry
+ * has `counted` the request, and must not be sent if pulls are `limited`.
+ */
+export function pullOf(
+  response: HttpResponse,
+  digest: string | null,
+): { readonly pull?: "counted" | "limited" } {
+  if (response.header(pulledAgoHeader) !== null) return { pull: "counted" };
+  const hasLimit = ["ratelimit-limit", "ratelimit-remaining", "docker-ratelimit-source"].some(
+    (name) => response.header(name) !== null,
+  );
+  // Harbor omits the quotes only if a proxy cache project has not stored the manifest.
+  const isPassedOn = digest !== null && response.header("etag") === digest;
+  return hasLimit || isPassedOn ? { pull: "limited" } : {};
+}
+
+function newQueue(name: string): Queue {
+  return { name, pulls: new Map(), timer: null, dueMs: Number.POSITIVE_INFINITY };
+}
+
+function isTransient({ status }: ReportFailure): boolean {
+  return status >= 500 || status === 408 || status === 429;
+}

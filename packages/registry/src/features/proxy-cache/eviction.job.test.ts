@@ -1,0 +1,140 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import {
+  buildArtifact,
+  buildImage,
+  buildIndex,
+  content,
+  type TestImage,
+} from "@sampan/oci/testing";
+import { jsonOf } from "../../distribution/testing/http-client.ts";
+import type { LogEvent } from "../../events/event.ts";
+import { changeConfiguration } from "../configuration/configuration.store.ts";
+import { wantsEvent } from "../replication/consumer.job.ts";
+import { compileFilters } from "../replication/filters.core.ts";
+import type { Policy } from "../replication/policy.core.ts";
+import { createEviction } from "./eviction.job.ts";
+import { proxyCacheActor } from "./names.core.ts";
+import { imageOf, layerOf, openProxyWorld } from "./testing/proxy-world.ts";
+
+const artifacts = "/projects/hub/repositories/team%252Fapp/artifacts";
+const minuteMs = 60_000;
+
+/** Each image of `cache` takes a little more than 10,000 bytes, and is a minute older than the next. */
+async function openCache(context: TestContext, limitBytes: number) {
+  const metadata = { proxy_cache_size_limit: String(limitBytes) };
+  const world = await openProxyWorld(context, { metadata });
+  const { env, store, upstream, api } = world;
+  return {
+    ...world,
+    async cache(tag: string, image: TestImage = imageOf(tag, 10_000)): Promise<TestImage> {
+      upstream.add(image, tag);
+      await world.pull(tag, image);
+      await world.stored(tag);
+      world.skip(minuteMs);
+      return image;
+    },
+    /** Returns the tags that are left. `during` runs before the first deletion. */
+    async evict(during: () => Promise<unknown> = async () => {}): Promise<string[]> {
+      const flushPulls = async () => {
+        await world.flushPulls();
+        await during();
+      };
+      await createEviction(env, { store, flushPulls }).evict(new AbortController().signal);
+      const listed = jsonOf(await api("GET", artifacts)) as { tags: { name: string }[] | null }[];
+      return listed
+        .flatMap(({ tags }) => tags ?? [])
+        .map(({ name }) => name)
+        .sort();
+    },
+  };
+}
+
+test("the least recently pulled images are evicted, and fetched again on demand", async (context) => {
+  const { cache, pull, skip, evict } = await openCache(context, 25_000);
+  const [a, b] = [await cache("a"), await cache("b")];
+  assert.deepEqual(await evict(), ["a", "b"]);
+  await cache("c");
+  await cache("d");
+  await pull(a.manifest.digest, a);
+  skip(minuteMs);
+  assert.deepEqual(await evict(), ["a", "d"]);
+  await pull("b", b);
+});
+
+test("a layer that stays in use does not count as freed", async (context) => {
+  const { cache, evict } = await openCache(context, 57_000);
+  const base = layerOf("base", 50_000);
+  for (const tag of ["a", "b", "c"]) await cache(tag, buildImage([base, layerOf(tag, 5_000)]));
+  assert.deepEqual(await evict(), ["c"]);
+});
+
+test("an index is used when a platform is, and goes with its platforms and signatures", async (context) => {
+  const { cache, upstream, get, pull, stored, skip, evict, api } = await openCache(context, 15_000);
+  const image = imageOf("platform", 10_000);
+  const index = buildIndex([image]).manifest;
+  const signature = buildArtifact("text/plain", content("text/plain", Buffer.from("s")), index);
+  upstream.contents.set("team/app/manifests/multi", index);
+  await get("manifests/multi");
+  for (const each of [image, signature]) {
+    upstream.add(each);
+    await pull(each.manifest.digest, each);
+    await stored(each.manifest.digest);
+  }
+  const statuses = () =>
+    Promise.all(
+      [image, signature].map(
+        async ({ manifest }) => (await api("GET", `${artifacts}/${manifest.digest}`)).status,
+      ),
+    );
+  skip(minuteMs);
+  await cache("a");
+  await pull(image.manifest.digest, image);
+  skip(minuteMs);
+  assert.deepEqual(await evict(), ["multi"]);
+  assert.deepEqual(await statuses(), [200, 200]);
+  await cache("b");
+  assert.deepEqual(await evict(), ["b"]);
+  assert.deepEqual(await statuses(), [404, 404]);
+});
+
+test("an immutable tag and an image that is being pulled are not evicted", async (context) => {
+  const { cache, pull, evict, api } = await openCache(context, 1);
+  await cache("fixed");
+  const busy = await cache("busy");
+  await cache("idle");
+  const rule = {
+    scope_selectors: { repository: [{ pattern: "**" }] },
+    tag_selectors: [{ pattern: "fixed" }],
+  };
+  assert.equal((await api("POST", "/projects/hub/immutabletagrules", rule)).status, 201);
+  await pull("busy", busy);
+  assert.deepEqual(await evict(), ["busy", "fixed"]);
+});
+
+test("eviction stops when the limit is removed or the registry becomes read-only", async (context) => {
+  const { cache, evict, api, store } = await openCache(context, 1);
+  await cache("a");
+  const setLimit = (bytes: string) =>
+    api("PUT", "/projects/hub", { metadata: { proxy_cache_size_limit: bytes } });
+  assert.deepEqual(await evict(() => setLimit("-1")), ["a"]);
+  for (const invalid of ["1.5", "10GiB", "1,000", "-2", String(2 ** 51)]) {
+    assert.equal((await setLimit(invalid)).status, 400, invalid);
+  }
+  await setLimit("1");
+  // Harbor's clients send only the keys that they know.
+  await api("PUT", "/projects/hub", { metadata: { proxy_speed_kb: "-1", public: "true" } });
+  const setReadOnly = (isOn: boolean) =>
+    changeConfiguration(store, { change: { read_only: isOn }, actor: "admin", nowMs: 0 });
+  assert.deepEqual(await evict(() => setReadOnly(true)), ["a"]);
+  await setReadOnly(false);
+  assert.deepEqual(await evict(), []);
+});
+
+test("replication copies a user's deletion, but not an eviction", () => {
+  const policy = { policy: { deletion: true } as Policy, filters: compileFilters([]) };
+  const deletionBy = (actor: string) =>
+    ({ type: "artifact.deleted", repository: "hub/team/app", actor }) as LogEvent;
+  assert.equal(wantsEvent(policy, deletionBy("admin")), true);
+  assert.equal(wantsEvent(policy, deletionBy(proxyCacheActor)), false);
+});

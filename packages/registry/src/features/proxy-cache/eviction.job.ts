@@ -1,0 +1,189 @@
+// Keeps each proxy cache project within its size limit by deleting the least recently pulled artifacts.
+//
+// Every registry process runs this loop. They choose the same artifacts in the same order, and each
+// deletion checks again in its transaction, so they need no lease.
+
+import { AssertionError, type Env, errorMessage } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
+import type { Reader, Store } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { ManifestOf } from "../../content/manifest-records.ts";
+import { statManifest } from "../../content/manifests.ts";
+import { listRepositoryNames, type RepositoryCursor } from "../../content/repositories.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { deleteArtifact } from "../artifacts/artifact-removal.store.ts";
+import { nothingRemoved, planDeletion } from "../artifacts/dependants.store.ts";
+import { readConfiguration } from "../configuration/configuration.store.ts";
+import { findProjectById, findProjects, type Project } from "../projects/projects.store.ts";
+import { readQuota } from "../quotas/quotas.store.ts";
+import { countUsage } from "../quotas/usage-count.store.ts";
+import { type CandidatePage, hasChanged, listCandidates } from "../retention/candidates.store.ts";
+import type { Candidate } from "../retention/evaluation.core.ts";
+import { addBlobSizes } from "../retention/freed-bytes.store.ts";
+import { lockPulls } from "../retention/pull-times.store.ts";
+import { proxyCacheActor } from "./names.core.ts";
+import { isReadOnly, limitOf } from "./upstream.job.ts";
+import { listProxyProjects } from "./upstream-links.store.ts";
+
+export interface EvictionDeps {
+  readonly store: Store;
+  /** Makes the registry processes write the pulls that they served before the monotonic time. */
+  readonly flushPulls: (sinceMs: number) => Promise<void>;
+}
+
+export interface Eviction {
+  /** Evicts from every project that is above its limit. */
+  evict(signal: AbortSignal): Promise<void>;
+  run(signal: AbortSignal): Promise<void>;
+}
+
+const intervalMs = 10_000;
+/** An artifact that was stored or pulled within this time may be part of a pull in progress. */
+const inUseMs = 30_000;
+/** The pause for a project that is still above its limit, because all that is left must stay. */
+const restMs = 30_000;
+/** One pass holds the oldest artifacts in memory, up to this many. The next pass takes the rest. */
+const victimsMax = 5_000;
+const repositoriesPage = 500;
+
+interface Victim {
+  readonly repository: RepositoryName;
+  readonly candidate: Candidate;
+  readonly usedMs: number;
+}
+
+const sizeLimitOf = (project: Project): number => limitOf(project, "proxy_cache_size_limit");
+
+export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): Eviction {
+  /** The monotonic time until which each project rests. */
+  const resting = new Map<number, number>();
+  const evictions = env.metrics.counter("sampan_registry_proxy_cache_evictions_total", {
+    help: "Artifacts that proxy cache projects deleted to stay within their size limits.",
+    labels: ["project"],
+  });
+
+  async function* repositoriesOf({ name: project }: Project): AsyncGenerator<RepositoryName> {
+    for (let after: string | null = null; ; ) {
+      const cursor: RepositoryCursor = { project, after, limit: repositoriesPage };
+      const { names, more } = await withSnapshot(store, (reader) =>
+        listRepositoryNames(reader, cursor),
+      );
+      yield* names;
+      if (!more) return;
+      after = names.at(-1) ?? null;
+    }
+  }
+
+  /** Returns the artifacts that are not in use, least recently used first. */
+  async function listVictims(project: Project, beforeMs: number): Promise<Victim[]> {
+    let victims: Victim[] = [];
+    const oldest = () => victims.sort((a, b) => a.usedMs - b.usedMs).slice(0, victimsMax);
+    for await (const repository of repositoriesOf(project)) {
+      let after: Digest | null = null;
+      do {
+        const from: Digest | null = after;
+        const page: CandidatePage = await withSnapshot(store, (reader) =>
+          listCandidates(reader, repository, from),
+        );
+        for (const candidate of page.candidates) {
+          const usedMs = Math.max(candidate.repushedMs, candidate.pulledMs);
+          if (usedMs < beforeMs) victims.push({ repository, candidate, usedMs });
+        }
+        if (victims.length > 2 * victimsMax) victims = oldest();
+        after = page.next;
+      } while (after !== null);
+    }
+    return oldest();
+  }
+
+  /** Returns the most that the deletion can free, or null if the artifact is gone. */
+  async function sizeOf(reader: Reader, root: ManifestOf): Promise<number | null> {
+    const stat = ({ repository, digest }: ManifestOf) =>
+      statManifest(reader, repository, { type: "digest", digest });
+    if ((await stat(root)) === null) return null;
+    const gone = nothingRemoved.manifests;
+    const { manifests } = await planDeletion(reader, root, { gone, keepSinceMs: null });
+    const sizes = new Map<Digest, number>();
+    await addBlobSizes(reader, manifests, sizes);
+    for (const each of manifests) sizes.set(each.digest, (await stat(each))?.bytes ?? 0);
+    return [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
+  }
+
+  /** Returns the most that was freed, or null if another process has deleted the artifact. */
+  async function remove(
+    project: Project,
+    { repository, candidate }: Victim,
+  ): Promise<number | null> {
+    const root = { repository, digest: candidate.digest };
+    const bytes = await withSnapshot(store, (reader) => sizeOf(reader, root));
+    if (bytes === null) return null;
+    const deleted = await deleteArtifact(store, {
+      ...root,
+      actor: proxyCacheActor,
+      nowMs: env.clock.now(),
+      async isKept(transaction) {
+        if ((await readConfiguration(transaction)).read_only) return true;
+        const current = await findProjectById(transaction, project.id);
+        if (current === null || sizeLimitOf(current) > sizeLimitOf(project)) return true;
+        await lockPulls(transaction, root);
+        return hasChanged(transaction, root, { before: candidate, pullsCount: true });
+      },
+    });
+    if (!deleted.ok) return deleted.error.code === "tag-immutable" ? 0 : null;
+    evictions.add(1, { project: project.name });
+    return bytes;
+  }
+
+  /** Returns true if the project is within its limit afterwards. */
+  async function shrink(project: Project, signal: AbortSignal): Promise<boolean> {
+    const excessBytes = async (): Promise<number> => {
+      const all = Number.POSITIVE_INFINITY;
+      const usage = await withSnapshot(store, (reader) => countUsage(reader, project.name, all));
+      return usage.bytes - sizeLimitOf(project);
+    };
+    const beforeMs = env.clock.now() - inUseMs;
+    await flushPulls(env.clock.monotonic());
+    const victims = await listVictims(project, beforeMs);
+    let leftBytes = await excessBytes();
+    for (const victim of victims) {
+      if (leftBytes <= 0 || signal.aborted || (await isReadOnly(store))) break;
+      // Shared layers stay, so only a new count can show that enough was freed.
+      leftBytes -= (await remove(project, victim)) ?? leftBytes;
+      if (leftBytes <= 0) leftBytes = await excessBytes();
+    }
+    return leftBytes <= 0;
+  }
+
+  async function evict(signal: AbortSignal): Promise<void> {
+    const projects = await withSnapshot(store, async (reader) =>
+      findProjects(reader, await listProxyProjects(reader)),
+    );
+    for (const [id, untilMs] of resting) if (untilMs <= env.clock.monotonic()) resting.delete(id);
+    for (const project of projects) {
+      const limitBytes = sizeLimitOf(project);
+      if (limitBytes === Number.POSITIVE_INFINITY || resting.has(project.id)) continue;
+      const { usedBytes } = await withSnapshot(store, (reader) => readQuota(reader, project.name));
+      if (usedBytes <= limitBytes || signal.aborted || (await isReadOnly(store))) continue;
+      const isWithin = await shrink(project, signal).catch(logFailure({ project: project.name }));
+      if (!isWithin) resting.set(project.id, env.clock.monotonic() + restMs);
+    }
+  }
+
+  function logFailure(fields: { readonly project?: string }): (error: unknown) => false {
+    return (error) => {
+      if (error instanceof AssertionError) throw error;
+      const message = "cannot evict images from the proxy cache; retrying later";
+      env.log.warn(message, { ...fields, error: errorMessage(error) });
+      return false;
+    };
+  }
+
+  return {
+    evict,
+    async run(signal) {
+      while (await sleepUnlessAborted(env.clock, intervalMs, signal)) {
+        await evict(signal).catch(logFailure({}));
+      }
+    },
+  };
+}

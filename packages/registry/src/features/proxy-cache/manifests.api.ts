@@ -1,0 +1,155 @@
+// Answers the manifest requests of proxy cache projects. A manifest that is not stored yet is served from
+// memory, but only if the project enforces no pull policy: the checks judge stored images.
+
+import type { Env } from "@sampan/env";
+import {
+  type Digest,
+  parseReference,
+  pulledAgoHeader,
+  uncountedUserAgent,
+} from "@sampan/oci/model";
+import { scannedRepositoryOf } from "../../auth/identity.ts";
+import type { PullCheck } from "../../auth/pull-check.ts";
+import type { DistributionContext } from "../../distribution/context.ts";
+import { manifestReply, pulledAgoMs, pullerOf } from "../../distribution/endpoints/manifests.ts";
+import { type Reply, tryAgainReply } from "../../distribution/reply.ts";
+import { type Call, headerOf } from "../../distribution/request.ts";
+import type { RepositoryRoute } from "../../distribution/routes.ts";
+import type { BlobDownloads } from "./blob-downloads.job.ts";
+import { fetchFailureReply } from "./failure.api.ts";
+import { createManifestFills, type Fill } from "./manifest-fills.job.ts";
+import {
+  createRevalidation,
+  isServable,
+  type Resolved,
+  type RevalidationOptions,
+} from "./revalidation.job.ts";
+import { createSignatures } from "./signatures.job.ts";
+import { type CacheDeps, type CachedRepository, waitAtMost } from "./upstream.job.ts";
+import type { UpstreamPulls } from "./upstream-pulls.job.ts";
+
+export interface ProxyRequest {
+  readonly context: DistributionContext;
+  readonly route: RepositoryRoute;
+  readonly call: Call;
+  readonly repository: CachedRepository;
+}
+
+/** containerd gives up if the response headers take 30 seconds. */
+export const headersWaitMs = 25_000;
+
+export interface ManifestDeps extends CacheDeps {
+  readonly checks: readonly PullCheck[];
+  readonly downloads: BlobDownloads;
+  readonly upstreamPulls: UpstreamPulls;
+  count(repository: CachedRepository, kind: "manifest", result: Resolved["result"] | "error"): void;
+}
+
+export function createServeManifest(
+  env: Env,
+  deps: ManifestDeps,
+  options: RevalidationOptions,
+): (request: ProxyRequest) => Promise<Reply> {
+  const { tasks, upstreamPulls, count } = deps;
+  const fills = createManifestFills(env, deps);
+  const revalidation = createRevalidation(env, { ...deps, fills }, options);
+  const signatures = createSignatures(env, { tasks, revalidation });
+
+  async function serveManifest(request: ProxyRequest): Promise<Reply> {
+    const { context, route, call, repository } = request;
+    const reference = parseReference(call.argument);
+    if (!reference.ok) return route.handle(context, call);
+    const isReport =
+      call.request.method === "HEAD" && headerOf(call.request, pulledAgoHeader) !== null;
+    if (isReport && reference.value.type === "digest")
+      return passOnReport(request, reference.value.digest);
+    const deadlineMs = env.clock.monotonic() + headersWaitMs;
+    const resolved = await revalidation.resolve(repository, reference.value);
+    if (!resolved.ok) {
+      count(repository, "manifest", "error");
+      return fetchFailureReply(resolved.error, "manifest-unknown");
+    }
+    const { result, fill } = resolved.value;
+    const { digest, reply } = await serveResolved(request, resolved.value, deadlineMs);
+    const isFetched = result === "miss" && digest === resolved.value.digest;
+    count(repository, "manifest", digest === resolved.value.digest ? result : "stale");
+    const agoMs = reply.status < 400 ? await ageOfPull(request) : null;
+    if (agoMs === null) return reply;
+    upstreamPulls.note(repository, {
+      digest,
+      agoMs,
+      isCounted: isFetched && fill?.isRequested !== false,
+    });
+    return reply;
+  }
+
+  /** A pull that another cache reports must not fetch the manifest, which could spend a pull limit. */
+  async function passOnReport(request: ProxyRequest, digest: Digest): Promise<Reply> {
+    const { context, route, call, repository } = request;
+    const reply = await route.handle(context, call);
+    const agoMs = reply.status < 400 || reply.status === 404 ? await ageOfPull(request) : null;
+    if (agoMs !== null) upstreamPulls.note(repository, { digest, agoMs, isCounted: false });
+    return reply;
+  }
+
+  async function serveResolved(
+    request: ProxyRequest,
+    { result, digest, fill, previous }: Resolved,
+    deadlineMs: number,
+  ): Promise<{ readonly digest: Digest; readonly reply: Reply }> {
+    const { context, route, call, repository } = request;
+    const checks = deps.checks.filter((check) => check.modeOf(repository.project) !== "off");
+    const needsSignatures = checks.some(({ name }) => name === "signature");
+    const leftMs = (): number => deadlineMs - env.clock.monotonic();
+
+    async function serveStored(served: Digest, waitMs: number) {
+      if (needsSignatures) await waitAtMost(env, waitMs, signatures.refresh(repository, served));
+      const reply = await route.handle(context, call);
+      if (reply.status >= 400) signatures.expire(repository, served);
+      return { digest: served, reply };
+    }
+
+    if (fill === null) {
+      return serveStored(digest, result === "miss" ? leftMs() : revalidation.waitMs(repository));
+    }
+    if (needsSignatures) void signatures.refresh(repository, digest);
+    const waits = checks.length > 0 || (fill.isIndex && previous === undefined);
+    const stored = waits ? await waitAtMost(env, leftMs(), fill.stored) : null;
+    const isEnforced = checks.some((check) => check.modeOf(repository.project) === "enforce");
+    const isUsable = isEnforced ? stored?.ok === true : stored === null || isServable(stored);
+    if (!isUsable && previous !== undefined) {
+      return serveStored(previous, Math.min(leftMs(), revalidation.waitMs(repository)));
+    }
+    if (stored?.ok === true) return serveStored(digest, leftMs());
+    if (!isEnforced) return { digest, reply: serveFromMemory(request, fill) };
+    const reply =
+      stored === null
+        ? tryAgainReply("the image is being cached for the pull policy to check; try again")
+        : fetchFailureReply(stored.error, "manifest-unknown");
+    return { digest, reply };
+  }
+
+  function serveFromMemory({ context, call }: ProxyRequest, fill: Fill): Reply {
+    const { digest, mediaType, bytes } = fill.content;
+    const reference = parseReference(call.argument);
+    if (call.request.method === "GET" && reference.ok) {
+      const isCounted = headerOf(call.request, "user-agent") !== uncountedUserAgent;
+      const puller = { ...pullerOf(call, reference.value), isCounted };
+      void fill.stored.then(({ ok }) => ok && context.pulls.note(call.repository, digest, puller));
+    }
+    return manifestReply(
+      call,
+      { digest, mediaType, bytes: bytes.length },
+      { type: "bytes", bytes },
+    );
+  }
+
+  return serveManifest;
+}
+
+/** Returns the age of the pull that the request stands for, or null if it is no pull. */
+async function ageOfPull({ context, call }: ProxyRequest): Promise<number | null> {
+  if (call.request.method === "HEAD") return pulledAgoMs(context, call);
+  const isCopy = headerOf(call.request, "user-agent") === uncountedUserAgent;
+  return isCopy || scannedRepositoryOf(call.identity) !== null ? null : 0;
+}
