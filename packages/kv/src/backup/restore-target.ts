@@ -1,13 +1,12 @@
 // Checks and prepares the cluster that a backup is restored into.
 
-import { type Env, errorMessage, IoError } from "@sampan/env";
+import { type Env, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import { readRestoreMarks } from "../client/restore-marks.ts";
 import { Backoffer } from "../client/routing/backoffer.ts";
 import { statusOf, unimplemented } from "../client/transport.ts";
 import { wholeCluster } from "../client/txn-store/safe-point.ts";
 import { barrierIdOf, type RestoreMark, restoreSource } from "../core/index.ts";
 import { Tikv } from "../proto/tikvpb.ts";
-import { withTimeLimit } from "../rpc/time-limit.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { findRawFamilies, supportsTtl } from "./raw-rows.ts";
 import type { RestorePlan } from "./restore-plan.ts";
@@ -105,10 +104,12 @@ export async function notifyStores(
       pd.GetAllStores({ header, excludeTombstoneStores: true }, { signal }),
   );
   const request = { context: { requestSource: restoreSource } };
+  const timeout = new AbortController();
+  const timer = env.clock.timer(notifyMsMax, () => timeout.abort());
   const notified = stores.map(async ({ address }) => {
     const connection = transport.connect(address);
     try {
-      await withTimeLimit(env.clock, { ms: notifyMsMax, outer }, (signal) =>
+      await withAnySignal([outer, timeout.signal], (signal) =>
         connection.client(Tikv).GetHealthFeedback(request, { signal }),
       );
     } finally {
@@ -116,6 +117,7 @@ export async function notifyStores(
     }
   });
   await Promise.allSettled(notified);
+  timer.cancel();
 }
 
 export async function saveProgress(
