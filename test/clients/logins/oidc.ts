@@ -173,6 +173,16 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
         deepEqual(site.problems(), []);
       },
     },
+    {
+      name: "lets the administrator move the accounts to a new issuer URL in the portal",
+      async run() {
+        const moved = `${provider.issuer}/moved`;
+        for (const url of ["", moved]) await site.sampan("config", "set", "oidc_endpoint", url);
+        await bob.goto("/admin/authentication");
+        await submit(await openDialog(bob, "Move accounts"), "Move accounts");
+        equal(await site.sampan("oidc", "issuers", "--quiet"), `${moved}\n`);
+      },
+    },
   ];
 }
 
