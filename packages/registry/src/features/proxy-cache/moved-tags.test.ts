@@ -147,7 +147,7 @@ test("wrong bytes are not completed when they are passed through", async (contex
   assert.notEqual(served?.status, 200);
 });
 
-test("if metadata cannot be written, a moved tag keeps its image and a new one is passed through", async (context) => {
+test("if commits fail, a moved tag keeps its image and a new one is passed through", async (context) => {
   const { upstream, pull, store } = await withMovedTag(context);
   context.mock.method(store, "transact", full);
   await pull("v1", one);

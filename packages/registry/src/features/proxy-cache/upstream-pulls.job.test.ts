@@ -41,7 +41,7 @@ test("cached pulls by digest are reported, with a GET only if the upstream needs
   ]);
 });
 
-test("a miss, a plain HEAD and a replication are not reported, and a report fetches nothing", async (context) => {
+test("a miss, a plain HEAD and a copy are not reported, and a report fetches nothing", async (context) => {
   const { upstream, send, reported } = await openCache(context);
   await send("HEAD", `/v2/hub/${pathOf(one)}`);
   await send("GET", `/v2/hub/${pathOf(one)}`, {
