@@ -1,4 +1,4 @@
-import { deepEqual, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, match } from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -54,6 +54,15 @@ test("each file is reported with its own results, and one that crashes fails", a
   );
   match(output, /^FAIL .*rejected.test.mjs {2}1 passed, ended with exit code 1 {2}/m);
   deepEqual(counts, { passed: 4, failed: 7, skipped: 1 });
+});
+
+test("what a file writes is shown only if it fails", async (context) => {
+  const { output } = await run(context, {
+    good: 'test("a", () => console.error(new Error("provoked")));',
+    bad: 'test("a", () => { console.error("a clue"); throw new Error("wrong sum"); });',
+  });
+  doesNotMatch(output, /provoked/);
+  match(output, /a clue/);
 });
 
 test("a file that hangs is killed and fails", async (context) => {

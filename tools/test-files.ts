@@ -22,6 +22,8 @@ export interface TestRunOptions {
   readonly environment: NodeJS.ProcessEnv;
   /** Stops the running files, and no more are started. */
   readonly signal: AbortSignal;
+  /** Without this, a file that passes shows only its skipped tests, because many provoke errors. */
+  readonly verbose?: boolean;
   write(text: string): void;
 }
 
@@ -73,7 +75,9 @@ async function runTestFile(file: string, options: TestRunOptions): Promise<Count
     summary.push(error ?? "reported no results");
   }
   const verdict = counts.failed > 0 ? "FAIL" : "ok  ";
-  options.write(withSourcePositions(output.replace(countsLine, "")));
+  if (counts.failed > 0 || options.verbose === true) {
+    options.write(withSourcePositions(output.replace(countsLine, "")));
+  } else options.write(output.match(/^skip .*\n/gm)?.join("") ?? "");
   options.write(`${verdict} ${file}  ${summary.join(", ")}  ${seconds} s\n`);
   return counts;
 }

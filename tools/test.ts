@@ -3,7 +3,7 @@
 
 import { setMaxListeners } from "node:events";
 import { availableParallelism } from "node:os";
-import { seedTests } from "./suites/table.mjs";
+import { slowTests, soakTests } from "./suites/slow-tests.mjs";
 import { runTestFiles } from "./test-files.ts";
 import { treeFiles } from "./tree.ts";
 
@@ -12,33 +12,38 @@ const fileTimeoutMs = 600_000;
 /** Many files spend much of their time waiting, so there are more of them than cores. */
 const concurrentFiles = availableParallelism() + 2;
 /** The slowest files start first, so that none of them is left running alone at the end. */
-const isSlow = (path: string): boolean => /^(packages\/sim|test)\//.test(path);
+const startsFirst = (path: string): boolean => /^(packages\/sim|test)\//.test(path);
 
+const flags = ["--rewrite", "--slow", "--verbose"];
 const args = process.argv.slice(2);
 const rewrite = args.includes("--rewrite");
+const slow = args.includes("--slow");
 const parts = args.filter((arg) => !arg.startsWith("--"));
-const usage = `usage: npm test [-- [PART…] [--rewrite]]
+const usage = `usage: npm test [-- [PART…] [--slow] [--verbose] [--rewrite]]
 
   PART       run only the test files whose path contains this; without it all run, except for
-             the slow ones that run simulation seeds ('npm test -- packages/sim' has those)
+             the slow ones
+  --slow     run the slow test files
+  --verbose  also show what the files that pass write, such as the logs of their servers
   --rewrite  update the expected output of scenario scripts and the generated pages
   --help     show this help`;
 if (args.includes("--help")) {
   console.log(usage);
   process.exit(0);
 }
-const unknown = args.find((arg) => arg.startsWith("-") && arg !== "--rewrite");
+const unknown = args.find((arg) => arg.startsWith("-") && !flags.includes(arg));
 if (unknown !== undefined) {
   console.error(`unknown option ${unknown}\n\n${usage}`);
   process.exit(2);
 }
 
-const files = treeFiles()
-  .filter((path) => path.endsWith(".test.ts"))
-  .filter((path) =>
-    parts.length === 0 ? !seedTests.includes(path) : parts.some((part) => path.includes(part)),
-  );
-files.sort((a, b) => Number(isSlow(b)) - Number(isSlow(a)));
+const isDefaultRun = parts.length === 0 && !slow;
+const isSelected = (path: string): boolean =>
+  isDefaultRun
+    ? !slowTests.includes(path) && !soakTests.includes(path)
+    : (slow && slowTests.includes(path)) || parts.some((part) => path.includes(part));
+const files = treeFiles().filter((path) => path.endsWith(".test.ts") && isSelected(path));
+files.sort((a, b) => Number(startsFirst(b)) - Number(startsFirst(a)));
 if (files.length === 0) {
   console.error(`no test file matches ${parts.join(" or ")}`);
   process.exit(2);
@@ -57,9 +62,9 @@ const { passed, failed, skipped } = await runTestFiles(files, {
   timeoutMs: fileTimeoutMs,
   environment: { ...inherited, ...(rewrite ? { SAMPAN_REWRITE: "1" } : {}) },
   signal: interrupted.signal,
+  verbose: args.includes("--verbose"),
   write: (text) => process.stdout.write(text),
 });
-if (parts.length === 0)
-  console.log("slow simulation tests were left out: npm test -- packages/sim");
+if (isDefaultRun) console.log(`${slowTests.length} slow files were left out: npm test -- --slow`);
 console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
 process.exitCode = failed > 0 || interrupted.signal.aborted ? 1 : 0;

@@ -9,7 +9,8 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { root } from "../tree.ts";
 import { type Job, runJobs } from "./runner.mjs";
-import { jobsFor, seedTests } from "./table.mjs";
+import { slowTests, soakTests } from "./slow-tests.mjs";
+import { jobsFor } from "./table.mjs";
 
 const passing = "echo 1 passed, 0 failed, 0 skipped";
 
@@ -119,8 +120,6 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "crash-kv-growth",
       "crash-kv-partition",
       "crash-kv-geo",
-      "crash-registry-postgres",
-      "crash-backup",
       "crash-kv-merge",
       "crash-kv-upgrade",
       "crash-kv-cluster-moves",
@@ -138,7 +137,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
 
 test("the tests that npm test leaves to CI exist", () => {
   deepEqual(
-    seedTests.filter((path) => !existsSync(join(root, path))),
+    [...slowTests, ...soakTests].filter((path) => !existsSync(join(root, path))),
     [],
   );
 });

@@ -1,6 +1,7 @@
 // Every test suite, with the short run that CI makes and the long run that `npm run soak` makes.
 
 import { spawnSync } from "node:child_process";
+import { soakTests } from "./slow-tests.mjs";
 
 /**
  * @typedef {object} Suite
@@ -27,21 +28,6 @@ const storeDependentTests = [
   "registry/src/distribution/artifacts",
   "registry/src/events/purge",
 ].join(" ");
-
-/** Only a soak run has time for these. */
-const longSeedTests = [
-  "packages/sim/src/kv-cluster/without.test.ts",
-  "packages/sim/src/simulations.test.ts",
-  "packages/sim/src/simulations/registry.test.ts",
-  "packages/sim/src/simulations/replication.test.ts",
-];
-const shortSeedTests = [
-  "packages/sim/src/kept-seeds.test.ts",
-  "packages/sim/src/kv-node/without.test.ts",
-  "packages/sim/src/swarm/play.test.ts",
-];
-/** Tests that play many seeds of the simulations. `npm test` runs them only when they are named. */
-export const seedTests = [...longSeedTests, ...shortSeedTests];
 
 /** @type {(...names: string[]) => string} */
 const except = (...names) => names.map((name) => `--except ${name}`).join(" ");
@@ -74,9 +60,10 @@ const suites = [
   },
   // These use every core. Beside other suites, a file could exceed its timeout.
   {
-    name: "sim-tests",
-    command: `npm test -- ${shortSeedTests.join(" ")}`,
-    soak: longSeedTests.join(" "),
+    name: "slow-tests",
+    command: "npm test -- --slow",
+    soak: soakTests.join(" "),
+    soakEnvironment: "SAMPAN_SOAK=1",
     alone: true,
   },
   // Builds the container image, and runs it with podman and Docker Compose.
@@ -92,7 +79,7 @@ const suites = [
   ...["features", "registry", "swarm"].map((part) => ({
     name: `clients-${part}`,
     command: `${clients} --part ${part}`,
-    ci: `--short ${except("dfget", "monitoring", "oidc", "replication", "upgrade")}`,
+    ci: `--short ${except("dfget", "monitoring", "upgrade")}`,
     soak: "",
   })),
   // Installs from a tarball and from git, outside the clone.
@@ -105,7 +92,7 @@ const suites = [
   {
     name: "clients-kv",
     command: `${clients} kv`,
-    ci: except("kv-backup", "kv-cluster", "kv-cluster-rust", "kv-java", "kv-operator", "kv-ycsb"),
+    ci: except("kv-cluster-rust", "kv-java", "kv-operator", "kv-ycsb"),
     soak: "",
   },
 
@@ -122,8 +109,8 @@ const suites = [
     ...rounds(1, 4),
   },
   // The first rounds kill a registry and the database. Skipped if a server cannot be installed.
-  { name: "crash-registry-postgres", command: `${crash} registry-postgres`, ...soakRounds(12) },
-  { name: "crash-backup", command: `${crash} backup`, ...soakRounds(4) },
+  { name: "crash-registry-postgres", command: `${crash} registry-postgres`, ...rounds(2, 12) },
+  { name: "crash-backup", command: `${crash} backup`, ...rounds(1, 4) },
   // Emptied regions merge while stores are killed.
   { name: "crash-kv-merge", command: `${crash} kv-merge`, ...soakRounds(1), alone: true },
   // A cluster of release 0.1.0 is upgraded node by node under load.
