@@ -155,31 +155,23 @@ export interface Registry extends HttpHandler {
   readonly replication: Replication;
 }
 
-/** For features that run without a /v2/ API. It starts no threads, so there is nothing to close. */
-function standaloneRepositories(env: Env, { store, blobs }: RegistryDeps): OpenLocalRepository {
-  const deps = { store, blobs, auth: null, originOf: () => "", pulls: { note: () => {} } };
-  const options = { uploadExpiryMs: 0, hashWorkers: 0, sparseIndexes: false };
-  return createDistributionServices(env, deps, options).localRepository;
+/** What the features need, including the two that other parts of the registry also use. */
+export interface FeatureDeps
+  extends StoreCheckDeps,
+    Pick<RegistryDeps, "rootCertificate" | "infrastructure" | "swarm"> {
+  readonly localRepository: OpenLocalRepository;
+  readonly replication: Feature;
+  readonly backup: Feature;
+  /** Resolves when every process has written the pulls that it served before `sinceMs`. */
+  flushPulls(sinceMs: number): Promise<void>;
 }
 
+export type FeatureOptions = AdvisoryOptions &
+  WebhookOptions &
+  Pick<RegistryOptions, "version" | "graceMs" | "sparseIndexes" | "externalUrl" | "instance">;
+
 /** Creates the features that have routes in the management API. Add a new feature here. */
-export function createApiFeatures(
-  env: Env,
-  given: StoreCheckDeps & {
-    readonly rootCertificate?: SystemDeps["rootCertificate"];
-    readonly localRepository?: OpenLocalRepository;
-    readonly replication?: Feature;
-    readonly backup?: Feature;
-    readonly flushPulls?: (sinceMs: number) => Promise<void>;
-    readonly infrastructure?: Infrastructure | undefined;
-    readonly swarm?: PreheatSwarm | undefined;
-  },
-  options: Pick<RegistryOptions, "version" | "graceMs" | "sparseIndexes"> &
-    Partial<Pick<RegistryOptions, "externalUrl" | "instance" | "webhookAllow">> &
-    AdvisoryOptions,
-): Feature[] {
-  const localRepository = given.localRepository ?? standaloneRepositories(env, given);
-  const deps = { ...given, localRepository };
+export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureOptions): Feature[] {
   const feed = createAdvisoriesFeature(env, deps, options);
   const { advisories } = feed;
   const selectScanner = createSelectScanner(env, deps, options);
@@ -189,7 +181,7 @@ export function createApiFeatures(
   const features = [
     createSystemFeature(env, deps),
     createStorageFeature(env, deps, options),
-    createInfrastructureFeature(env, given.infrastructure),
+    createInfrastructureFeature(env, deps.infrastructure),
     createLoginsFeature(),
     createOidcFeature(env, deps),
     createProjectsFeature(),
@@ -210,18 +202,13 @@ export function createApiFeatures(
     createRetentionFeature(env, deps, options),
     createQuotasFeature(env, deps),
     createRegistriesFeature(env, deps, [findProxyProjectUse, usedByPolicy]),
-    given.replication ??
-      createReplicationFeature(
-        env,
-        { ...deps, connect: createConnect(env, deps) },
-        { instance: "" },
-      ),
+    deps.replication,
     createSigningFeature(env, signingDeps),
     createVulnerabilityPolicyFeature(env, { store: deps.store, reports: scanning.reports }),
     createUsersFeature(),
     createConfigurationFeature(),
     createGcFeature(env, deps, options),
-    given.backup ?? createBackupFeature(env, { ...deps, version: options.version }),
+    deps.backup,
     createAuditFeature(env, deps),
   ];
   const preheat = createPreheatFeature(env, { ...deps, features }, options);

@@ -14,10 +14,10 @@ const pullsAgeMsMax = 10_000;
 
 export function createRetentionFeature(
   env: Env,
-  deps: { readonly store: Store; readonly flushPulls?: (sinceMs: number) => Promise<void> },
+  deps: { readonly store: Store; readonly flushPulls: (sinceMs: number) => Promise<void> },
   { graceMs }: { readonly graceMs: number },
 ): Feature {
-  const { store, flushPulls = async () => {} } = deps;
+  const { store, flushPulls } = deps;
   const run: JobKind = {
     name: retentionJob,
     runsMax: 2,

@@ -19,9 +19,9 @@ export interface WebhookOptions {
 export function createWebhooksFeature(
   env: Env,
   { store }: { readonly store: Store },
-  options: WebhookOptions & { readonly externalUrl?: string | null; readonly instance?: string },
+  options: WebhookOptions & { readonly externalUrl: string | null; readonly instance: string },
 ): Feature {
-  const { webhookAllow = [], externalUrl = null, instance = "" } = options;
+  const { webhookAllow = [], externalUrl, instance } = options;
   const mayReach = createAddressGuard(webhookAllow);
   const sender = new Sender(env, { store, mayReach }, instance);
   const { wake, dropped } = sender;

@@ -11,9 +11,8 @@ import { adminPassword, basic, withAuth } from "../../auth/testing/auth-world.ts
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { createJobWorker } from "../../jobs/worker.ts";
-import { createApiFeatures } from "../../registry.ts";
 import { answerFaults } from "./answer-faults.ts";
-import { hash } from "./routes.ts";
+import { createTestFeatures, testOptions } from "./features.ts";
 
 export const admin = basic("admin", adminPassword);
 
@@ -59,9 +58,8 @@ export function check(
   test(sentence, () =>
     withAuth(async (world) => {
       const { env, store, auth } = world;
-      const options = { version: "1.2.3", externalUrl: null, graceMs: 60_000 };
       const blobs = createBlobs(env);
-      const features = createApiFeatures(env, { store, blobs, hash }, options);
+      const features = createTestFeatures(env, store, blobs);
       auth.external.register(features.flatMap((feature) => feature.loginProvider ?? []));
       const kinds = features.flatMap((feature) => feature.jobKinds ?? []);
       const routes = features.flatMap((feature) => feature.routes);
@@ -71,7 +69,7 @@ export function check(
       const working = jobs.run(stop.signal).catch((error: unknown) => {
         if (errorCode(error) !== "closed") throw error;
       });
-      const management = createManagement(env, { store, auth, jobs, routes }, options);
+      const management = createManagement(env, { store, auth, jobs, routes }, testOptions);
       await management.ready();
       const server = createServer((request, response) => management.routing(request, response));
       await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
