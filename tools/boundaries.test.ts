@@ -81,7 +81,10 @@ test("the layers of the registry reject the imports that they ban", () => {
   assert.match(check("features/a/index.ts", "features/b/index.ts") ?? "", /only registry.ts/);
   assert.match(check("registry.ts", "public/meta.ts") ?? "", /for other packages/);
   assert.match(check("management/route.ts", "distribution/reply.ts") ?? "", /each other/);
-  assert.match(check("features/a/a.ts", "core/rbac.ts") ?? "", /in no layer/);
+  assert.match(check("other/a.ts", "core/rbac.ts") ?? "", /in no layer/);
+  assert.equal(check("features/a/client.ts", "features/a/a.job.ts"), null);
+  assert.match(check("features/a/a.store.ts", "features/a/client.ts") ?? "", /layer 4.*layer 6/);
+  assert.match(check("features/a/client.ts", "management/route.ts") ?? "", /layer 6.*layer 7/);
 });
 
 function packageOf(file: string): string {

@@ -1,7 +1,9 @@
 // The layers of packages/registry. A file may import from its own layer and from lower ones. In a
-// feature folder, the suffix of a file gives its layer.
+// feature folder, the suffix of a file gives its layer; a file without one is service code.
 
 const source = "packages/registry/src/";
+
+const serviceCode = "a feature's service code";
 
 /** From the lowest layer to the highest. */
 export const layers: readonly (readonly string[])[] = [
@@ -10,7 +12,7 @@ export const layers: readonly (readonly string[])[] = [
   ["events/"],
   ["content/", "*.store.ts"],
   ["auth/", "jobs/"],
-  ["*.job.ts"],
+  ["*.job.ts", serviceCode],
   ["distribution/", "management/"],
   ["*.api.ts"],
   ["features/*/index.ts", "registry.ts", "api-server.ts", "portal.ts", "public/"],
@@ -22,7 +24,8 @@ const featureIndex = /^features\/[^/]+\/index\.ts$/;
 function entryOf(path: string): string {
   const suffix = /\.(?:core|store|job|api)\.ts$/.exec(path);
   if (suffix !== null) return `*${suffix[0]}`;
-  return featureIndex.test(path) ? "features/*/index.ts" : path.replace(/\/.*/, "/");
+  if (featureIndex.test(path)) return "features/*/index.ts";
+  return path.startsWith("features/") ? serviceCode : path.replace(/\/.*/, "/");
 }
 
 const layerOf = (entry: string): number => layers.findIndex((layer) => layer.includes(entry)) + 1;
@@ -34,7 +37,7 @@ export function layerViolation(from: string, to: string): string | null {
   const imported = entryOf(to.slice(source.length));
   if (layerOf(importer) === 0 || layerOf(imported) === 0) {
     const file = layerOf(importer) === 0 ? from : to;
-    return `${file} is in no layer: end its name with .core.ts, .store.ts, .job.ts or .api.ts`;
+    return `${file} is in no layer: move it to a feature or to a shared folder`;
   }
   if (imported === "features/*/index.ts" && importer !== "registry.ts") {
     return "only registry.ts may import a feature's index.ts";

@@ -52,10 +52,10 @@ import {
 } from "./features/proxy-cache/index.ts";
 import { createPullsFeature } from "./features/pulls/index.ts";
 import { createQuotasFeature } from "./features/quotas/index.ts";
-import { type Connect, createConnect } from "./features/registries/connection.job.ts";
+import { type Connect, createConnect } from "./features/registries/connection.ts";
 import { createRegistriesFeature } from "./features/registries/index.ts";
 import { createReplicationFeature, usedByPolicy } from "./features/replication/index.ts";
-import type { Replication } from "./features/replication/replication.job.ts";
+import type { Replication } from "./features/replication/replication.ts";
 import { createRetentionFeature } from "./features/retention/index.ts";
 import { createRobotsFeature } from "./features/robots/index.ts";
 import { createSbomFeature, createSbomScans } from "./features/sbom/index.ts";
@@ -63,7 +63,7 @@ import { createScannersFeature, createSelectScanner } from "./features/scanners/
 import { createScanning } from "./features/scanning/index.ts";
 import { createSecurityHubFeature } from "./features/security-hub/index.ts";
 import { createSigningFeature, createVerdicts } from "./features/signing/index.ts";
-import type { StoreCheckDeps } from "./features/storage/check.job.ts";
+import type { StoreCheckDeps } from "./features/storage/check.ts";
 import { createStorageFeature } from "./features/storage/index.ts";
 import { createSystemFeature } from "./features/system/index.ts";
 import type { SystemDeps } from "./features/system/system.api.ts";

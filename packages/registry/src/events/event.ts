@@ -22,7 +22,7 @@ export type EventBody =
     }
   /**
    * A pull by a user or robot. Not every pull is logged, and the event follows some seconds later
-   * (features/pulls/pull-log.job.ts).
+   * (features/pulls/pull-log.ts).
    */
   | {
       readonly type: "artifact.pulled";

@@ -11,7 +11,7 @@ import { findLocations } from "../../content/locations.ts";
 import { manifestInlineBytesMax } from "../../content/manifests.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createProject } from "../../features/projects/projects.store.ts";
-import { createStoreCheck } from "../../features/storage/check.job.ts";
+import { createStoreCheck } from "../../features/storage/check.ts";
 import { readBlobRecord, readStoredManifest } from "../../features/storage/damage.store.ts";
 import { contentKey } from "../../meta/keys.ts";
 import { live } from "../../meta/record-state.ts";

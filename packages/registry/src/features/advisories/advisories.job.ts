@@ -8,7 +8,7 @@ import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { listContents, readCoverage } from "./advisories.store.ts";
 import { readContents } from "./advisory-writes.store.ts";
-import { createFeedMetrics } from "./metrics.job.ts";
+import { createFeedMetrics } from "./metrics.ts";
 import {
   isDue,
   isRunning,
@@ -16,8 +16,8 @@ import {
   startUpdate,
   type UpdateState,
 } from "./schedule.core.ts";
-import { SharedTasks } from "./shared-tasks.job.ts";
-import { runUpdate } from "./update.job.ts";
+import { SharedTasks } from "./shared-tasks.ts";
+import { runUpdate } from "./update.ts";
 import { changeUpdateState, listUpdateStates } from "./update-state.store.ts";
 
 export interface AdvisoryOptions {

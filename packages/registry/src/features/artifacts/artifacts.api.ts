@@ -16,7 +16,7 @@ import { projectIn, projectParams, read, reply } from "../../management/route.ts
 import { type Page, sortedPage } from "../../management/sorted-page.ts";
 import { arrayOf, artifactSchema } from "../../schema/index.ts";
 import { reportTypeOf } from "../scanning/scan-overview.api.ts";
-import type { Verdicts } from "../signing/verdicts.job.ts";
+import type { Verdicts } from "../signing/verdicts.ts";
 import type { ArtifactOptions, ArtifactReadContext } from "./artifact.api.ts";
 import { artifactOptions, artifactsJson } from "./artifact.api.ts";
 import type { ArtifactDetailsReader } from "./artifact-details.api.ts";

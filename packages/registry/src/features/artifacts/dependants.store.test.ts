@@ -38,7 +38,7 @@ import {
   withMeta,
 } from "../../meta/testing/meta-world.ts";
 import { createCollector } from "../gc/collect.job.ts";
-import { deleteUntagged, estimateUntagged } from "../gc/untagged.job.ts";
+import { deleteUntagged, estimateUntagged } from "../gc/untagged.ts";
 import { createImmutableRule } from "../immutability/immutable-tags.store.ts";
 import { deleteRepository } from "../projects/project-removal.store.ts";
 import { createProject } from "../projects/projects.store.ts";

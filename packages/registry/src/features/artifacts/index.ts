@@ -6,7 +6,7 @@ import type { BlobStore } from "../../blobs/blobs.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { createDeletionLoop } from "../projects/repository-deletions.job.ts";
-import type { Verdicts } from "../signing/verdicts.job.ts";
+import type { Verdicts } from "../signing/verdicts.ts";
 import { additionRoutes } from "./additions.api.ts";
 import { createArtifactContent } from "./artifact-content.store.ts";
 import { createArtifactDetails } from "./artifact-details.api.ts";

@@ -13,7 +13,7 @@ import type { ApiEvent } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { findForwarded, releaseLease, takeLease } from "./forwarding.store.ts";
 import { syslogLine } from "./syslog.core.ts";
-import { sendMsMax, sendToSyslog } from "./syslog-client.job.ts";
+import { sendMsMax, sendToSyslog } from "./syslog-client.ts";
 
 const pollMs = 2_000;
 const retryMsMax = 30_000;

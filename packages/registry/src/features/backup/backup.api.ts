@@ -20,7 +20,7 @@ import {
   renewHold,
   tooManyMessage,
 } from "./holds.store.ts";
-import type { BackupDeps, Reading } from "./reading.job.ts";
+import type { BackupDeps, Reading } from "./reading.ts";
 
 export interface BackupRouteDeps extends BackupDeps {
   /** The item streams that this process is sending. Each has a snapshot, so they are limited. */
@@ -146,7 +146,7 @@ async function getItems(
   request: HoldRequest,
   deps: BackupRouteDeps,
 ): Promise<ApiReply> {
-  const { openReading } = await import("./reading.job.ts");
+  const { openReading } = await import("./reading.ts");
   let reading: Reading;
   try {
     reading = await openReading(env, deps, request.params.backup);
@@ -187,7 +187,7 @@ async function getBlob(
   >,
   deps: BackupDeps,
 ): Promise<ApiReply> {
-  const { readHeldBlob } = await import("./reading.job.ts");
+  const { readHeldBlob } = await import("./reading.ts");
   const { location, bytes } = request.query;
   const { backup: id, digest } = request.params;
   try {

@@ -8,9 +8,9 @@ import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { backupRoutes } from "./backup.api.ts";
 import { deferringBlobs, runDeferredDeletions } from "./deferred-deletions.job.ts";
-import type { BackupDeps } from "./reading.job.ts";
+import type { BackupDeps } from "./reading.ts";
 
-export type { BackupHost } from "./reading.job.ts";
+export type { BackupHost } from "./reading.ts";
 
 export interface BackupFeature extends Feature {
   readonly source: BackupSource;
@@ -28,7 +28,7 @@ export function createBackupFeature(env: Env, deps: BackupDeps): BackupFeature {
     },
     source: {
       async open(signal) {
-        const { openSession } = await import("./source.job.ts");
+        const { openSession } = await import("./source.ts");
         return openSession(env, deps, signal);
       },
     },

@@ -6,7 +6,7 @@ import { basic } from "../../auth/testing/auth-world.ts";
 import { admin, check, codeOf } from "../../management/testing/api-world.ts";
 import { readHarborFile } from "../../management/testing/harbor-file.ts";
 import { repository } from "../../meta/testing/meta-world.ts";
-import { readConfigurationSecret } from "./configuration-secrets.job.ts";
+import { readConfigurationSecret } from "./configuration-secrets.ts";
 
 const path = "/api/v2.0/configurations";
 

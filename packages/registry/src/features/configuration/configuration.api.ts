@@ -12,7 +12,7 @@ import {
   configurationChangeSchema,
   configurationSchema,
 } from "../../schema/index.ts";
-import { sendToSyslog } from "../audit/syslog-client.job.ts";
+import { sendToSyslog } from "../audit/syslog-client.ts";
 import {
   absentItems,
   type Configuration,
@@ -24,7 +24,7 @@ import {
   type InvalidChange,
   readConfiguration,
 } from "./configuration.store.ts";
-import { sealChangedSecrets } from "./configuration-secrets.job.ts";
+import { sealChangedSecrets } from "./configuration-secrets.ts";
 import { loginItems } from "./login-items.core.ts";
 
 const path = "/api/v2.0/configurations";

@@ -32,7 +32,7 @@ export async function isReadOnly(store: Store): Promise<boolean> {
   return (await withSnapshot(store, readConfiguration)).read_only;
 }
 
-/** Each secret is encrypted and bound to `url` (configuration-secrets.job.ts). */
+/** Each secret is encrypted and bound to `url` (configuration-secrets.ts). */
 export type SealedSecrets = Partial<
   Record<SecretName, { readonly url: string; readonly sealed: string }>
 >;

@@ -27,7 +27,7 @@ import {
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createCollector } from "./collect.job.ts";
 import { createGarbageCollection } from "./garbage-collection.job.ts";
-import { deleteUntagged } from "./untagged.job.ts";
+import { deleteUntagged } from "./untagged.ts";
 
 const repo = repository("library/app");
 const other = repository("library/other");

@@ -10,7 +10,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import type { Collector, Freed } from "./collect.job.ts";
 import { countWork, type StageStatus } from "./collection-status.store.ts";
-import { deleteUntagged, estimateUntagged } from "./untagged.job.ts";
+import { deleteUntagged, estimateUntagged } from "./untagged.ts";
 import { manifestName } from "./untagged.store.ts";
 
 export const garbageCollection = "GARBAGE_COLLECTION";

@@ -4,10 +4,10 @@ import type { Env } from "@sampan/env";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { infrastructureRoutes } from "./infrastructure.api.ts";
-import { cacheKvReports } from "./kv-report-cache.job.ts";
-import type { Infrastructure } from "./sources.job.ts";
+import { cacheKvReports } from "./kv-report-cache.ts";
+import type { Infrastructure } from "./sources.ts";
 
-export type { Infrastructure, KvReport, KvSource, P2pSource } from "./sources.job.ts";
+export type { Infrastructure, KvReport, KvSource, P2pSource } from "./sources.ts";
 
 /** For a registry that is used as a library, without a server around it. */
 const absent: Infrastructure = {

@@ -21,8 +21,8 @@ import {
   p2pNodeSchema,
   p2pStatusSchema,
 } from "../../schema/index.ts";
-import type { ReadKv } from "./kv-report-cache.job.ts";
-import type { P2pSource } from "./sources.job.ts";
+import type { ReadKv } from "./kv-report-cache.ts";
+import type { P2pSource } from "./sources.ts";
 
 export interface InfrastructureDeps {
   readonly p2p: P2pSource;

@@ -4,9 +4,9 @@ import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
-import { createUseDirectory } from "./access.job.ts";
+import { createUseDirectory } from "./access.ts";
 import { ldapRoutes } from "./ldap.api.ts";
-import { createLdapProvider } from "./provider.job.ts";
+import { createLdapProvider } from "./provider.ts";
 
 export function createLdapFeature(env: Env, deps: { readonly store: Store }): Feature {
   const useDirectory = createUseDirectory(env, deps);

@@ -22,10 +22,10 @@ import {
   ldapUserSchema,
 } from "../../schema/index.ts";
 import type { Configuration } from "../configuration/configuration.core.ts";
-import { readConfigurationSecret } from "../configuration/configuration-secrets.job.ts";
+import { readConfigurationSecret } from "../configuration/configuration-secrets.ts";
 import { groupTypeIds } from "../groups/group.core.ts";
-import type { UseDirectory } from "./access.job.ts";
-import { ldapSource, profileOf } from "./provider.job.ts";
+import type { UseDirectory } from "./access.ts";
+import { ldapSource, profileOf } from "./provider.ts";
 import { type DirectoryError, mayUseStoredPassword, SettingsError } from "./settings.core.ts";
 
 const base = "/api/v2.0/ldap";

@@ -1,6 +1,6 @@
 import { equal, throws } from "node:assert/strict";
 import test from "node:test";
-import { parseFilter } from "./filters.job.ts";
+import { parseFilter } from "./filters.ts";
 import { isInScope, parseServerUrl } from "./settings.core.ts";
 
 test("a server's URL is accepted in the forms that Harbor accepts", () => {

@@ -9,14 +9,14 @@ import { isStoreFailure } from "../../meta/outcome.ts";
 import { issuerName } from "./issuer-url.core.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";
 import { oidcRoutes } from "./oidc.api.ts";
-import type { OidcProvider } from "./provider.job.ts";
+import type { OidcProvider } from "./provider.ts";
 
 const keepAlive = { delayMs: 10 * 60_000, intervalMs: 60 * 60_000 };
 
 export function createOidcFeature(env: Env, { store }: { readonly store: Store }): Feature {
   let loaded: Promise<OidcProvider> | undefined;
   const provider = () => {
-    loaded ??= import("./provider.job.ts").then((file) => file.createOidcProvider(env, { store }));
+    loaded ??= import("./provider.ts").then((file) => file.createOidcProvider(env, { store }));
     return loaded;
   };
   const pass = (signal: AbortSignal) =>

@@ -8,7 +8,7 @@ import { readConfiguration } from "../configuration/configuration.store.ts";
 import { findExternalUser } from "../users/external-users.store.ts";
 import { changeGrant, type Grant, listGrants } from "./grants.store.ts";
 import { issuerName } from "./issuer-url.core.ts";
-import type { OidcProvider } from "./provider.job.ts";
+import type { OidcProvider } from "./provider.ts";
 
 /** How long a person has to finish a sign-in, and then to choose a user name. */
 export const signInMs: number = 10 * 60_000;

@@ -3,11 +3,11 @@ import type { AddressInfo } from "node:net";
 import { basic } from "../../auth/testing/auth-world.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { disablePolicies } from "../backup/restore-policies.job.ts";
+import { disablePolicies } from "../backup/restore-policies.ts";
 import { listGrants } from "./grants.store.ts";
-import { issuerLimits } from "./issuers.job.ts";
+import { issuerLimits } from "./issuers.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";
-import { createOidcProvider, exchangeLimits } from "./provider.job.ts";
+import { createOidcProvider, exchangeLimits } from "./provider.ts";
 import { clientId, clientSecret, startProvider, type TestProvider } from "./testing/provider.ts";
 import { createVisitor, type Visitor } from "./testing/visitor.ts";
 

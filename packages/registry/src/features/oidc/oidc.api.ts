@@ -24,7 +24,7 @@ import {
   oidcPingSchema,
 } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { countAccountsByIssuer, moveAccounts } from "./account-moves.job.ts";
+import { countAccountsByIssuer, moveAccounts } from "./account-moves.ts";
 import { issuerName } from "./issuer-url.core.ts";
 import type { OidcDeps, OnboardRequest, StartRequest } from "./sign-in.api.ts";
 

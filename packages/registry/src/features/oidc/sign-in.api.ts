@@ -12,12 +12,12 @@ import type { ApiOidcError, ApiOidcOnboard } from "../../schema/index.ts";
 import { endIdTokens } from "../users/external-users.store.ts";
 import { userNameProblem } from "../users/user-profile.core.ts";
 import { findUserById } from "../users/users.store.ts";
-import { findUnmovedAccount } from "./account-moves.job.ts";
-import type { Challenge } from "./client.job.ts";
+import { findUnmovedAccount } from "./account-moves.ts";
+import type { Challenge } from "./client.ts";
 import { signInMs } from "./keep-alive.job.ts";
-import type { OidcProvider } from "./provider.job.ts";
+import type { OidcProvider } from "./provider.ts";
 import { configuredParameters, portalPath } from "./redirects.core.ts";
-import { openJson, sealJson } from "./sealed-json.job.ts";
+import { openJson, sealJson } from "./sealed-json.ts";
 
 export interface OidcDeps {
   provider(): Promise<OidcProvider>;

@@ -9,13 +9,13 @@ import { withDeps } from "../../management/route.ts";
 import { executionRoutes } from "./executions.api.ts";
 import { instanceRoutes } from "./instances.api.ts";
 import { policyRoutes } from "./policies.api.ts";
-import { createProjectCleanup } from "./policies.job.ts";
-import type { PreheatSwarm } from "./provider.job.ts";
+import { createProjectCleanup } from "./policies.ts";
+import type { PreheatSwarm } from "./provider.ts";
 import { createSweepJob } from "./sweep.job.ts";
 import { createPreheatJob } from "./task.job.ts";
 import { createPreheatConsumers, createScheduleJob } from "./triggers.job.ts";
 
-export type { PreheatOrder, PreheatProgress, PreheatSwarm } from "./provider.job.ts";
+export type { PreheatOrder, PreheatProgress, PreheatSwarm } from "./provider.ts";
 
 export interface PreheatFeatureDeps {
   readonly store: Store;

@@ -16,8 +16,8 @@ import {
   preheatProviderSchema,
   preheatVendorSchema,
 } from "../../schema/index.ts";
-import { sealSecret } from "../registries/sealed-secrets.job.ts";
-import { type Connection, createExternalProvider } from "./external-provider.job.ts";
+import { sealSecret } from "../registries/sealed-secrets.ts";
+import { type Connection, createExternalProvider } from "./external-provider.ts";
 import {
   builtIn,
   type Instance,
@@ -27,9 +27,9 @@ import {
   parseVendor,
   vendorNames,
 } from "./instance.core.ts";
-import { deleteInstance, saveInstance } from "./instances.job.ts";
-import { isEnabled, openHeaders, openProvider, type PreheatDeps } from "./open-provider.job.ts";
-import type { Provider } from "./provider.job.ts";
+import { deleteInstance, saveInstance } from "./instances.ts";
+import { isEnabled, openHeaders, openProvider, type PreheatDeps } from "./open-provider.ts";
+import type { Provider } from "./provider.ts";
 import { findInstance, listInstances } from "./records.store.ts";
 import { listQuery, listReply, replyTo } from "./replies.api.ts";
 

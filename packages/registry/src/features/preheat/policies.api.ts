@@ -18,8 +18,8 @@ import {
   preheatPolicySchema,
 } from "../../schema/index.ts";
 import { type Instance, nameProblem } from "./instance.core.ts";
-import type { PreheatDeps } from "./open-provider.job.ts";
-import { deletePolicy, savePolicy } from "./policies.job.ts";
+import type { PreheatDeps } from "./open-provider.ts";
+import { deletePolicy, savePolicy } from "./policies.ts";
 import { type Policy, parseSettings, selectorsOf } from "./policy.core.ts";
 import { listInstances, listPolicies } from "./records.store.ts";
 import { listQuery, listReply, replyTo } from "./replies.api.ts";

@@ -12,11 +12,11 @@ import {
   openProvider,
   type PreheatDeps,
   whyDisabled,
-} from "./open-provider.job.ts";
+} from "./open-provider.ts";
 import type { Policy } from "./policy.core.ts";
-import type { PreheatProgress, ProviderJob } from "./provider.job.ts";
+import type { PreheatProgress, ProviderJob } from "./provider.ts";
 import { findInstance, findPolicy, type PolicyRef, preheatJob } from "./records.store.ts";
-import { type Image, refusalOf } from "./selection.job.ts";
+import { type Image, refusalOf } from "./selection.ts";
 
 export type TaskParameters = {
   readonly policy: PolicyRef;

@@ -21,8 +21,8 @@ import type { Execution, Trigger } from "../../jobs/records.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProjectById } from "../projects/projects.store.ts";
-import { labelledArtifact } from "../replication/consumer.job.ts";
-import { isEnabled, type PreheatDeps, whyDisabled } from "./open-provider.job.ts";
+import { labelledArtifact } from "../replication/consumer.ts";
+import { isEnabled, type PreheatDeps, whyDisabled } from "./open-provider.ts";
 import { followsEvents, type Policy, selectorsOf } from "./policy.core.ts";
 import {
   cursorName,
@@ -35,7 +35,7 @@ import {
   scheduleJob,
   vendorOf,
 } from "./records.store.ts";
-import { filtersOf, type Image, refusalOf, selectImage, selectImages } from "./selection.job.ts";
+import { filtersOf, type Image, refusalOf, selectImage, selectImages } from "./selection.ts";
 import { executionsKept, type TaskParameters } from "./task.job.ts";
 
 /** The images of an execution, and a note on those that were left out. */

@@ -6,7 +6,7 @@ import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { projectIn, projectParams, reply } from "../../management/route.ts";
 import { type ApiMetadata, metadataSchema } from "../../schema/index.ts";
-import { filterChangeProblem } from "../proxy-cache/repository-filter.job.ts";
+import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
 import { apiMetadata } from "./project.api.ts";
 import { readMetadata } from "./project-metadata.api.ts";
 import { changeProject } from "./projects.store.ts";

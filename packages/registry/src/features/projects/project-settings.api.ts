@@ -3,7 +3,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { ApiProjectRequest, ApiProjectUpdate } from "../../schema/index.ts";
-import { filterChangeProblem } from "../proxy-cache/repository-filter.job.ts";
+import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
 import { readAllowlist } from "./allowlist.api.ts";
 import { isMetadataKey, readMetadata } from "./project-metadata.api.ts";
 import type { CveAllowlist, ProjectMetadata } from "./projects.store.ts";

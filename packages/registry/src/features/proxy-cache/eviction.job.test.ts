@@ -10,7 +10,7 @@ import {
 import { jsonOf } from "../../distribution/testing/http-client.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { wantsEvent } from "../replication/consumer.job.ts";
+import { wantsEvent } from "../replication/consumer.ts";
 import { compileFilters } from "../replication/filters.core.ts";
 import type { Policy } from "../replication/policy.core.ts";
 import { createEviction } from "./eviction.job.ts";

@@ -22,7 +22,7 @@ import type { Candidate } from "../retention/evaluation.core.ts";
 import { addBlobSizes } from "../retention/freed-bytes.store.ts";
 import { lockPulls } from "../retention/pull-times.store.ts";
 import { proxyCacheActor } from "./names.core.ts";
-import { isReadOnly, limitOf } from "./upstream.job.ts";
+import { isReadOnly, limitOf } from "./upstream.ts";
 import { listProxyProjects } from "./upstream-links.store.ts";
 
 export interface EvictionDeps {

@@ -8,7 +8,7 @@ import {
   tooBusyReply,
   tryAgainReply,
 } from "../../distribution/reply.ts";
-import type { FetchFailure } from "./upstream.job.ts";
+import type { FetchFailure } from "./upstream.ts";
 
 const retryAfterMsDefault = 10_000;
 

@@ -3,10 +3,10 @@
 import type { Env } from "@sampan/env";
 import type { FindMissHandler } from "../../distribution/miss-handler.ts";
 import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
-import { createConnect } from "../registries/connection.job.ts";
+import { createConnect } from "../registries/connection.ts";
 import { createEviction, type Eviction, type EvictionDeps } from "./eviction.job.ts";
 import type { ProxyCache, ProxyCacheDeps } from "./proxy-cache.api.ts";
-import type { RevalidationOptions } from "./revalidation.job.ts";
+import type { RevalidationOptions } from "./revalidation.ts";
 
 export { findProxyProjectUse } from "./upstream-links.store.ts";
 

@@ -12,7 +12,7 @@ import { pageEntriesMax, parsePage } from "../../distribution/pages.ts";
 import { jsonReply, type Reply } from "../../distribution/reply.ts";
 import { type Call, queryOf } from "../../distribution/request.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import type { CachedRepository, Tasks } from "./upstream.job.ts";
+import type { CachedRepository, Tasks } from "./upstream.ts";
 
 export interface ListRequest {
   readonly context: DistributionContext;

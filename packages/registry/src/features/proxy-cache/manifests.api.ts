@@ -15,18 +15,18 @@ import { manifestReply, pulledAgoMs, pullerOf } from "../../distribution/endpoin
 import { type Reply, tryAgainReply } from "../../distribution/reply.ts";
 import { type Call, headerOf } from "../../distribution/request.ts";
 import type { RepositoryRoute } from "../../distribution/routes.ts";
-import type { BlobDownloads } from "./blob-downloads.job.ts";
+import type { BlobDownloads } from "./blob-downloads.ts";
 import { fetchFailureReply } from "./failure.api.ts";
-import { createManifestFills, type Fill } from "./manifest-fills.job.ts";
+import { createManifestFills, type Fill } from "./manifest-fills.ts";
 import {
   createRevalidation,
   isServable,
   type Resolved,
   type RevalidationOptions,
-} from "./revalidation.job.ts";
-import { createSignatures } from "./signatures.job.ts";
-import { type CacheDeps, type CachedRepository, waitAtMost } from "./upstream.job.ts";
-import type { UpstreamPulls } from "./upstream-pulls.job.ts";
+} from "./revalidation.ts";
+import { createSignatures } from "./signatures.ts";
+import { type CacheDeps, type CachedRepository, waitAtMost } from "./upstream.ts";
+import type { UpstreamPulls } from "./upstream-pulls.ts";
 
 export interface ProxyRequest {
   readonly context: DistributionContext;

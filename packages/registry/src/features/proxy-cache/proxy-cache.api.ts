@@ -11,18 +11,18 @@ import { afterDeletion, type MissHandler } from "../../distribution/miss-handler
 import { failureReply, type Reply, tooBusyReply } from "../../distribution/reply.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Project } from "../projects/projects.store.ts";
-import type { Connect } from "../registries/connection.job.ts";
+import type { Connect } from "../registries/connection.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
-import { createBlobDownloads } from "./blob-downloads.job.ts";
+import { createBlobDownloads } from "./blob-downloads.ts";
 import { fetchFailureReply } from "./failure.api.ts";
 import { getMergedReferrers, getMergedTags } from "./lists.api.ts";
-import { manifestTimeoutMs } from "./manifest-fills.job.ts";
+import { manifestTimeoutMs } from "./manifest-fills.ts";
 import { createServeManifest, headersWaitMs, type ProxyRequest } from "./manifests.api.ts";
 import { proxyNamesOf } from "./names.core.ts";
-import { parseRepositoryFilter } from "./repository-filter.job.ts";
-import type { Resolved, RevalidationOptions } from "./revalidation.job.ts";
-import { type CacheDeps, type CachedRepository, createTasks, waitAtMost } from "./upstream.job.ts";
-import { createUpstreamPulls } from "./upstream-pulls.job.ts";
+import { parseRepositoryFilter } from "./repository-filter.ts";
+import type { Resolved, RevalidationOptions } from "./revalidation.ts";
+import { type CacheDeps, type CachedRepository, createTasks, waitAtMost } from "./upstream.ts";
+import { createUpstreamPulls } from "./upstream-pulls.ts";
 
 export interface ProxyCacheDeps extends Omit<CacheDeps, "tasks"> {
   readonly connect: Connect;

@@ -18,7 +18,7 @@ import {
   requestFlush,
 } from "./counters.store.ts";
 import { PullBuffer } from "./pull-buffer.store.ts";
-import { createPullLog } from "./pull-log.job.ts";
+import { createPullLog } from "./pull-log.ts";
 import { addPulls } from "./pulls.store.ts";
 
 export interface PulledBy {

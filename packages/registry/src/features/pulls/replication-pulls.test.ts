@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { uncountedUserAgent } from "@sampan/oci/model";
 import { repository, tag } from "../../meta/testing/meta-world.ts";
-import { openClient } from "../registries/client.job.ts";
+import { openClient } from "../registries/client.ts";
 
 test("only replication asks a Harbor not to count its reads as pulls", async () => {
   const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });

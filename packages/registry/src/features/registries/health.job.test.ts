@@ -6,13 +6,13 @@ import type { Env } from "@sampan/env";
 import { type AuthWorld, withAuth } from "../../auth/testing/auth-world.ts";
 import { value } from "../../meta/testing/meta-world.ts";
 import { askAll, createRemoteHealth } from "./health.job.ts";
-import { pingRemote } from "./ping.job.ts";
+import { pingRemote } from "./ping.ts";
 import {
   createRemoteRegistry,
   findRemoteRegistry,
   type RemoteRegistryFields,
 } from "./remote-registries.store.ts";
-import { openSecret, sealSecret } from "./sealed-secrets.job.ts";
+import { openSecret, sealSecret } from "./sealed-secrets.ts";
 import { login, type OtherRegistry, withOther } from "./testing/other-registry.ts";
 
 const by = { actor: "admin", nowMs: 0 };

@@ -6,13 +6,13 @@ import { runPeriodically } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { pingRemote } from "./ping.job.ts";
+import { pingRemote } from "./ping.ts";
 import {
   listRemoteRegistries,
   noteRemoteHealth,
   type RemoteRegistry,
 } from "./remote-registries.store.ts";
-import { targetOf } from "./target.job.ts";
+import { targetOf } from "./target.ts";
 
 export interface RemoteHealth {
   /** Runs until the signal is aborted. */

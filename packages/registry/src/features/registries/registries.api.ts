@@ -1,5 +1,5 @@
 // The routes of remote registries (/api/v2.0/registries) and of their supported types. Passwords
-// are never returned; they are stored encrypted and bound to their URL (sealed-secrets.job.ts).
+// are never returned; they are stored encrypted and bound to their URL (sealed-secrets.ts).
 //
 // A ping makes this server send requests to any address that it can reach (server-side request
 // forgery), so only administrators and robots with a `registry` permission may ping. They learn
@@ -35,8 +35,8 @@ import {
   registrySchema,
 } from "../../schema/index.ts";
 import { listLabels } from "../labels/labels.store.ts";
-import type { RemoteTarget } from "./client.job.ts";
-import { pingRemote } from "./ping.job.ts";
+import type { RemoteTarget } from "./client.ts";
+import { pingRemote } from "./ping.ts";
 import {
   changeDraft,
   checkTarget,
@@ -58,7 +58,7 @@ import {
   type RemoteRegistryFailure,
   type RemoteRegistryFields,
 } from "./remote-registries.store.ts";
-import { sealTarget, secretsOf, targetOf } from "./target.job.ts";
+import { sealTarget, secretsOf, targetOf } from "./target.ts";
 
 const base = "/api/v2.0/registries";
 const one = `${base}/:registry`;

@@ -3,8 +3,8 @@
 
 import { type Env, IoError } from "@sampan/env";
 import type { ApiRegistryInfo } from "../../schema/index.ts";
-import type { RemoteTarget } from "./client.job.ts";
-import { probeRemote } from "./ping.job.ts";
+import type { RemoteTarget } from "./client.ts";
+import { probeRemote } from "./ping.ts";
 import {
   dockerHubUrl,
   githubRegistryUrl,

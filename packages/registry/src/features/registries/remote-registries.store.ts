@@ -36,7 +36,7 @@ export interface RemoteRegistryFields {
 
 export interface RemoteLogin {
   readonly user: string;
-  /** Encrypted and bound to the URL (sealed-secrets.job.ts). */
+  /** Encrypted and bound to the URL (sealed-secrets.ts). */
   readonly secret: string;
 }
 

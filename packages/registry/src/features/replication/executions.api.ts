@@ -19,7 +19,7 @@ import {
   startReplicationSchema,
 } from "../../schema/index.ts";
 import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
-import type { Replication } from "./replication.job.ts";
+import type { Replication } from "./replication.ts";
 import { apiExecution, apiTask, replicationFailed } from "./replies.api.ts";
 
 const base = "/api/v2.0/replication/executions";

@@ -2,11 +2,11 @@
 
 import type { Env } from "@sampan/env";
 import type { Feature } from "../../management/feature.ts";
-import { createPolicyConsumers } from "./consumer.job.ts";
+import { createPolicyConsumers } from "./consumer.ts";
 import { createReplication, createScheduledReplication } from "./operations.job.ts";
 import { replicationRoutes } from "./replication.api.ts";
-import type { Replication } from "./replication.job.ts";
-import type { ReplicationDeps } from "./sides.job.ts";
+import type { Replication } from "./replication.ts";
+import type { ReplicationDeps } from "./sides.ts";
 import { createLagMetrics } from "./status.job.ts";
 import { Supervisor } from "./supervisor.job.ts";
 

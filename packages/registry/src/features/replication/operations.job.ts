@@ -1,4 +1,4 @@
-// Implements the operations of replication.job.ts, and the job that a policy's schedule starts.
+// Implements the operations of replication.ts, and the job that a policy's schedule starts.
 
 import { type Env, err, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
@@ -9,7 +9,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { lineUpForNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { signalWork } from "./changes.store.ts";
-import { dryRun } from "./dry-run.job.ts";
+import { dryRun } from "./dry-run.ts";
 import { hasEnded, type ReplicationExecution } from "./execution.core.ts";
 import {
   addExecution,
@@ -21,18 +21,18 @@ import {
   putExecution,
   readLogPieces,
 } from "./executions.store.ts";
-import { findLease } from "./lease.job.ts";
+import { findLease } from "./lease.ts";
 import {
   createPolicy,
   deletePolicy,
   replicationJob,
   unknownPolicy,
   updatePolicy,
-} from "./policies.job.ts";
+} from "./policies.ts";
 import { findPolicy, listPolicies } from "./policies.store.ts";
-import { stopQueue } from "./queue.job.ts";
-import type { Outcome, Replication, ReplicationFailure } from "./replication.job.ts";
-import { type ReplicationDeps, Sides } from "./sides.job.ts";
+import { stopQueue } from "./queue.ts";
+import type { Outcome, Replication, ReplicationFailure } from "./replication.ts";
+import { type ReplicationDeps, Sides } from "./sides.ts";
 import { readStatus } from "./status.job.ts";
 
 interface OperationDeps extends ReplicationDeps {

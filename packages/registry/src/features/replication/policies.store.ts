@@ -1,4 +1,4 @@
-// Reads replication policies. policies.job.ts writes them, together with their triggers.
+// Reads replication policies. policies.ts writes them, together with their triggers.
 
 import type { Reader } from "@sampan/kv/txn";
 import { isSequenceNumber } from "../../meta/settings.ts";

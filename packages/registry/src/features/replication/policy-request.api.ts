@@ -1,5 +1,5 @@
 // Validates the body that creates or replaces a policy. A field that would have no effect is an
-// error. The checks that need stored data, and the cron expression, are left to replication.job.ts.
+// error. The checks that need stored data, and the cron expression, are left to replication.ts.
 
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";

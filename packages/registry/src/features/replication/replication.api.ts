@@ -3,7 +3,7 @@
 import { type Route, withDeps } from "../../management/route.ts";
 import { executionRoutes } from "./executions.api.ts";
 import { policyRoutes } from "./policies.api.ts";
-import type { Replication } from "./replication.job.ts";
+import type { Replication } from "./replication.ts";
 
 export function replicationRoutes(replication: Replication): Route[] {
   return withDeps(replication, [...policyRoutes, ...executionRoutes]);

@@ -17,7 +17,7 @@ import type { RemoteRegistry } from "../registries/remote-registries.store.ts";
 import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
 import { whyStopped } from "./filters.core.ts";
 import type { Policy, PolicyFilter } from "./policy.core.ts";
-import type { DryRun, PolicyStatus, ReplicationFailure } from "./replication.job.ts";
+import type { DryRun, PolicyStatus, ReplicationFailure } from "./replication.ts";
 
 const failures: Record<ReplicationFailure["code"], Exclude<ApiFailure, "unauthorized">> = {
   "policy-unknown": "not-found",

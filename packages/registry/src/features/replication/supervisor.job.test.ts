@@ -11,9 +11,9 @@ import {
   testImage,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import type { RegistryConnection } from "../registries/connection.job.ts";
+import type { RegistryConnection } from "../registries/connection.ts";
 import { leaseKey } from "./keys.store.ts";
-import { findLease } from "./lease.job.ts";
+import { findLease } from "./lease.ts";
 import { putRecord } from "./records.store.ts";
 import { Supervisor } from "./supervisor.job.ts";
 import { createMirrorPolicies } from "./testing/simulation.ts";

@@ -6,17 +6,17 @@ import { judgeLease, type LeaseWatch } from "../../jobs/jobs.core.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Activity } from "./changes.store.ts";
-import { Alarm } from "./concurrency.job.ts";
-import { purgePolicy } from "./history.job.ts";
+import { Alarm } from "./concurrency.ts";
+import { purgePolicy } from "./history.ts";
 import { activitiesRange, activityKey } from "./keys.store.ts";
-import { findLease, type PolicyLease, takeLease } from "./lease.job.ts";
+import { findLease, type PolicyLease, takeLease } from "./lease.ts";
 import { findPolicy } from "./policies.store.ts";
 import type { Policy } from "./policy.core.ts";
 import { listRecords } from "./records.store.ts";
-import { Retries } from "./retries.job.ts";
-import { type ReplicationDeps, Sides } from "./sides.job.ts";
-import type { PolicyContext } from "./tasks.job.ts";
-import { Transfers } from "./transfer.job.ts";
+import { Retries } from "./retries.ts";
+import { type ReplicationDeps, Sides } from "./sides.ts";
+import type { PolicyContext } from "./tasks.ts";
+import { Transfers } from "./transfer.ts";
 import { PolicyWorker } from "./worker.job.ts";
 
 /** The process that queues work is woken at once, so this poll is for retries and takeovers. */

@@ -6,20 +6,20 @@ import type { Reader, Transaction } from "@sampan/kv/txn";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Activity, Change, Comparison } from "./changes.store.ts";
 import { findComparison, settleChange, signalWork } from "./changes.store.ts";
-import type { Alarm } from "./concurrency.job.ts";
-import { retryBatch, runBatch, runComparison } from "./event-run.job.ts";
+import type { Alarm } from "./concurrency.ts";
+import { retryBatch, runBatch, runComparison } from "./event-run.ts";
 import type { ReplicationExecution } from "./execution.core.ts";
 import { listExecutions } from "./executions.store.ts";
-import { abandon, runFull } from "./full-run.job.ts";
-import { clearQueue, sweepExecutions } from "./history.job.ts";
+import { abandon, runFull } from "./full-run.ts";
+import { clearQueue, sweepExecutions } from "./history.ts";
 import { isDigest, nameOf } from "./item.core.ts";
 import { activityKey, changesRange, type Queue, queueStopKey } from "./keys.store.ts";
 import { findPolicy } from "./policies.store.ts";
 import { followsEvents } from "./policy.core.ts";
-import { isQueuePaused, type QueueStop } from "./queue.job.ts";
+import { isQueuePaused, type QueueStop } from "./queue.ts";
 import { findRecord, listRecords, scanRecords } from "./records.store.ts";
 import { hasUnreadEvents } from "./status.job.ts";
-import type { PolicyContext } from "./tasks.job.ts";
+import type { PolicyContext } from "./tasks.ts";
 
 /** Work that another process has queued is found within this time. */
 const pollMs = 250;

@@ -23,7 +23,7 @@ import { deleteProject, deleteRepository } from "../projects/project-removal.sto
 import { createProject } from "../projects/projects.store.ts";
 import { addPulls } from "../pulls/pulls.store.ts";
 import { createRetentionFeature } from "./index.ts";
-import { createProjectCleanup, startRun } from "./policies.job.ts";
+import { createProjectCleanup, startRun } from "./policies.ts";
 import { type Counts, findPolicy, pageTasks, vendorOf } from "./records.store.ts";
 import {
   dayMs,

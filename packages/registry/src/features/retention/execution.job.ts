@@ -10,7 +10,7 @@ import { listExecutions } from "../../jobs/executions.ts";
 import { FinalJobError, type JobContext } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { rulesFor } from "./evaluation.core.ts";
-import { deleteHistory, History } from "./history.job.ts";
+import { deleteHistory, History } from "./history.ts";
 import type { Policy, Rule } from "./policy.core.ts";
 import {
   type Counts,
@@ -21,8 +21,8 @@ import {
   type Task,
   vendorOf,
 } from "./records.store.ts";
-import { type RetentionDeps, whyToEnd } from "./removal.job.ts";
-import { applyRules, type Progress, pause, type Run } from "./repository.job.ts";
+import { type RetentionDeps, whyToEnd } from "./removal.ts";
+import { applyRules, type Progress, pause, type Run } from "./repository.ts";
 import { whyNotToRun } from "./rule-problems.store.ts";
 import { newRowBudget, type RowBudget, TaskLog } from "./task-log.core.ts";
 

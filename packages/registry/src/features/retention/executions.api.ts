@@ -26,7 +26,7 @@ import {
   retentionFailed,
   withPolicy,
 } from "./policies.api.ts";
-import { startRun } from "./policies.job.ts";
+import { startRun } from "./policies.ts";
 import type { Policy } from "./policy.core.ts";
 import {
   type Counts,

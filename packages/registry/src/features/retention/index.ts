@@ -6,7 +6,7 @@ import type { JobKind } from "../../jobs/job-kind.ts";
 import type { Feature } from "../../management/feature.ts";
 import { executionRoutes } from "./executions.api.ts";
 import { policyRoutes } from "./policies.api.ts";
-import { createProjectCleanup } from "./policies.job.ts";
+import { createProjectCleanup } from "./policies.ts";
 import { type RunParameters, retentionJob, sweepJob } from "./records.store.ts";
 
 /** A run waits for the pulls of other processes when it starts, and again at this interval. */
@@ -37,7 +37,7 @@ export function createRetentionFeature(
     triesMax: 20,
     kept: 10,
     async run(_context, parameters) {
-      const { sweepPolicy } = await import("./history.job.ts");
+      const { sweepPolicy } = await import("./history.ts");
       await sweepPolicy(store, Number(parameters["policy"]));
     },
   };

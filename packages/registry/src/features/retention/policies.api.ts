@@ -23,7 +23,7 @@ import {
   policyNotFound,
   type RetentionFailure,
   savePolicy,
-} from "./policies.job.ts";
+} from "./policies.ts";
 import {
   apiRule,
   type Policy,

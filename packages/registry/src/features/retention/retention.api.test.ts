@@ -5,7 +5,7 @@ import { type Api, check } from "../../management/testing/api-world.ts";
 import { featurePrefix, outboxRange, under } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { repository, testImage } from "../../meta/testing/meta-world.ts";
-import { disablePolicies, listEnabledPolicies } from "../backup/restore-policies.job.ts";
+import { disablePolicies, listEnabledPolicies } from "../backup/restore-policies.ts";
 import { dayMs, exists, pushAt, ruleOf } from "./testing/retention-world.ts";
 
 const all = "/api/v2.0/retentions";

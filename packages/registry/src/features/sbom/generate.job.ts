@@ -15,8 +15,8 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/artifact-removal.store.ts";
 import { emitScanFinished } from "../scanning/finished-event.store.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
-import type { Scans } from "../scanning/scan-services.job.ts";
-import { type AccessoryDeps, pushSbom, sbomActor, sbomCreator } from "./accessory-push.job.ts";
+import type { Scans } from "../scanning/scan-services.ts";
+import { type AccessoryDeps, pushSbom, sbomActor, sbomCreator } from "./accessory-push.ts";
 import { type Documents, type ImageRecord, sbomJobName, sbomTypes } from "./sbom.core.ts";
 import { findSbomRecord, putSbomRecord } from "./sbom-records.store.ts";
 

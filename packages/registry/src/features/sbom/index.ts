@@ -6,9 +6,9 @@ import { withDeps } from "../../management/route.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { createSbomJob, type GenerateDeps } from "./generate.job.ts";
 import { sbomRoutes } from "./sbom.api.ts";
-import { createSbomOnPush, type SbomRequestDeps } from "./sbom-requests.job.ts";
+import { createSbomOnPush, type SbomRequestDeps } from "./sbom-requests.ts";
 
-export { createSbomScans } from "./sbom-requests.job.ts";
+export { createSbomScans } from "./sbom-requests.ts";
 
 export function createSbomFeature(
   env: Env,

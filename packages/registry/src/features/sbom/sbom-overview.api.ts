@@ -5,7 +5,7 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { isoTime } from "../../management/time.ts";
 import type { ApiSbomOverview } from "../../schema/index.ts";
 import type { Generation } from "./sbom.core.ts";
-import { readGenerations } from "./sbom-status.job.ts";
+import { readGenerations } from "./sbom-status.ts";
 
 /** Returns the overviews in the order of `digests`, with null for an artifact that has none. */
 export async function sbomOverviews(

@@ -3,7 +3,7 @@
 import type { Feature } from "../../management/feature.ts";
 import { scannerRoutes } from "./scanners.api.ts";
 
-export { createSelectScanner } from "./external-scanner.job.ts";
+export { createSelectScanner } from "./external-scanner.ts";
 
 export function createScannersFeature(): Feature {
   return { routes: scannerRoutes };

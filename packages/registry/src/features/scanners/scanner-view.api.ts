@@ -21,8 +21,8 @@ import {
 } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { type ApiScanner, type ApiScannerMetadata, reportMediaTypes } from "../../schema/index.ts";
-import { AdapterClient } from "./adapter-client.job.ts";
-import { openTarget, unreadableCredential } from "./external-scanner.job.ts";
+import { AdapterClient } from "./adapter-client.ts";
+import { openTarget, unreadableCredential } from "./external-scanner.ts";
 import { type AdapterTarget, builtIn, isBuiltIn, type Registration } from "./registration.core.ts";
 import {
   findDefaultScanner,

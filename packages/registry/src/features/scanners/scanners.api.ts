@@ -18,8 +18,8 @@ import {
   scannerRequestSchema,
   scannerSchema,
 } from "../../schema/index.ts";
-import { sealSecret } from "../registries/sealed-secrets.job.ts";
-import { openTarget } from "./external-scanner.job.ts";
+import { sealSecret } from "../registries/sealed-secrets.ts";
+import { openTarget } from "./external-scanner.ts";
 import {
   type AdapterTarget,
   builtIn,

@@ -11,11 +11,11 @@ import type { ManifestOf } from "../../content/manifest-records.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readChangedKeys, readFeedRevision } from "../advisories/advisories.store.ts";
-import { mergeIndexSummaries } from "./index-summaries.job.ts";
-import type { Inventories } from "./inventories.job.ts";
+import { mergeIndexSummaries } from "./index-summaries.ts";
+import type { Inventories } from "./inventories.ts";
 import { decodeKeyHashes, encodeKeyHashes, hashKey } from "./key-hashes.core.ts";
 import { putMatchedRevision, readMatchedRevision } from "./matched-revision.store.ts";
-import type { FeedView, Matcher } from "./matcher.job.ts";
+import type { FeedView, Matcher } from "./matcher.ts";
 import { isInProgress, type ScanResult, summarize } from "./scan.core.ts";
 import { manifestOfScanKey, scanKey, scanRange } from "./scan-keys.store.ts";
 import {
@@ -27,7 +27,7 @@ import {
   putScanRecord,
   type ScanRecord,
 } from "./scan-records.store.ts";
-import type { Reports } from "./scan-services.job.ts";
+import type { Reports } from "./scan-services.ts";
 
 export interface RematchDeps {
   readonly env: Env;

@@ -13,7 +13,7 @@ import type { Exemption } from "../vulnerability-policy/policy.core.ts";
 import { findingKey, worseOf } from "./index-scan.core.ts";
 import { type ReportedFinding, severityOf, summarize } from "./scan.core.ts";
 import { apiCoverage, reportTypeOf } from "./scan-overview.api.ts";
-import type { Reports } from "./scan-services.job.ts";
+import type { Reports } from "./scan-services.ts";
 
 export const reportRoutes: readonly Route<Reports>[] = [
   {

@@ -19,9 +19,9 @@ import { lineUpForNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ScanStatus } from "./scan.core.ts";
 import { scanAllKey } from "./scan-keys.store.ts";
-import { type QueueDeps, queueScan, stopImages } from "./scan-queue.job.ts";
+import { type QueueDeps, queueScan, stopImages } from "./scan-queue.ts";
 import type { ImageRecord } from "./scan-records.store.ts";
-import { isUnfinished, readCurrentRecords } from "./scan-status.job.ts";
+import { isUnfinished, readCurrentRecords } from "./scan-status.ts";
 
 /** Harbor's name of the job type. */
 export const scanAll = "SCAN_ALL";

@@ -15,20 +15,20 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Advisories } from "../advisories/advisories.job.ts";
 import { encodeCompressed } from "./compressed.store.ts";
 import { emitScanFinished } from "./finished-event.store.ts";
-import { findAncestors, mergeIndexSummaries } from "./index-summaries.job.ts";
+import { findAncestors, mergeIndexSummaries } from "./index-summaries.ts";
 import { encodeKeyHashes } from "./key-hashes.core.ts";
 import { registerSummary } from "./matched-revision.store.ts";
 import type { RematchDeps } from "./rematch.job.ts";
 import { isInProgress, type ScannerInfo, type ScanResult, summarize } from "./scan.core.ts";
 import { matchedRevisionKey, scanKey } from "./scan-keys.store.ts";
-import { imageScan } from "./scan-queue.job.ts";
+import { imageScan } from "./scan-queue.ts";
 import {
   findScanRecord,
   type ImageRecord,
   putLayerList,
   putScanRecord,
 } from "./scan-records.store.ts";
-import type { SelectScanner } from "./scan-services.job.ts";
+import type { SelectScanner } from "./scan-services.ts";
 
 export interface ScanJobDeps extends RematchDeps {
   readonly builtIn: ScannerInfo;

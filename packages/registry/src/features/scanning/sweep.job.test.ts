@@ -5,7 +5,7 @@ import { featurePrefix } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { collect } from "../../meta/testing/deletion-world.ts";
 import { entriesOf } from "../../meta/testing/invariants.ts";
-import { imageScan } from "./scan-queue.job.ts";
+import { imageScan } from "./scan-queue.ts";
 import { sweepScans } from "./sweep.job.ts";
 import { artifacts, check, waitFor } from "./testing/scan-world.ts";
 

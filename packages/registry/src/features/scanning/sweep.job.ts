@@ -18,7 +18,7 @@ import {
   scanKey,
   scanRange,
 } from "./scan-keys.store.ts";
-import { vendorOf } from "./scan-queue.job.ts";
+import { vendorOf } from "./scan-queue.ts";
 
 const intervalMs = 15 * 60_000;
 const pageKeys = 500;

@@ -15,8 +15,8 @@ import { read } from "../../management/route.ts";
 import { arrayOf } from "../../schema/api.ts";
 import { vulnerabilityItemSchema } from "../../schema/security-hub.ts";
 import type { Project } from "../projects/projects.store.ts";
-import { findingsOf, scannedImages } from "./scanned-images.job.ts";
-import type { Match } from "./search.job.ts";
+import { findingsOf, scannedImages } from "./scanned-images.ts";
+import type { Match } from "./search.ts";
 import type { SecurityHubDeps } from "./security-hub.api.ts";
 import { apiItemsWithTags } from "./vulnerability-item.api.ts";
 

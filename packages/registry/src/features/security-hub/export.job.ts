@@ -19,7 +19,7 @@ import {
 } from "./export-files.store.ts";
 import { parseExportFilter } from "./export-filter.core.ts";
 import { labelIdsOfImage, tagsOfImage } from "./image-names.store.ts";
-import { findingsOf, type ScanSource, scannedImages } from "./scanned-images.job.ts";
+import { findingsOf, type ScanSource, scannedImages } from "./scanned-images.ts";
 
 export const scanDataExport = "SCAN_DATA_EXPORT";
 
@@ -90,7 +90,7 @@ async function* linesOf(
   const project = await withSnapshot(store, (reader) => findProjectById(reader, projectId));
   if (project === null) throw new Error(`cannot export project ${projectId}: it was deleted`);
 
-  const { csvHeader, findingLine } = await import("./export-csv.job.ts");
+  const { csvHeader, findingLine } = await import("./export-csv.ts");
   yield [csvHeader];
   for await (const image of scannedImages(source, project.name)) {
     signal.throwIfAborted();

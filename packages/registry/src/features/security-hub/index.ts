@@ -6,7 +6,7 @@ import { withDeps } from "../../management/route.ts";
 import { affectedRoutes } from "./affected.api.ts";
 import { exportRoutes } from "./export.api.ts";
 import { createExportCleanup, createExportJob } from "./export.job.ts";
-import type { ScanSource } from "./scanned-images.job.ts";
+import type { ScanSource } from "./scanned-images.ts";
 import { SearchLimit } from "./search-limit.api.ts";
 import { securityHubRoutes } from "./security-hub.api.ts";
 

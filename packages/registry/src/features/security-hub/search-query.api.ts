@@ -4,7 +4,7 @@ import { err, ok, type Result } from "@sampan/env";
 import { parseProjectName } from "../../core/project-name.ts";
 import { type Condition, matcherOf, parseFilter } from "../../management/filter.ts";
 import type { ReportedFinding } from "../scanning/scan.core.ts";
-import type { Search } from "./search.job.ts";
+import type { Search } from "./search.ts";
 
 const imageFields = ["project_id", "repository_name", "digest"];
 const findingFields = ["cve_id", "cvss_score_v3", "package", "status"];

@@ -15,12 +15,12 @@ import {
   vulnerabilityItemSchema,
 } from "../../schema/security-hub.ts";
 import { findProject } from "../projects/projects.store.ts";
-import type { ScannedImage } from "../scanning/scan-services.job.ts";
-import type { ScanSource } from "./scanned-images.job.ts";
-import { type Match, searchFindings } from "./search.job.ts";
+import type { ScannedImage } from "../scanning/scan-services.ts";
+import type { ScanSource } from "./scanned-images.ts";
+import { type Match, searchFindings } from "./search.ts";
 import type { SearchLimit } from "./search-limit.api.ts";
 import { parseSearch } from "./search-query.api.ts";
-import { countOf, summarizeAll } from "./summary.job.ts";
+import { countOf, summarizeAll } from "./summary.ts";
 import { apiItem, apiItemsWithTags } from "./vulnerability-item.api.ts";
 
 export interface SecurityHubDeps {

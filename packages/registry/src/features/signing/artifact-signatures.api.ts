@@ -7,7 +7,7 @@ import type { ApiArtifactSignature } from "../../schema/index.ts";
 import { indexesOf } from "../vulnerability-policy/exemptions.store.ts";
 import { readEffectiveSigners } from "./signers.store.ts";
 import type { CheckedSignature } from "./verdict.core.ts";
-import type { Verdicts } from "./verdicts.job.ts";
+import type { Verdicts } from "./verdicts.ts";
 
 /** The signatures of further indexes that list an image are left out. */
 const indexesMax = 20;

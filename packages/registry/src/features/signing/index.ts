@@ -2,11 +2,11 @@
 
 import type { Env } from "@sampan/env";
 import type { Feature } from "../../management/feature.ts";
-import { createSignatureCheck, type SignatureCheckDeps } from "./pull-check.job.ts";
+import { createSignatureCheck, type SignatureCheckDeps } from "./pull-check.ts";
 import { signerRoutes } from "./signers.api.ts";
 import { createVerdictConsumer, createVerdictRefresher } from "./verdict-updates.job.ts";
 
-export { createVerdicts } from "./verdicts.job.ts";
+export { createVerdicts } from "./verdicts.ts";
 
 export function createSigningFeature(env: Env, deps: SignatureCheckDeps): Feature {
   return {

@@ -17,7 +17,7 @@ import { isSignatureTag } from "../artifacts/accessories.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { type EffectiveSigners, readEffectiveSigners } from "./signers.store.ts";
 import type { Attachment } from "./verdict.core.ts";
-import type { Verdicts } from "./verdicts.job.ts";
+import type { Verdicts } from "./verdicts.ts";
 import { firstRefresh, imagesToRefresh, putRefresh, removeRefresh } from "./verdicts.store.ts";
 
 const refreshPollMs = 2_000;

@@ -3,7 +3,7 @@
 import type { Env } from "@sampan/env";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
-import { createStoreCheck, type StoreCheckDeps, type StoreCheckOptions } from "./check.job.ts";
+import { createStoreCheck, type StoreCheckDeps, type StoreCheckOptions } from "./check.ts";
 import { storageRoutes } from "./storage.api.ts";
 
 export function createStorageFeature(

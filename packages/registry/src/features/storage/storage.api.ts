@@ -7,7 +7,7 @@ import { isoTime } from "../../management/time.ts";
 import type { ApiGcStatus, ApiStoreCheck } from "../../schema/index.ts";
 import { gcStatusSchema, storeCheckSchema } from "../../schema/index.ts";
 import { countWork, type StageStatus } from "../gc/collection-status.store.ts";
-import type { StoreCheck } from "./check.job.ts";
+import type { StoreCheck } from "./check.ts";
 
 const afterQuery = {
   type: "object",

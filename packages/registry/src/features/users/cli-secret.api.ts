@@ -11,7 +11,7 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../management/rout
 import { read, reply } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { type ApiCliSecretRequest, cliSecretRequestSchema } from "../../schema/index.ts";
-import { openSecret, sealSecret } from "../registries/sealed-secrets.job.ts";
+import { openSecret, sealSecret } from "../registries/sealed-secrets.ts";
 import { type CliSecretSetting, saveCliSecret } from "./external-users.store.ts";
 import { type UserParams, userFor, userParams } from "./users.api.ts";
 import type { ExternalUser, User } from "./users.store.ts";

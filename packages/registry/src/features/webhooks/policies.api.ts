@@ -25,8 +25,8 @@ import {
   webhookPolicySchema,
 } from "../../schema/webhook.ts";
 import { listQuery, listReply, replyTo } from "../preheat/replies.api.ts";
-import { sealSecret } from "../registries/sealed-secrets.job.ts";
-import { allowHint, mayBeReachable } from "./address-guard.job.ts";
+import { sealSecret } from "../registries/sealed-secrets.ts";
+import { allowHint, mayBeReachable } from "./address-guard.ts";
 import { deletePolicy, findPolicy, listPolicies, savePolicy } from "./policies.store.ts";
 import { type Policy, sealedFor, type Target, type TargetFields } from "./policy.core.ts";
 import { parsePolicy } from "./policy-request.api.ts";

@@ -11,8 +11,8 @@ import { judgeLease, type LeaseWatch } from "../../jobs/jobs.core.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { openSecret } from "../registries/sealed-secrets.job.ts";
-import { Alarm } from "../replication/concurrency.job.ts";
+import { openSecret } from "../registries/sealed-secrets.ts";
+import { Alarm } from "../replication/concurrency.ts";
 import { listRecords } from "../replication/records.store.ts";
 import type { Attempt } from "./delivery.core.ts";
 import { bodyOf, contentTypeOf } from "./formats.core.ts";
@@ -153,7 +153,7 @@ export class Sender {
     signal: AbortSignal,
   ): Promise<TurnRequest["made"]> {
     const { store, mayReach } = this.#deps;
-    const { post } = await import("./request.job.ts");
+    const { post } = await import("./request.ts");
     const open = async (sealed: string) => {
       const address = sealedFor(target.address);
       return sealed && (await withSnapshot(store, (at) => openSecret(at, { sealed, address })));

@@ -8,7 +8,7 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { featurePrefix, under } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { type MetaWorld, nowMs, value, withMeta } from "../../meta/testing/meta-world.ts";
-import { disablePolicies, listEnabledPolicies } from "../backup/restore-policies.job.ts";
+import { disablePolicies, listEnabledPolicies } from "../backup/restore-policies.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createProject } from "../projects/projects.store.ts";
 import { putRecord } from "../replication/records.store.ts";

@@ -10,7 +10,7 @@ import { workloadRuleRoutes } from "./rules.api.ts";
 export function createLazyRuleMatcher(env: Env): RuleMatcher {
   let matcher: Promise<RuleMatcher> | undefined;
   return async (token, rules) => {
-    matcher ??= import("./rule-matcher.job.ts").then((module) => module.createRuleMatcher(env));
+    matcher ??= import("./rule-matcher.ts").then((module) => module.createRuleMatcher(env));
     return (await matcher)(token, rules);
   };
 }

@@ -5,7 +5,7 @@ import { err, ok, type Result } from "@sampan/env";
 import { wildcardProblem } from "../../core/pattern-check.ts";
 import type { ApiWorkloadRuleRequest } from "../../schema/index.ts";
 import { unsafeUrlReason } from "../oidc/issuer-url.core.ts";
-import { createAddressGuard, mayBeReachable } from "../webhooks/address-guard.job.ts";
+import { createAddressGuard, mayBeReachable } from "../webhooks/address-guard.ts";
 import { tooBroadReason } from "./breadth.core.ts";
 import type { WorkloadRule } from "./rule.core.ts";
 

@@ -4,7 +4,7 @@ import { basic } from "../../auth/testing/auth-world.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { repository } from "../../meta/testing/meta-world.ts";
-import { createRuleMatcher } from "./rule-matcher.job.ts";
+import { createRuleMatcher } from "./rule-matcher.ts";
 import { listRules, rulesPerRobotMax } from "./rules.store.ts";
 import { startIssuer, testAudience } from "./testing/issuer.ts";
 

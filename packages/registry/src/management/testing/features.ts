@@ -7,7 +7,7 @@ import type { BlobBody, BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
 import { createDistributionServices } from "../../distribution/create.ts";
 import { createBackupFeature } from "../../features/backup/index.ts";
-import { createConnect } from "../../features/registries/connection.job.ts";
+import { createConnect } from "../../features/registries/connection.ts";
 import { createReplicationFeature } from "../../features/replication/index.ts";
 import { createApiFeatures } from "../../registry.ts";
 import type { Feature } from "../feature.ts";

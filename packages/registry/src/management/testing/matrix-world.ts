@@ -14,7 +14,7 @@ import type { RobotGrant, Role } from "../../core/rbac.ts";
 import { createLabel } from "../../features/labels/labels.store.ts";
 import { addMember } from "../../features/members/members.store.ts";
 import { findProject, type Project } from "../../features/projects/projects.store.ts";
-import { savePolicy } from "../../features/retention/policies.job.ts";
+import { savePolicy } from "../../features/retention/policies.ts";
 import { createRobot } from "../../features/robots/robots.store.ts";
 import { pushImage, repository, testImage, value } from "../../meta/testing/meta-world.ts";
 import { createRegistry } from "../../registry.ts";

@@ -8,7 +8,7 @@ import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { createHttpClient, type HttpClient } from "@sampan/oci/remote";
-import { openClient, type RemoteTarget } from "../client.job.ts";
+import { openClient, type RemoteTarget } from "../client.ts";
 
 export interface Seen {
   /** `GET host/path?query`, with the query decoded. */

@@ -8,10 +8,10 @@ import {
   deleteRemoteRegistry,
 } from "../../registries/remote-registries.store.ts";
 import { changesRange } from "../keys.store.ts";
-import { createPolicy } from "../policies.job.ts";
+import { createPolicy } from "../policies.ts";
 
 export { purgeEventsBefore } from "../../../events/purge.ts";
-export type { Connect } from "../../registries/connection.job.ts";
+export type { Connect } from "../../registries/connection.ts";
 
 const by = { actor: "simulated", nowMs: 0 };
 

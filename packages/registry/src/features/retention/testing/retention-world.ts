@@ -19,7 +19,7 @@ import {
 import type { ApiRetentionRule } from "../../../schema/index.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { runExecution } from "../execution.job.ts";
-import { savePolicy } from "../policies.job.ts";
+import { savePolicy } from "../policies.ts";
 import type { Counts } from "../records.store.ts";
 import { parseRules } from "../rules.api.ts";
 

@@ -7,7 +7,7 @@ import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import { mediaTypes } from "@sampan/oci/model";
 import { reportMediaTypes } from "../../../schema/index.ts";
-import type { AdapterScanRequest } from "../adapter-client.job.ts";
+import type { AdapterScanRequest } from "../adapter-client.ts";
 
 export interface AdapterAnswer {
   readonly status: number;

@@ -31,7 +31,7 @@ import { brokenInvariants } from "../../../meta/testing/invariants.ts";
 import { createHttpServer, createRegistry, initialise } from "../../../registry.ts";
 import { type ApiReport, type ApiScanSummary, reportMediaTypes } from "../../../schema/index.ts";
 import { startUpdate } from "../../advisories/schedule.core.ts";
-import { runUpdate } from "../../advisories/update.job.ts";
+import { runUpdate } from "../../advisories/update.ts";
 import { changeUpdateState } from "../../advisories/update-state.store.ts";
 
 export const artifacts = "/projects/library/repositories/app/artifacts";

@@ -1,0 +1,134 @@
+// Downloads blobs from an upstream registry into a repository. Concurrent misses share one download,
+// which continues if its clients disconnect. If the local storage fails, each client reads the blob
+// from the upstream instead.
+
+import { type Env, err, ok } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
+import type { ByteRange, Digest } from "@sampan/oci/model";
+import { LRUCache } from "lru-cache";
+import { atMost } from "../../core/cache-limit.ts";
+import { createBlobTransfers, newState, type Wanted } from "./blob-transfers.ts";
+import type { Spool } from "./spool.ts";
+import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
+
+export interface BlobReader {
+  /** The size of the whole blob. */
+  readonly bytes: number;
+  read(range: ByteRange): AsyncIterable<Uint8Array>;
+}
+
+export interface Download {
+  /** Resolves when the bytes begin to arrive, or with null if the repository has the blob now. */
+  readonly started: Promise<Fetched<BlobReader | null>>;
+  readonly stored: Promise<Fetched<null>>;
+  /** The monotonic time at which bytes last arrived, or -Infinity. */
+  progressMs(): number;
+}
+
+export interface BlobDownloads {
+  /** Joins or starts the download. `size` is the size in the manifest, if it is known. */
+  fetch(repository: CachedRepository, digest: Digest, size?: number): Download;
+  /** Returns true if the upstream failed the last download of the blob. */
+  hasFailed(repository: CachedRepository, digest: Digest): boolean;
+}
+
+/** The limit of running and queued downloads. Further misses get a 429. */
+const downloadsMax = 512;
+/**
+ * A finished download stays readable for this long: for requests that have just joined it, and for the
+ * range requests of a blob that could not be stored.
+ */
+const lingerMs = 5_000;
+/** Beyond this many remembered failures the oldest is forgotten. */
+const failuresMax = 10_000;
+
+function keyOf({ project, name }: CachedRepository, digest: Digest): string {
+  return `${project.id} ${name}@${digest}`;
+}
+
+export function createBlobDownloads(env: Env, deps: CacheDeps): BlobDownloads {
+  const { tasks } = deps;
+  const transfers = createBlobTransfers(env, deps);
+  const downloads = new Map<string, Download>();
+  const failures = new LRUCache<string, true>(atMost(failuresMax));
+
+  function start(key: string, wanted: Wanted): Download {
+    const { repository, digest } = wanted;
+    const state = newState();
+    let spool: Spool | null = null;
+    let announce: (started: Fetched<BlobReader | null>) => void = () => {};
+    const started = new Promise<Fetched<BlobReader | null>>((resolve) => {
+      announce = resolve;
+    });
+    async function* read({ start, end }: ByteRange): AsyncGenerator<Uint8Array> {
+      let position = start;
+      try {
+        for await (const chunk of spool?.read({ start, end }) ?? []) {
+          position += chunk.length;
+          yield chunk;
+        }
+      } catch (error) {
+        const result = await stored;
+        if (result.ok || result.error.code !== "unstored") throw error;
+      }
+      if (position < end)
+        yield* transfers.passThrough({ ...wanted, size: state.bytes }, { start: position, end });
+    }
+    const onStart = (opened: Spool): void => {
+      spool = opened;
+      // An empty blob has no last byte to withhold, so it is served only once it is verified.
+      if (opened.bytes > 0) announce(ok({ bytes: opened.bytes, read }));
+    };
+    const transferred = tasks.run(null, (signal) =>
+      transfers.store({ ...wanted, signal, state, onStart }),
+    );
+    const stored = transferred.then((result) => {
+      const isSpoolOnly = !result.ok && state.isVerified;
+      const isServed = isSpoolOnly || (!result.ok && result.error.code === "unstored");
+      if (!result.ok && "cause" in result.error) {
+        const fields = { repository: repository.name, digest, error: result.error.message };
+        env.log.warn("cannot cache a blob of the upstream registry", fields);
+      }
+      if (result.ok || isServed) failures.delete(key);
+      else failures.set(key, true);
+      if (!isSpoolOnly) downloads.delete(key);
+      announce(isServed ? ok({ bytes: state.bytes, read }) : result);
+      spool?.finish(state.isVerified ? "verified" : "failed");
+      if (spool !== null) void linger(spool, () => isSpoolOnly && downloads.delete(key));
+      return result;
+    });
+    return { started, stored, progressMs: () => state.progressMs };
+  }
+
+  async function linger(spool: Spool, forget: () => void): Promise<void> {
+    let isReleased = false;
+    const release = async (): Promise<Fetched<null>> => {
+      isReleased = true;
+      forget();
+      await spool.release();
+      return ok(null);
+    };
+    await tasks.run(null, (signal) =>
+      sleepUnlessAborted(env.clock, lingerMs, signal).then(release),
+    );
+    // No task starts during a shutdown.
+    if (!isReleased) await release().catch(() => {});
+  }
+
+  return {
+    hasFailed: (repository, digest) => failures.has(keyOf(repository, digest)),
+    fetch(repository, digest, size) {
+      const key = keyOf(repository, digest);
+      const running = downloads.get(key);
+      if (running !== undefined) return running;
+      if (downloads.size >= downloadsMax) {
+        const message = "too many downloads from upstream registries are in progress";
+        const busy = Promise.resolve(err({ code: "busy", message } as const));
+        return { started: busy, stored: busy, progressMs: () => Number.NEGATIVE_INFINITY };
+      }
+      const begun = start(key, { repository, digest, size });
+      downloads.set(key, begun);
+      return begun;
+    },
+  };
+}

@@ -1,0 +1,165 @@
+// Creates the client of a remote registry: the standard /v2/ client, with the differences of the
+// registry's type from providers/.
+
+import { type Env, ok } from "@sampan/env";
+import { parseRepositoryName, type RepositoryName, uncountedUserAgent } from "@sampan/oci/model";
+import {
+  type Credentials,
+  createHttpClient,
+  createRemote,
+  type HttpClient,
+  type HttpClientOptions,
+  type Remote,
+  type RemoteRepository,
+  validNames,
+} from "@sampan/oci/remote";
+import { listArtifacts } from "./artifact-list.ts";
+import type { RegistryConnection } from "./connection.ts";
+import { parseNameFilter } from "./name-filter.core.ts";
+import { createAzureProvider } from "./providers/azure.ts";
+import { deleteTagAnywhere } from "./providers/distribution.ts";
+import { createDockerHubProvider } from "./providers/docker-hub.ts";
+import { createEcrProvider } from "./providers/ecr.ts";
+import { createGithubProvider } from "./providers/github.ts";
+import { createGitlabProvider } from "./providers/gitlab.ts";
+import { createGoogleProvider } from "./providers/google.ts";
+import { createHarborProvider } from "./providers/harbor.ts";
+import {
+  type Answer,
+  type Provider,
+  type ProviderDeps,
+  refusal,
+  type Signal,
+} from "./providers/provider.ts";
+import { createQuayProvider } from "./providers/quay.ts";
+import { addressOf, type RegistryType, supportsChunkedUpload } from "./registry-type.core.ts";
+
+export interface RemoteTarget {
+  readonly type: RegistryType;
+  readonly url: string;
+  readonly insecure: boolean;
+  /** PEM; empty to trust the system's CAs. */
+  readonly caCertificate: string;
+  /** PEM, for mutual TLS. */
+  readonly clientCertificate?: { readonly cert: string; readonly key: string };
+  /** Null for anonymous access. */
+  readonly credentials: Credentials | null;
+}
+
+export interface RegistryClient extends Omit<RegistryConnection, "registry">, Pick<Remote, "ping"> {
+  /** Returns the names of the registry's global labels, if it has labels. */
+  listLabels(signal?: AbortSignal): Answer<string[]>;
+}
+
+export interface ClientOptions extends Pick<HttpClientOptions, "stallMs" | "connectionsMax"> {
+  readonly retriesMax: number;
+  /** Asks a Harbor or a Sampan not to count the reads as pulls. */
+  readonly isReplication?: boolean;
+  /** Sends the requests. By default, a client of the network with the target's TLS settings. */
+  readonly http?: HttpClient;
+}
+
+const providers: Readonly<Record<RegistryType, (env: Env, deps: ProviderDeps) => Provider>> = {
+  "aws-ecr": createEcrProvider,
+  "azure-acr": createAzureProvider,
+  "docker-hub": createDockerHubProvider,
+  "docker-registry": () => ({}),
+  "github-ghcr": createGithubProvider,
+  gitlab: createGitlabProvider,
+  "google-gcr": createGoogleProvider,
+  harbor: createHarborProvider,
+  quay: createQuayProvider,
+};
+
+export function openClient(env: Env, target: RemoteTarget, options: ClientOptions): RegistryClient {
+  const { type, insecure, caCertificate, clientCertificate } = target;
+  const { stallMs, connectionsMax, retriesMax } = options;
+  const origin = addressOf(target);
+  const tls = {
+    registry: origin,
+    insecure,
+    ...(caCertificate === "" ? {} : { ca: caCertificate }),
+    ...(clientCertificate === undefined ? {} : { clientCertificate }),
+  };
+  const http = options.http ?? createHttpClient(env, { stallMs, connectionsMax, ...tls });
+  const provider = providers[type](env, {
+    http,
+    origin,
+    credentials: target.credentials,
+    retriesMax,
+  });
+  const { credentials = target.credentials, hasDeleteAction } = provider;
+  const isUncounted = options.isReplication === true && type === "harbor";
+  const identity = isUncounted ? { userAgent: uncountedUserAgent } : {};
+  const remote = createRemote(
+    env,
+    { credentials, http: provider.http ?? http },
+    { registry: origin, stallMs, connectionsMax, retriesMax, hasDeleteAction, ...identity },
+  );
+
+  function repository(given: RepositoryName): RemoteRepository {
+    const name = type === "docker-hub" ? withLibrary(given) : given;
+    const plain = remote.repository(name);
+    return {
+      ...plain,
+      async deleteManifest(reference, signal, ...rest) {
+        const standard = () => plain.deleteManifest(reference, signal, ...rest);
+        if (reference.type === "digest") return standard();
+        const deletion = { name, tag: reference.tag, signal, standard };
+        const deleted = await (provider.deleteTag?.(deletion) ??
+          deleteTagAnywhere(plain, deletion));
+        return deleted.ok ? ok(null) : deleted;
+      },
+      pushBlob(digest, source, push = {}) {
+        const whole = { ...push, chunkBytes: undefined, sessions: undefined };
+        return plain.pushBlob(digest, source, supportsChunkedUpload(type) ? push : whole);
+      },
+    };
+  }
+
+  async function listBelow(parents: readonly string[], signal: Signal): Answer<string[]> {
+    if (parents.length === 0) return ok([]);
+    return (
+      provider.listRepositories?.(parents, signal) ?? remote.listRepositories(signal && { signal })
+    );
+  }
+
+  return {
+    ping: (signal) => remote.ping(signal),
+    repository,
+    async listRepositories(namePattern, signal) {
+      const filter = parseNameFilter(namePattern);
+      if (!filter.ok) return refusal(400, `invalid name filter: ${filter.error}`);
+      const { literals, parents, matches } = filter.value;
+      const listed = await listBelow(parents, signal);
+      if (!listed.ok) return listed;
+      const names = [...new Set([...literals, ...listed.value.filter(matches)])].sort();
+      const list = { name: `the repositories of ${origin.host}`, parse: parseRepositoryName };
+      return ok(validNames(env, names, list));
+    },
+    async listArtifacts(given, signal, options = {}) {
+      const tags = await repository(given).listTags(signal && { signal });
+      if (!tags.ok && tags.error.code !== "not-found") return tags;
+      const name = type === "docker-hub" ? withLibrary(given) : given;
+      return await listArtifacts(
+        provider,
+        { name, tags: tags.ok ? tags.value : null, signal },
+        options,
+      );
+    },
+    listLabels: async (signal) => provider.listLabels?.(signal) ?? ok([]),
+    prepareRepository: async (name, signal) =>
+      provider.prepareRepository?.(name, signal) ?? ok(null),
+    async deleteTag(name, tag, signal) {
+      const deleted = await repository(name).deleteManifest({ type: "tag", tag }, signal);
+      return !deleted.ok && deleted.error.code === "not-found" ? ok(null) : deleted;
+    },
+    close: () => http.close(),
+  };
+}
+
+/** Docker Hub's official images are in the namespace `library`. */
+function withLibrary(name: RepositoryName): RepositoryName {
+  const full = parseRepositoryName(`library/${name}`);
+  return !name.includes("/") && full.ok ? full.value : name;
+}

@@ -1,0 +1,253 @@
+// Applies the rules to one repository: reads its artifacts from one snapshot, evaluates them, and deletes
+// what no rule retains.
+//
+// A very large repository is evaluated in parts. That can only retain more, because each of the newest K
+// artifacts of the repository is also among the newest K of its part.
+
+import type { Env } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
+import { readPullLoss } from "../pulls/counters.store.ts";
+import { listCandidates } from "./candidates.store.ts";
+import {
+  type Candidate,
+  dependsOnPulls,
+  type Item,
+  itemsOf,
+  lossEndsMs,
+  type PullLoss,
+  retainedBy,
+  selectorOf,
+  uncertainBy,
+} from "./evaluation.core.ts";
+import { isReferenced } from "./freed-bytes.store.ts";
+import type { PolicyFields, Rule } from "./policy.core.ts";
+import type { RunParameters } from "./records.store.ts";
+import {
+  planRemovals,
+  type Removal,
+  type RetentionDeps,
+  removeArtifact,
+  removeTag,
+} from "./removal.ts";
+import type { Verdict } from "./task-log.core.ts";
+
+export interface Run extends RetentionDeps, RunParameters {
+  readonly env: Env;
+  readonly signal: AbortSignal;
+  readonly unit: PolicyFields["unit"];
+  /** The artifacts and tags that are held in memory at once. */
+  readonly partSizeMax: number;
+  /** The manifests that a dry run would have deleted so far, in all repositories. */
+  readonly gone: Set<string>;
+}
+
+/** Receives the results as they are known. */
+export interface Progress {
+  evaluated(items: number): void;
+  /** `isWhole` is true if the items are all those of an artifact, and the verdict is the artifact's. */
+  decided(items: readonly Item[], verdict: Verdict, isWhole: boolean): Promise<void>;
+  freed(bytes: number): void;
+  warn(message: string): void;
+}
+
+/** The run pauses after this many steps, so that requests are not starved. */
+const readsTogether = 100;
+const selectionsTogether = 2_000;
+const pauseMs = 1;
+/** With more indexes, children and subjects than this, a run looks up each artifact's own. */
+const relatedMax = 200_000;
+
+export async function applyRules(
+  run: Run,
+  { repository, rules }: { readonly repository: RepositoryName; readonly rules: readonly Rule[] },
+  progress: Progress,
+): Promise<void> {
+  const pullsCount = rules.some(dependsOnPulls);
+  let after: Digest | null = null;
+  do {
+    if (pullsCount) await run.flushPulls();
+    const start: Digest | null = after;
+    const part: Part = await withSnapshot(run.store, (at) => readPart(at, run, repository, start));
+    progress.evaluated(part.items.length);
+    const nowMs = run.env.clock.now();
+    const { loss } = part;
+    const kept = await evaluate(run, { rules, items: part.items, loss, nowMs });
+    if (loss !== null && [...kept.values()].includes("UNCERTAIN")) {
+      progress.warn(lossWarning(rules, loss));
+    }
+
+    const retained = new Set<Digest>();
+    const unretained = new Map<Candidate, Item[]>();
+    for (const item of part.items) {
+      const verdict = kept.get(item) ?? protection(run, item, { ...part, nowMs });
+      if (verdict !== null) {
+        retained.add(item.candidate.digest);
+        await progress.decided([item], verdict, false);
+      } else if (unretained.has(item.candidate)) unretained.get(item.candidate)?.push(item);
+      else unretained.set(item.candidate, [item]);
+    }
+    const { immutable, related } = part;
+    const evaluated = new Set(part.items.map(({ candidate }) => candidate.digest));
+    const removal = {
+      ...run,
+      repository,
+      immutable,
+      related,
+      pullsCount,
+      loss,
+      evaluated,
+      sizes: new Map(),
+    };
+    try {
+      await removeAll(removal, { all: [...unretained], retained }, progress);
+    } finally {
+      // A run that was stopped has only a few seconds to end.
+      if (!run.signal.aborted) await countFreed(removal, progress);
+    }
+    after = part.next;
+  } while (after !== null);
+}
+
+function lossWarning(rules: readonly Rule[], loss: PullLoss): string {
+  const endMs = Math.max(...rules.filter(dependsOnPulls).map((rule) => lossEndsMs(rule, loss)));
+  const days = Math.round((endMs - loss.untilMs) / 86_400_000);
+  return (
+    `Pulls before ${new Date(loss.untilMs).toISOString()} may have been lost: ${loss.reason}. ` +
+    `Artifacts that such a pull could retain are kept as UNCERTAIN, for up to ${days} days from then.`
+  );
+}
+
+type Part = Pick<Removal, "immutable" | "related" | "loss"> & {
+  readonly items: readonly Item[];
+  readonly next: Digest | null;
+};
+
+async function readPart(
+  reader: Reader,
+  run: Run,
+  repository: RepositoryName,
+  after: Digest | null,
+): Promise<Part> {
+  const immutable = await readImmutableTags(reader, repository);
+  const loss = await readPullLoss(reader);
+  const items: Item[] = [];
+  const related = new Set<Digest>();
+  let size = 0;
+  for (let next = after; ; ) {
+    const page = await listCandidates(reader, repository, next);
+    for (const candidate of page.candidates) {
+      for (const item of itemsOf(candidate, run.unit)) items.push(item);
+      size += Math.max(candidate.tags.length, 1);
+    }
+    if (related.size <= relatedMax) for (const digest of page.related) related.add(digest);
+    next = page.next;
+    if (next === null && after === null)
+      return { items, next, immutable, loss, related: related.size > relatedMax ? null : related };
+    if (next === null || size >= run.partSizeMax)
+      return { items, next, immutable, loss, related: null };
+    await pause(run);
+  }
+}
+
+async function evaluate(
+  run: Run,
+  of: Pick<Part, "items" | "loss"> & { readonly rules: readonly Rule[]; readonly nowMs: number },
+): Promise<ReadonlyMap<Item, Verdict>> {
+  const { loss, nowMs } = of;
+  const kept = new Map<Item, Verdict>();
+  for (const rule of of.rules) {
+    const selects = selectorOf(rule);
+    const selected: Item[] = [];
+    for (const [index, item] of of.items.entries()) {
+      if (selects(item)) selected.push(item);
+      if ((index + 1) % selectionsTogether === 0) await pause(run);
+    }
+    for (const item of retainedBy(rule, selected, nowMs)) kept.set(item, "RETAIN");
+    if (loss === null) continue;
+    for (const item of uncertainBy(rule, selected, { loss, nowMs })) {
+      if (!kept.has(item)) kept.set(item, "UNCERTAIN");
+    }
+  }
+  return kept;
+}
+
+/** Returns the reason why an item that no rule retains stays anyway, or null. */
+function protection(
+  { graceMs }: Run,
+  { tags, candidate }: Item,
+  { immutable, nowMs }: Pick<Part, "immutable"> & { readonly nowMs: number },
+): Verdict | null {
+  if (tags.some((tag) => immutable.has(tag))) return "IMMUTABLE";
+  return tags.length === 0 && candidate.repushedMs > nowMs - graceMs ? "RECENT" : null;
+}
+
+type Unretained = readonly [Candidate, readonly Item[]];
+
+async function removeAll(
+  run: Run & Removal,
+  {
+    all,
+    retained,
+  }: { readonly all: readonly Unretained[]; readonly retained: ReadonlySet<Digest> },
+  progress: Progress,
+) {
+  const isPartlyRetained = ([{ digest }]: Unretained) => retained.has(digest);
+  // Deleting an index may release a child that came before it, so those are tried again.
+  let left = all.filter((each) => !isPartlyRetained(each));
+  for (let before = Number.POSITIVE_INFINITY; left.length > 0 && left.length < before; ) {
+    before = left.length;
+    left = await removeArtifacts(run, left, progress);
+  }
+  for (const [, items] of [...left, ...all.filter(isPartlyRetained)]) {
+    for (const item of items) {
+      run.signal.throwIfAborted();
+      const verdict = run.unit === "tag" ? await removeTag(run, item) : "REFERENCED";
+      await progress.decided([item], verdict, false);
+    }
+  }
+}
+
+/** Returns the artifacts that an index still lists. */
+async function removeArtifacts(
+  run: Run & Removal,
+  artifacts: readonly Unretained[],
+  progress: Progress,
+): Promise<Unretained[]> {
+  const referenced: Unretained[] = [];
+  // Each real deletion changes what the next one finds, so it needs a snapshot of its own.
+  const together = run.isDryRun ? readsTogether : 1;
+  for (let start = 0; start < artifacts.length; start += together) {
+    run.signal.throwIfAborted();
+    const some = artifacts.slice(start, start + together);
+    const candidates = some.map(([candidate]) => candidate);
+    const planned = await withSnapshot(run.store, (at) => planRemovals(at, run, candidates));
+    for (const [index, each] of some.entries()) {
+      let verdict = planned[index] as Verdict;
+      if (verdict === "DEL" && !run.isDryRun) verdict = await removeArtifact(run, each[0]);
+      if (verdict === "REFERENCED") referenced.push(each);
+      else await progress.decided(each[1], verdict, true);
+    }
+    if ((start + together) % readsTogether === 0) await pause(run);
+  }
+  return referenced;
+}
+
+async function countFreed(run: Run & Removal, progress: Progress): Promise<void> {
+  const blobs = [...run.sizes];
+  for (let start = 0; start < blobs.length; start += readsTogether) {
+    if (start > 0) await pause(run);
+    await withSnapshot(run.store, async (reader) => {
+      const counted = blobs.slice(start, start + readsTogether).map(async ([blob, bytes]) => {
+        if (!(await isReferenced(reader, blob, run.gone))) progress.freed(bytes);
+      });
+      await Promise.all(counted);
+    });
+  }
+}
+
+export function pause({ env, signal }: Pick<Run, "env" | "signal">): Promise<void> {
+  return env.clock.sleep(pauseMs, signal);
+}
