@@ -16,7 +16,7 @@ import type { LongSnapshots, Store } from "@sampan/kv/txn";
 import { createManagement, type Management } from "./api-server.ts";
 import { createAuth } from "./auth/auth.ts";
 import type { BlobStore } from "./blobs/blobs.ts";
-import type { OpenLocalRepository } from "./content/local-repository.ts";
+import type { OpenLocalRepository } from "./content/repositories/local-repository.ts";
 import { createDistributionServices } from "./distribution/create.ts";
 import type { Distribution } from "./distribution/distribution.ts";
 import { createPullPolicy } from "./distribution/pull-policy.ts";

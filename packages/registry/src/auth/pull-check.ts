@@ -2,8 +2,8 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ManifestKinds } from "../content/manifest-kinds.ts";
-import type { ManifestStat } from "../content/manifests.ts";
+import type { ManifestKinds } from "../content/manifests/manifest-kinds.ts";
+import type { ManifestStat } from "../content/manifests/manifests.ts";
 import type { Project } from "../features/projects/projects.store.ts";
 import type { Identity } from "./identity.ts";
 

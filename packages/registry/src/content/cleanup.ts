@@ -14,7 +14,7 @@ import { removeProjectSigners } from "../features/signing/signers.store.ts";
 import { removeVerdictOf } from "../features/signing/verdicts.store.ts";
 import { removeVexDocuments } from "../features/vulnerability-policy/vex.store.ts";
 import { removeProjectWebhooks } from "../features/webhooks/policies.store.ts";
-import type { ManifestOf } from "./manifest-records.ts";
+import type { ManifestOf } from "./manifests/manifest-records.ts";
 
 export type ManifestCleanup = (transaction: Transaction, manifest: ManifestOf) => Promise<void>;
 

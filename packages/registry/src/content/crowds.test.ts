@@ -21,8 +21,8 @@ import {
   value,
   withMeta,
 } from "../meta/testing/meta-world.ts";
-import { deleteManifest, deleteTag } from "./manifest-removal.ts";
-import { createTag } from "./tag-creation.ts";
+import { deleteManifest, deleteTag } from "./manifests/manifest-removal.ts";
+import { createTag } from "./tags/tag-creation.ts";
 
 const crowd = Array.from({ length: 32 }, (_, number) => number);
 const by = { actor: "t", nowMs };

@@ -30,9 +30,9 @@ import {
   value,
   withMeta,
 } from "../meta/testing/meta-world.ts";
-import { commitBlob, deleteBlob, findBlob, mountBlob } from "./blob-links.ts";
-import { deleteManifest, deleteTag } from "./manifest-removal.ts";
-import { createTag } from "./tag-creation.ts";
+import { commitBlob, deleteBlob, findBlob, mountBlob } from "./blobs/blob-links.ts";
+import { deleteManifest, deleteTag } from "./manifests/manifest-removal.ts";
+import { createTag } from "./tags/tag-creation.ts";
 
 const repo = repository("team/app");
 const fresh = repository("team/fresh");

@@ -26,11 +26,11 @@ import {
   value,
   withMeta,
 } from "../meta/testing/meta-world.ts";
-import { commitBlob, deleteBlob, findBlob, mountBlob } from "./blob-links.ts";
-import { deleteManifest, deleteTag } from "./manifest-removal.ts";
-import { findManifest } from "./manifests.ts";
-import { listTags } from "./tags.ts";
-import { createUpload, deleteUpload } from "./uploads.ts";
+import { commitBlob, deleteBlob, findBlob, mountBlob } from "./blobs/blob-links.ts";
+import { deleteManifest, deleteTag } from "./manifests/manifest-removal.ts";
+import { findManifest } from "./manifests/manifests.ts";
+import { listTags } from "./tags/tags.ts";
+import { createUpload, deleteUpload } from "./uploads/uploads.ts";
 
 const seeds = [1, 2, 3, 4, 5, 6];
 const repositories = ["library/a", "library/b", "team/c"].map(repository);

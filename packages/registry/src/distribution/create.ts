@@ -6,7 +6,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
 import type { Auth } from "../auth/auth.ts";
 import type { BlobBody, BlobStore } from "../blobs/blobs.ts";
-import type { OpenLocalRepository } from "../content/local-repository.ts";
+import type { OpenLocalRepository } from "../content/repositories/local-repository.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import type { OriginOf } from "../http/origin.ts";
 import { BufferPool } from "./buffer-pool.ts";

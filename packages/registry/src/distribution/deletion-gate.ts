@@ -1,5 +1,5 @@
 // Keeps requests away from a deleted repository whose content is still being removed
-// (content/repository-removal.ts). A read finds no repository, and a write waits until it is empty.
+// (content/repositories/repository-removal.ts). A read finds no repository, and a write waits until it is empty.
 //
 // Hot path. While no deletion is unfinished, a request needs no read of its own: one scan shows that,
 // and its result is used for `deletionNoticeMs`.
@@ -12,7 +12,7 @@ import {
   finishDeletion,
   isBeingDeleted,
   listDeletions,
-} from "../content/repository-removal.ts";
+} from "../content/repositories/repository-removal.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 

@@ -1,7 +1,7 @@
 // What Harbor's scripts expect of /v2/ beyond the OCI specification.
 
 import assert from "node:assert/strict";
-import { listTimedTags } from "../content/tags.ts";
+import { listTimedTags } from "../content/tags/tags.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { createImmutableRule } from "../features/immutability/immutable-tags.store.ts";
 import { repository, value } from "../meta/testing/meta-world.ts";

@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 import { ok } from "@sampan/env";
 import { type RepositoryName, type Tag, tagVersionAheadMsMax } from "@sampan/oci/model";
 import { isSuperseded } from "@sampan/oci/remote";
-import { createTag } from "../content/tag-creation.ts";
+import { createTag } from "../content/tags/tag-creation.ts";
 import {
   bucketTombstonesMax,
   listTombstones,
   putTombstones,
   readTagState,
   tombstoneKey,
-} from "../content/tag-versions.ts";
+} from "../content/tags/tag-versions.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { decodeEvent } from "../events/outbox.ts";
 import { createImmutableRule } from "../features/immutability/immutable-tags.store.ts";

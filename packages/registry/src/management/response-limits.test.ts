@@ -9,7 +9,7 @@ import test from "node:test";
 import { gzipSync } from "node:zlib";
 import { computeDigest } from "@sampan/oci/model";
 import { pack } from "tar-stream";
-import { locateBlobs } from "../content/contents.ts";
+import { locateBlobs } from "../content/manifests/batch-lookups.ts";
 import { jsonList } from "./json-list.ts";
 import { ResponseLimitError, ResponseLimits, responseBytesMax } from "./response-limits.ts";
 import { reply } from "./route.ts";

@@ -4,16 +4,16 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { Digest } from "@sampan/oci/model";
 import { seededRandom } from "@sampan/oci/testing";
-import { decodeBlob, decodeBlobLink, encodeBlob, encodeBlobLink } from "../content/blob-records.ts";
-import { decodeContent, decodeOutline, encodeContent, encodeOutline } from "../content/content.ts";
-import { decodeLocation, encodeLocation } from "../content/locations.ts";
+import { decodeBlob, decodeBlobLink, encodeBlob, encodeBlobLink } from "../content/blobs/blob-records.ts";
+import { decodeContent, decodeOutline, encodeContent, encodeOutline } from "../content/manifests/content-records.ts";
+import { decodeLocation, encodeLocation } from "../content/blobs/locations.ts";
 import {
   decodeManifest,
   decodeTag,
   encodeManifest,
   encodeTag,
-} from "../content/manifest-records.ts";
-import { decodeRepository, encodeRepository } from "../content/repositories.ts";
+} from "../content/manifests/manifest-records.ts";
+import { decodeRepository, encodeRepository } from "../content/repositories/repositories.ts";
 import {
   decodeJson,
   decodeVersionedJson,

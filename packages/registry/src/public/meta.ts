@@ -11,7 +11,7 @@ export type {
   BlobOf,
   CommittedBlob,
   FoundBlob,
-} from "../content/blob-links.ts";
+} from "../content/blobs/blob-links.ts";
 export {
   commitBlob,
   deleteBlob,
@@ -19,49 +19,49 @@ export {
   listBlobRepositories,
   locateBlob,
   mountBlob,
-} from "../content/blob-links.ts";
-export type { WorkItem, WorkRow } from "../content/collection-records.ts";
-export { listWork, listWorkKeys, readWork } from "../content/collection-records.ts";
-export type { LocationOwner } from "../content/locations.ts";
-export { findLocations } from "../content/locations.ts";
+} from "../content/blobs/blob-links.ts";
+export type { WorkItem, WorkRow } from "../content/gc/work-queue.ts";
+export { listWork, listWorkKeys, readWork } from "../content/gc/work-queue.ts";
+export type { LocationOwner } from "../content/blobs/locations.ts";
+export { findLocations } from "../content/blobs/locations.ts";
 export type {
   ManifestPush,
   ManifestPushFailure,
   PushedManifest,
-} from "../content/manifest-push.ts";
-export { pushTagsMax, putManifest } from "../content/manifest-push.ts";
+} from "../content/manifests/manifest-push.ts";
+export { pushTagsMax, putManifest } from "../content/manifests/manifest-push.ts";
 export type {
   ManifestDeletion,
   ManifestDeletionFailure,
   TagDeletion,
   TagDeletionFailure,
-} from "../content/manifest-removal.ts";
-export { deleteManifest, deleteTag } from "../content/manifest-removal.ts";
+} from "../content/manifests/manifest-removal.ts";
+export { deleteManifest, deleteTag } from "../content/manifests/manifest-removal.ts";
 export type {
   FoundManifest,
   ListedManifest,
   ManifestContent,
   ManifestPage,
   ManifestStat,
-} from "../content/manifests.ts";
+} from "../content/manifests/manifests.ts";
 export {
   findListedManifest,
   findManifest,
   listManifests,
   manifestInlineBytesMax,
   statManifest,
-} from "../content/manifests.ts";
-export type { Artifact, ArtifactPage } from "../content/push-times.ts";
-export { countPushes, listByPushTime } from "../content/push-times.ts";
-export type { Referrer, ReferrerPage } from "../content/referrers.ts";
-export { listReferrers, referrerBytesMax } from "../content/referrers.ts";
-export type { Repository, RepositoryPage } from "../content/repositories.ts";
-export { findRepository, listRepositories, listRepositoryNames } from "../content/repositories.ts";
-export type { RepositoryDeletion } from "../content/repository-removal.ts";
-export type { TagPage } from "../content/tags.ts";
-export { listTags, listTagsOf } from "../content/tags.ts";
-export type { Upload, UploadPage } from "../content/uploads.ts";
-export { createUpload, deleteUpload, findUpload, listUploadsOlder } from "../content/uploads.ts";
+} from "../content/manifests/manifests.ts";
+export type { Artifact, ArtifactPage } from "../content/manifests/push-times.ts";
+export { countPushes, listByPushTime } from "../content/manifests/push-times.ts";
+export type { Referrer, ReferrerPage } from "../content/manifests/referrers.ts";
+export { listReferrers, referrerBytesMax } from "../content/manifests/referrers.ts";
+export type { Repository, RepositoryPage } from "../content/repositories/repositories.ts";
+export { findRepository, listRepositories, listRepositoryNames } from "../content/repositories/repositories.ts";
+export type { RepositoryDeletion } from "../content/repositories/repository-removal.ts";
+export type { TagPage } from "../content/tags/tags.ts";
+export { listTags, listTagsOf } from "../content/tags/tags.ts";
+export type { Upload, UploadPage } from "../content/uploads/uploads.ts";
+export { createUpload, deleteUpload, findUpload, listUploadsOlder } from "../content/uploads/uploads.ts";
 export type { BackupScheduleState } from "../features/backup/schedule.store.ts";
 export { changeBackupSchedule } from "../features/backup/schedule.store.ts";
 export type { ConfigurationSetting } from "../features/configuration/configuration.store.ts";

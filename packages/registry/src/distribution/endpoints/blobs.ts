@@ -13,7 +13,7 @@ import {
   deleteBlob as deleteBlobRecord,
   type FoundBlob,
   findBlob,
-} from "../../content/blob-links.ts";
+} from "../../content/blobs/blob-links.ts";
 import type { DistributionContext } from "../context.ts";
 import {
   bareReply,

@@ -7,7 +7,7 @@ import type { RepositoryName } from "@sampan/oci/model";
 import type { Identity } from "../../auth/auth.ts";
 import { isAdmin } from "../../auth/permissions.ts";
 import { visibleProjects } from "../../auth/visible-projects.ts";
-import { listRepositoryNames } from "../../content/repositories.ts";
+import { listRepositoryNames } from "../../content/repositories/repositories.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";

@@ -20,8 +20,8 @@ import {
   type ManifestPush,
   pushTagsMax,
   putManifest as putManifestRecord,
-} from "../../content/manifest-push.ts";
-import { type ManifestContent, manifestInlineBytesMax } from "../../content/manifests.ts";
+} from "../../content/manifests/manifest-push.ts";
+import { type ManifestContent, manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
 import type { DistributionContext } from "../context.ts";
 import { manifestUrl } from "../links.ts";
 import {

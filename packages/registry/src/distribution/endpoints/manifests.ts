@@ -13,10 +13,10 @@ import {
 } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
 import { scannedRepositoryOf } from "../../auth/identity.ts";
-import { deleteTag, type TagDeletionFailure } from "../../content/manifest-removal.ts";
-import { type FoundManifest, findManifest, type ManifestStat } from "../../content/manifests.ts";
-import { findRepository } from "../../content/repositories.ts";
-import { renewUntagged } from "../../content/repushes.ts";
+import { deleteTag, type TagDeletionFailure } from "../../content/manifests/manifest-removal.ts";
+import { type FoundManifest, findManifest, type ManifestStat } from "../../content/manifests/manifests.ts";
+import { findRepository } from "../../content/repositories/repositories.ts";
+import { renewUntagged } from "../../content/manifests/repeated-pushes.ts";
 import {
   type ArtifactDeletionFailure,
   deleteArtifact,

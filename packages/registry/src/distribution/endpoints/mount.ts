@@ -9,8 +9,8 @@ import {
   type RepositoryName,
 } from "@sampan/oci/model";
 import type { Identity } from "../../auth/auth.ts";
-import { listBlobRepositories, mountBlob } from "../../content/blob-links.ts";
-import { withReleasedQuota } from "../../content/repository-removal.ts";
+import { listBlobRepositories, mountBlob } from "../../content/blobs/blob-links.ts";
+import { withReleasedQuota } from "../../content/repositories/repository-removal.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";

@@ -2,7 +2,7 @@
 // whose subject is the digest. An unknown subject gives an empty index, never a 404.
 
 import { mediaTypes, parseDigest } from "@sampan/oci/model";
-import { listReferrers, type Referrer } from "../../content/referrers.ts";
+import { listReferrers, type Referrer } from "../../content/manifests/referrers.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
 import { nextLink } from "../links.ts";

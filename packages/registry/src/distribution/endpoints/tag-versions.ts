@@ -7,7 +7,7 @@ import {
   tagVersionAheadMsMax,
   tagVersionHeader,
 } from "@sampan/oci/model";
-import type { ManifestStat } from "../../content/manifests.ts";
+import type { ManifestStat } from "../../content/manifests/manifests.ts";
 import { failureReply, type Reply } from "../reply.ts";
 import { type Call, headerOf } from "../request.ts";
 

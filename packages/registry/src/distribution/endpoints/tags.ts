@@ -1,6 +1,6 @@
 // GET /v2/<name>/tags/list (OCI distribution-spec, end-8): lexical order, `n`, `last`, `Link`.
 
-import { listTags } from "../../content/tags.ts";
+import { listTags } from "../../content/tags/tags.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
 import { nextLink } from "../links.ts";

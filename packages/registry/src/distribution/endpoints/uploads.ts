@@ -14,9 +14,9 @@ import {
 } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
 import { type BlobUpload, uploadConflict } from "../../blobs/blobs.ts";
-import { commitBlob } from "../../content/blob-links.ts";
-import { withReleasedQuota } from "../../content/repository-removal.ts";
-import { createUpload, findUpload, type Upload } from "../../content/uploads.ts";
+import { commitBlob } from "../../content/blobs/blob-links.ts";
+import { withReleasedQuota } from "../../content/repositories/repository-removal.ts";
+import { createUpload, findUpload, type Upload } from "../../content/uploads/uploads.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
 import { noteRefusal } from "../../features/quotas/quotas.store.ts";

@@ -5,7 +5,7 @@ import { type Env, err, ok } from "@sampan/env";
 import { createRemote } from "@sampan/oci/remote";
 import type { Identity } from "../../auth/auth.ts";
 import { readOnly } from "../../auth/failure.ts";
-import type { OpenLocalRepository } from "../../content/local-repository.ts";
+import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
 import type { DistributionAuth, DistributionContext } from "../context.ts";
 import { createDistribution, type Distribution } from "../distribution.ts";
 import { forPushesOnly } from "../miss-handler.ts";

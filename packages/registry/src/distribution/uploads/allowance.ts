@@ -4,7 +4,7 @@
 import { type Env, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import type { Upload } from "../../content/uploads.ts";
+import type { Upload } from "../../content/uploads/uploads.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { GrantRefusal, GrantRequest } from "../../features/quotas/upload-allowance.core.ts";
 import { grantUploadBytes } from "../../features/quotas/upload-allowance.store.ts";

@@ -7,7 +7,7 @@ import type { Store } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { createMemoryBlobs, type MemoryBlobs } from "../../blobs/memory.ts";
-import { createUpload, findUpload } from "../../content/uploads.ts";
+import { createUpload, findUpload } from "../../content/uploads/uploads.ts";
 import { install } from "../../features/system/installation.store.ts";
 import { HashPool } from "./hash-pool.ts";
 import { UploadSessions } from "./sessions.ts";

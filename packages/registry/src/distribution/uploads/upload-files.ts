@@ -5,7 +5,7 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { type Digest, digestAlgorithm } from "@sampan/oci/model";
 import type { BlobStore, BlobUpload } from "../../blobs/blobs.ts";
-import { deleteUpload, type Upload } from "../../content/uploads.ts";
+import { deleteUpload, type Upload } from "../../content/uploads/uploads.ts";
 import type { BufferPool } from "../buffer-pool.ts";
 import type { HashPool } from "./hash-pool.ts";
 import type { UploadSession } from "./sessions.ts";

@@ -7,8 +7,8 @@ import type { Descriptor, Digest, Manifest } from "@sampan/oci/model";
 import { computeDigest, parseManifest } from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
-import { type LocatedBlob, locateBlobs, readContents } from "../../content/contents.ts";
-import type { ListedManifest } from "../../content/manifests.ts";
+import { type LocatedBlob, locateBlobs, readContents } from "../../content/manifests/batch-lookups.ts";
+import type { ListedManifest } from "../../content/manifests/manifests.ts";
 
 export interface ArtifactContent {
   /** Passes the manifest to `pick` and returns the result. The parsed manifest is not retained. */

@@ -5,10 +5,10 @@ import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { mediaTypes } from "@sampan/oci/model";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { findBlob } from "../../content/blob-links.ts";
-import { pushTagsMax } from "../../content/manifest-push.ts";
-import { listManifests, statManifest } from "../../content/manifests.ts";
-import { listTagsOf } from "../../content/tags.ts";
+import { findBlob } from "../../content/blobs/blob-links.ts";
+import { pushTagsMax } from "../../content/manifests/manifest-push.ts";
+import { listManifests, statManifest } from "../../content/manifests/manifests.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
 import {
   collect,
   descriptor,

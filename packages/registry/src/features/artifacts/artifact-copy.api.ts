@@ -6,19 +6,19 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
-import { accessoryTagsOf } from "../../content/accessory-tags.ts";
-import { type BlobMountFailure, findBlob, mountBlob } from "../../content/blob-links.ts";
-import { decodeOutline, outlineOf } from "../../content/content.ts";
-import { readContents } from "../../content/contents.ts";
-import type { ManifestPushFailure } from "../../content/manifest-push.ts";
-import { pushTagsMax, putManifest } from "../../content/manifest-push.ts";
-import type { ListedManifest, ManifestContent } from "../../content/manifests.ts";
-import { findListedManifest, statManifest } from "../../content/manifests.ts";
+import { accessoryTagsOf } from "../../content/tags/accessory-tags.ts";
+import { type BlobMountFailure, findBlob, mountBlob } from "../../content/blobs/blob-links.ts";
+import { decodeOutline, outlineOf } from "../../content/manifests/content-records.ts";
+import { readContents } from "../../content/manifests/batch-lookups.ts";
+import type { ManifestPushFailure } from "../../content/manifests/manifest-push.ts";
+import { pushTagsMax, putManifest } from "../../content/manifests/manifest-push.ts";
+import type { ListedManifest, ManifestContent } from "../../content/manifests/manifests.ts";
+import { findListedManifest, statManifest } from "../../content/manifests/manifests.ts";
 import {
   finishDeletion,
   isBeingDeleted,
   withReleasedQuota,
-} from "../../content/repository-removal.ts";
+} from "../../content/repositories/repository-removal.ts";
 import { outlineKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

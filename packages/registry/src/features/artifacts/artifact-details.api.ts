@@ -7,7 +7,7 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, Manifest, Platform } from "@sampan/oci/model";
 import { mediaTypes } from "@sampan/oci/model";
 import { LRUCache } from "lru-cache";
-import type { Artifact } from "../../content/push-times.ts";
+import type { Artifact } from "../../content/manifests/push-times.ts";
 import { numberOf } from "../../management/number.ts";
 import type { ApiArtifactReference } from "../../schema/index.ts";
 import type { ArtifactContent } from "./artifact-content.store.ts";

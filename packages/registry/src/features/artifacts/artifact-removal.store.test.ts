@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { listManifests } from "../../content/manifests.ts";
+import { listManifests } from "../../content/manifests/manifests.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import type { MetaWorld, TestManifest } from "../../meta/testing/meta-world.ts";
 import {

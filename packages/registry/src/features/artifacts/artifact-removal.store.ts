@@ -19,15 +19,15 @@ import {
   accessoryTagsOf,
   forgetFormerAccessory,
   recordFormerAccessory,
-} from "../../content/accessory-tags.ts";
-import type { Outline } from "../../content/content.ts";
-import { pendingDeletionKey } from "../../content/gc-keys.ts";
-import { isChild, listParents } from "../../content/listed.ts";
-import type { ManifestOf } from "../../content/manifest-records.ts";
-import type { ManifestDeletionFailure } from "../../content/manifest-removal.ts";
-import { deleteManifestUnless, deleteTagUnless } from "../../content/manifest-removal.ts";
-import { lastPushMs } from "../../content/repushes.ts";
-import { listTagsOf } from "../../content/tags.ts";
+} from "../../content/tags/accessory-tags.ts";
+import type { Outline } from "../../content/manifests/content-records.ts";
+import { pendingDeletionKey } from "../../content/gc/gc-keys.ts";
+import { isChild, listParents } from "../../content/manifests/artifact-visibility.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import type { ManifestDeletionFailure } from "../../content/manifests/manifest-removal.ts";
+import { deleteManifestUnless, deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
+import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
 import { manifestKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { isManifestNeeded } from "../gc/untagged.store.ts";

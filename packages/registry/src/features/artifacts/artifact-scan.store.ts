@@ -3,8 +3,8 @@
 
 import type { Entry, Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { decodeManifest } from "../../content/manifest-records.ts";
-import type { Artifact } from "../../content/push-times.ts";
+import { decodeManifest } from "../../content/manifests/manifest-records.ts";
+import type { Artifact } from "../../content/manifests/push-times.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { KeyReader } from "../../meta/key-segments.ts";
 import {
@@ -63,7 +63,7 @@ function manifestIn(segments: KeyReader): ManifestOf {
   return { repository: segments.text() as RepositoryName, digest: segments.digest() };
 }
 
-/** Returns the manifests that are listed as artifacts (content/listed.ts). */
+/** Returns the manifests that are listed as artifacts (content/manifests/artifact-visibility.ts). */
 export async function onlyListed(
   reader: Reader,
   manifests: readonly Artifact[],

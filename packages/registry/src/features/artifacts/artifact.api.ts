@@ -3,8 +3,8 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { mediaTypes } from "@sampan/oci/model";
-import type { ListedManifest } from "../../content/manifests.ts";
-import { listTimedTags, type TimedTag } from "../../content/tags.ts";
+import type { ListedManifest } from "../../content/manifests/manifests.ts";
+import { listTimedTags, type TimedTag } from "../../content/tags/tags.ts";
 import { numberOf } from "../../management/number.ts";
 import { isoTime } from "../../management/time.ts";
 import type { ApiArtifact, ApiTag } from "../../schema/index.ts";

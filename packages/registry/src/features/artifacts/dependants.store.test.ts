@@ -6,9 +6,9 @@ import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { mediaTypes } from "@sampan/oci/model";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { putManifest } from "../../content/manifest-push.ts";
-import { listManifests, statManifest } from "../../content/manifests.ts";
-import { listReferrers } from "../../content/referrers.ts";
+import { putManifest } from "../../content/manifests/manifest-push.ts";
+import { listManifests, statManifest } from "../../content/manifests/manifests.ts";
+import { listReferrers } from "../../content/manifests/referrers.ts";
 import { keyPrefixes } from "../../meta/keys.ts";
 import {
   app,

@@ -6,8 +6,8 @@
 
 import type { Reader, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { pendingDeletionKey, pendingDeletionsRange } from "../../content/gc-keys.ts";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import { pendingDeletionKey, pendingDeletionsRange } from "../../content/gc/gc-keys.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { readFeatureKey } from "../../meta/keys.ts";
 import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
 

@@ -3,7 +3,7 @@
 
 import type { PullCheck } from "../../auth/pull-check.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import { createManifestKinds, type ManifestKinds } from "../../content/manifest-kinds.ts";
+import { createManifestKinds, type ManifestKinds } from "../../content/manifests/manifest-kinds.ts";
 import type { Feature } from "../../management/feature.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { projectIn, read, reply, withDeps } from "../../management/route.ts";

@@ -4,7 +4,7 @@ import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../auth/auth.ts";
 import { isAdmin } from "../../auth/permissions.ts";
-import type { Repository } from "../../content/repositories.ts";
+import type { Repository } from "../../content/repositories/repositories.ts";
 import { commitFailed, failed, tagImmutable } from "../../management/failure.ts";
 import { jsonList, jsonTexts } from "../../management/json-list.ts";
 import { listed } from "../../management/listing.ts";

@@ -5,7 +5,7 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { findRepository } from "../../content/repositories.ts";
+import { findRepository } from "../../content/repositories/repositories.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { repositoryDescriptionKey, repositoryKey } from "../../meta/keys.ts";

@@ -3,8 +3,8 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { type Artifact, readArtifacts } from "../../content/push-times.ts";
-import { scanTimedTags, type TimedTag } from "../../content/tags.ts";
+import { type Artifact, readArtifacts } from "../../content/manifests/push-times.ts";
+import { scanTimedTags, type TimedTag } from "../../content/tags/tags.ts";
 import { failed } from "../../management/failure.ts";
 import { type Condition, matcherOf, parseFilter, parseSortKeys } from "../../management/filter.ts";
 import { jsonList } from "../../management/json-list.ts";

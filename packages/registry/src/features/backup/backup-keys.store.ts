@@ -9,7 +9,7 @@
 
 import type { Entry, Key, Range, Timestamp } from "@sampan/kv/txn";
 import type { BlobLocation } from "../../blobs/blobs.ts";
-import { decodeLocation } from "../../content/locations.ts";
+import { decodeLocation } from "../../content/blobs/locations.ts";
 import { textSegment, u8Segment, u64Segment } from "../../meta/key-segments.ts";
 import { bytes, featureBytes, featurePrefix, keyPrefixes, under } from "../../meta/keys.ts";
 

@@ -8,7 +8,7 @@ import { decodeItems } from "@sampan/backup/items";
 import type { Item } from "@sampan/backup/source";
 import { computeDigest } from "@sampan/oci/model";
 import { basic } from "../../auth/testing/auth-world.ts";
-import { commitBlob } from "../../content/blob-links.ts";
+import { commitBlob } from "../../content/blobs/blob-links.ts";
 import { type Api, admin, check, codeOf } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
 import { isStored, repository, value } from "../../meta/testing/meta-world.ts";

@@ -9,10 +9,10 @@ import { type StrictRates, strictCalm, strictStorm } from "@sampan/kv/txn/strict
 import type { Digest } from "@sampan/oci/model";
 import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { commitBlob, deleteBlob, findBlob, mountBlob } from "../../content/blob-links.ts";
-import { listWork } from "../../content/collection-records.ts";
-import { deleteManifest } from "../../content/manifest-removal.ts";
-import { findManifest } from "../../content/manifests.ts";
+import { commitBlob, deleteBlob, findBlob, mountBlob } from "../../content/blobs/blob-links.ts";
+import { listWork } from "../../content/gc/work-queue.ts";
+import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
+import { findManifest } from "../../content/manifests/manifests.ts";
 import { setPaused } from "../../jobs/queues.ts";
 import { keyPrefixes } from "../../meta/keys.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";

@@ -1,5 +1,5 @@
 // The garbage collector: deletes unreferenced content while pushes continue. It processes the
-// queues that transactions append to (content/collection-records.ts) and never scans all content:
+// queues that transactions append to (content/gc/work-queue.ts) and never scans all content:
 //
 //   freed      references were removed          mark phase immediately
 //   linked     a blob was uploaded or mounted   mark phase after the grace period
@@ -18,8 +18,8 @@ import {
   listWorkKeys,
   readWork,
   type WorkRow,
-} from "../../content/collection-records.ts";
-import { isUnreadable } from "../../content/damaged-manifests.ts";
+} from "../../content/gc/work-queue.ts";
+import { isUnreadable } from "../../content/manifests/damaged-manifests.ts";
 import { isPaused } from "../../jobs/queues.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

@@ -4,18 +4,18 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobOf } from "../../content/blob-links.ts";
+import type { BlobOf } from "../../content/blobs/blob-links.ts";
 import {
   type BlobLinkRecord,
   type BlobRecord,
   decodeBlob,
   decodeBlobLink,
-} from "../../content/blob-records.ts";
-import { type BlobUses, readBlobUses } from "../../content/blob-uses.ts";
-import { encodeWork, type WorkItem, type WorkRow } from "../../content/collection-records.ts";
-import { type ContentRecord, decodeContent } from "../../content/content.ts";
-import { unlessUnreadable } from "../../content/damaged-manifests.ts";
-import { adoptBlobs } from "../../content/optional-blobs.ts";
+} from "../../content/blobs/blob-records.ts";
+import { type BlobUses, readBlobUses } from "../../content/blobs/blob-uses.ts";
+import { encodeWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
+import { type ContentRecord, decodeContent } from "../../content/manifests/content-records.ts";
+import { unlessUnreadable } from "../../content/manifests/damaged-manifests.ts";
+import { adoptBlobs } from "../../content/blobs/optional-blobs.ts";
 import { getGroups } from "../../meta/groups.ts";
 import { blobKey, blobLinkKey, contentKey, referencesRange } from "../../meta/keys.ts";
 

@@ -1,8 +1,8 @@
 // Counts the items in the garbage collector's queues.
 
 import type { Reader } from "@sampan/kv/txn";
-import { decodeBlob } from "../../content/blob-records.ts";
-import { listWork, type WorkRow } from "../../content/collection-records.ts";
+import { decodeBlob } from "../../content/blobs/blob-records.ts";
+import { listWork, type WorkRow } from "../../content/gc/work-queue.ts";
 import { blobKey, type CollectionStage } from "../../meta/keys.ts";
 
 export interface StageStatus {

@@ -10,12 +10,12 @@ import { assert, ok } from "@sampan/env";
 import type { Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
-import { type BlobOf, putLink } from "../../content/blob-links.ts";
-import { encodeBlob } from "../../content/blob-records.ts";
-import { isBlobNeeded, isNamedBy } from "../../content/blob-uses.ts";
-import type { WorkItem, WorkRow } from "../../content/collection-records.ts";
-import { encodeContent } from "../../content/content.ts";
-import { findLocations } from "../../content/locations.ts";
+import { type BlobOf, putLink } from "../../content/blobs/blob-links.ts";
+import { encodeBlob } from "../../content/blobs/blob-records.ts";
+import { isBlobNeeded, isNamedBy } from "../../content/blobs/blob-uses.ts";
+import type { WorkItem, WorkRow } from "../../content/gc/work-queue.ts";
+import { encodeContent } from "../../content/manifests/content-records.ts";
+import { findLocations } from "../../content/blobs/locations.ts";
 import {
   blobKey,
   blobLinkKey,

@@ -4,11 +4,11 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeBlob } from "../../content/blob-records.ts";
-import { decodeOutline } from "../../content/content.ts";
-import { heldBlobs } from "../../content/held-blobs.ts";
-import type { ManifestOf } from "../../content/manifest-records.ts";
-import { lastPushMs } from "../../content/repushes.ts";
+import { decodeBlob } from "../../content/blobs/blob-records.ts";
+import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
 import {
   blobKey,
   manifestKey,

@@ -4,11 +4,11 @@
 import { type Env, errorMessage } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { isUnreadable } from "../../content/damaged-manifests.ts";
-import type { ManifestOf } from "../../content/manifest-records.ts";
-import { listManifests } from "../../content/manifests.ts";
-import type { RepositoryCursor } from "../../content/repositories.ts";
-import { listRepositoryNames } from "../../content/repositories.ts";
+import { isUnreadable } from "../../content/manifests/damaged-manifests.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { listManifests } from "../../content/manifests/manifests.ts";
+import type { RepositoryCursor } from "../../content/repositories/repositories.ts";
+import { listRepositoryNames } from "../../content/repositories/repositories.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact, immutableIn } from "../artifacts/artifact-removal.store.ts";

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { deleteManifest, deleteTag } from "../../content/manifest-removal.ts";
-import { createTag } from "../../content/tag-creation.ts";
+import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
+import { createTag } from "../../content/tags/tag-creation.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {

@@ -4,7 +4,7 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
-import { findRuleProblem, hasSameSelectors } from "../../content/rule-matches.ts";
+import { findRuleProblem, hasSameSelectors } from "../../content/tags/rule-matches.ts";
 import type { Selector } from "../../core/doublestar.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { deleteManifest } from "../../content/manifest-removal.ts";
+import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {

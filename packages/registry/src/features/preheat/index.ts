@@ -3,7 +3,7 @@
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import { createManifestKinds } from "../../content/manifest-kinds.ts";
+import { createManifestKinds } from "../../content/manifests/manifest-kinds.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { executionRoutes } from "./executions.api.ts";

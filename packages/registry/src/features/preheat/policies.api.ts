@@ -3,7 +3,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
-import { findRuleProblem, hasSameSelectors } from "../../content/rule-matches.ts";
+import { findRuleProblem, hasSameSelectors } from "../../content/tags/rule-matches.ts";
 import { failed } from "../../management/failure.ts";
 import type { PageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";

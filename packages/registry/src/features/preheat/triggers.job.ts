@@ -3,8 +3,8 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
-import type { ManifestOf } from "../../content/manifest-records.ts";
-import { findRuleProblem } from "../../content/rule-matches.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { findRuleProblem } from "../../content/tags/rule-matches.ts";
 import type { EventConsumer, EventConsumerGroup } from "../../events/consumer.ts";
 import type { LogEvent } from "../../events/event.ts";
 import {

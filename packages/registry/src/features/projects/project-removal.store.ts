@@ -5,23 +5,23 @@
 // other). A repository is therefore condemned, then emptied, and its record is removed only when no
 // such push can be running. A later push revives the repository. If a push that was in progress
 // committed a manifest, the final check finds it and revives the repository too. Blob links are
-// condemned for the same reason (content/blob-links.ts); garbage collection removes them.
+// condemned for the same reason (content/blobs/blob-links.ts); garbage collection removes them.
 
 import type { Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { condemnBlobLinks } from "../../content/blob-links.ts";
+import { condemnBlobLinks } from "../../content/blobs/blob-links.ts";
 import { projectCleanups } from "../../content/cleanup.ts";
-import { decodeRepository, encodeRepository, findRepository } from "../../content/repositories.ts";
+import { decodeRepository, encodeRepository, findRepository } from "../../content/repositories/repositories.ts";
 import {
   advanceDeletion,
   finishDeletion,
   listDeletions,
   queueDeletion,
   type RepositoryDeletion,
-} from "../../content/repository-removal.ts";
-import { removeProjectTombstones } from "../../content/tag-versions.ts";
+} from "../../content/repositories/repository-removal.ts";
+import { removeProjectTombstones } from "../../content/tags/tag-versions.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { endProjectLog } from "../../events/event-index.ts";
 import { readHead } from "../../events/log.ts";
@@ -65,7 +65,7 @@ export async function deleteRepository(
 
 /**
  * Removes the repository from the lists and queues the deletion of its content
- * (content/repository-removal.ts). Fails if it has an immutable tag at the start; an immutable tag
+ * (content/repositories/repository-removal.ts). Fails if it has an immutable tag at the start; an immutable tag
  * that is pushed concurrently is deleted with the rest.
  */
 export async function condemnRepository(

@@ -2,7 +2,7 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Identity } from "../../auth/auth.ts";
-import { pageRepositories } from "../../content/repositories.ts";
+import { pageRepositories } from "../../content/repositories/repositories.ts";
 import { roleIds } from "../../core/rbac.ts";
 import { isoTime } from "../../management/time.ts";
 import type { ApiProject } from "../../schema/index.ts";

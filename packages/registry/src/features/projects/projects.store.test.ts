@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { transactionGoneMs } from "@sampan/kv/txn";
-import { deleteBlob, findBlob } from "../../content/blob-links.ts";
-import { findManifest } from "../../content/manifests.ts";
-import { findRepository, listRepositories } from "../../content/repositories.ts";
-import { listTags } from "../../content/tags.ts";
+import { deleteBlob, findBlob } from "../../content/blobs/blob-links.ts";
+import { findManifest } from "../../content/manifests/manifests.ts";
+import { findRepository, listRepositories } from "../../content/repositories/repositories.ts";
+import { listTags } from "../../content/tags/tags.ts";
 import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
 import { formatKey } from "../../meta/keys.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";

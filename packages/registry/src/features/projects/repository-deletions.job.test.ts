@@ -6,13 +6,13 @@ import { createNodeEnv } from "@sampan/env/node";
 import type { Store } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { findBlob } from "../../content/blob-links.ts";
-import { listManifests } from "../../content/manifests.ts";
+import { findBlob } from "../../content/blobs/blob-links.ts";
+import { listManifests } from "../../content/manifests/manifests.ts";
 import {
   advanceDeletion,
   finishDeletion,
   isBeingDeleted,
-} from "../../content/repository-removal.ts";
+} from "../../content/repositories/repository-removal.ts";
 import { createDeletionGate } from "../../distribution/deletion-gate.ts";
 import { worldTest } from "../../distribution/testing/registry-world.ts";
 import { decodeEvent } from "../../events/outbox.ts";

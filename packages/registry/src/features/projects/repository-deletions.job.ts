@@ -10,7 +10,7 @@ import {
   deletionNoticeMs,
   listDeletions,
   type RepositoryDeletion,
-} from "../../content/repository-removal.ts";
+} from "../../content/repositories/repository-removal.ts";
 import { type CommitFailure, isStoreFailure } from "../../meta/outcome.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { condemnRepository, type RepositoryDeletionFailure } from "./project-removal.store.ts";

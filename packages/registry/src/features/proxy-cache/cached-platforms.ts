@@ -6,8 +6,8 @@ import type { Descriptor, Manifest, Platform, RepositoryName, Tag } from "@sampa
 import { parseManifest } from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
-import { locateBlobs } from "../../content/contents.ts";
-import { findManifest } from "../../content/manifests.ts";
+import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
+import { findManifest } from "../../content/manifests/manifests.ts";
 import { manifestKey } from "../../meta/keys.ts";
 
 export interface TagMove {

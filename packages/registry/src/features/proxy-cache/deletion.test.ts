@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { IoError } from "@sampan/env";
-import { isBeingDeleted } from "../../content/repository-removal.ts";
+import { isBeingDeleted } from "../../content/repositories/repository-removal.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createDistributionServices } from "../../distribution/create.ts";
 import { createHttpClient } from "../../distribution/testing/http-client.ts";

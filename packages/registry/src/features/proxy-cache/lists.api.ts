@@ -2,8 +2,8 @@
 // ones. If the upstream does not answer, the stored entries are served.
 
 import { mediaTypes, parseDigest } from "@sampan/oci/model";
-import { listReferrers, type Referrer } from "../../content/referrers.ts";
-import { listTags } from "../../content/tags.ts";
+import { listReferrers, type Referrer } from "../../content/manifests/referrers.ts";
+import { listTags } from "../../content/tags/tags.ts";
 import type { DistributionContext } from "../../distribution/context.ts";
 import { getReferrers, indexOf, pageReferrersMax } from "../../distribution/endpoints/referrers.ts";
 import { getTags } from "../../distribution/endpoints/tags.ts";

@@ -10,9 +10,9 @@ import { formatReference, parseManifest, requiredBlobs } from "@sampan/oci/model
 import type { RemoteManifest } from "@sampan/oci/remote";
 import { LRUCache } from "lru-cache";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import { locateBlob } from "../../content/blob-links.ts";
-import { putManifest } from "../../content/manifest-push.ts";
-import { type ManifestContent, manifestInlineBytesMax } from "../../content/manifests.ts";
+import { locateBlob } from "../../content/blobs/blob-links.ts";
+import { putManifest } from "../../content/manifests/manifest-push.ts";
+import { type ManifestContent, manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { unlimitedBytes } from "../quotas/quota.core.ts";
 import { readQuotas } from "../quotas/quotas.store.ts";

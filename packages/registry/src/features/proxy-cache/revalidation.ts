@@ -8,7 +8,7 @@
 import { type Env, ok } from "@sampan/env";
 import type { Digest, Reference, Tag } from "@sampan/oci/model";
 import { LRUCache } from "lru-cache";
-import { statManifest } from "../../content/manifests.ts";
+import { statManifest } from "../../content/manifests/manifests.ts";
 import { atMost } from "../../core/cache-limit.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";

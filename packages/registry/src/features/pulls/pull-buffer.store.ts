@@ -1,7 +1,7 @@
 // The pulls that a process has served and not yet written.
 
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { TagPull } from "../../content/tag-times.ts";
+import type { TagPull } from "../../content/tags/tag-times.ts";
 import { pullsTogetherMax, type RepositoryPulls } from "./pulls.store.ts";
 
 interface Gathered {

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { computeDigest } from "@sampan/oci/model";
-import { deleteManifest } from "../../content/manifest-removal.ts";
-import { listTimedTags } from "../../content/tags.ts";
+import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
+import { listTimedTags } from "../../content/tags/tags.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import type { MetaWorld } from "../../meta/testing/meta-world.ts";
 import {

@@ -3,13 +3,13 @@
 //
 //   pulls of a repository   version ‖ count:varint
 //   pull of a manifest      version ‖ pulledMs:varint
-//   pull of a tag           see content/tag-times.ts
+//   pull of a tag           see content/tags/tag-times.ts
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { decodeRepository } from "../../content/repositories.ts";
-import { putTagPulls, type TagPull } from "../../content/tag-times.ts";
+import { decodeRepository } from "../../content/repositories/repositories.ts";
+import { putTagPulls, type TagPull } from "../../content/tags/tag-times.ts";
 import type { OutboxEvent } from "../../events/event.ts";
 import { addEvents } from "../../events/outbox.ts";
 import { getGroups } from "../../meta/groups.ts";

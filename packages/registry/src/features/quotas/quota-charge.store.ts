@@ -10,7 +10,7 @@ import type { Result } from "@sampan/env";
 import { err, IoError, ok } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeBlob } from "../../content/blob-records.ts";
+import { decodeBlob } from "../../content/blobs/blob-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { blobKey, projectReferencesRange } from "../../meta/keys.ts";
 import { charge, type QuotaExcess, refund } from "./quota.core.ts";

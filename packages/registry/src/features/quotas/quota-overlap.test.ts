@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { deleteManifest } from "../../content/manifest-removal.ts";
+import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import type { MetaWorld, TestManifest } from "../../meta/testing/meta-world.ts";

@@ -17,7 +17,7 @@ import type { Result } from "@sampan/env";
 import { ok } from "@sampan/env";
 import type { Entry, Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeBlobLink } from "../../content/blob-records.ts";
+import { decodeBlobLink } from "../../content/blobs/blob-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { digestSegment, textSegment } from "../../meta/key-segments.ts";
 import {

@@ -8,7 +8,7 @@
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Key, Store } from "@sampan/kv/txn";
-import { decodeUpload, type Upload } from "../../content/uploads.ts";
+import { decodeUpload, type Upload } from "../../content/uploads/uploads.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { blobBytesMax } from "../../distribution/uploads/upload.core.ts";
 import { textSegment } from "../../meta/key-segments.ts";

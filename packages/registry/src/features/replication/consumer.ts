@@ -3,7 +3,7 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { listTagsOf } from "../../content/tags.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
 import type { EventConsumer, EventConsumerGroup } from "../../events/consumer.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { proxyCacheActor } from "../proxy-cache/names.core.ts";

@@ -3,7 +3,7 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { FailureClass } from "@sampan/oci/remote";
-import { listTombstones, type TagName } from "../../content/tag-versions.ts";
+import { listTombstones, type TagName } from "../../content/tags/tag-versions.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { listProjects } from "../projects/projects.store.ts";

@@ -2,13 +2,13 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { decodeOutline } from "../../content/content.ts";
-import { isChild, listParents } from "../../content/listed.ts";
-import { decodeManifest, decodeTag, type ManifestOf } from "../../content/manifest-records.ts";
-import { listManifests } from "../../content/manifests.ts";
-import { listRepositoryNames } from "../../content/repositories.ts";
-import { readTagState } from "../../content/tag-versions.ts";
-import { listTagsOf } from "../../content/tags.ts";
+import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { isChild, listParents } from "../../content/manifests/artifact-visibility.ts";
+import { decodeManifest, decodeTag, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { listManifests } from "../../content/manifests/manifests.ts";
+import { listRepositoryNames } from "../../content/repositories/repositories.ts";
+import { readTagState } from "../../content/tags/tag-versions.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
 import { manifestKey, outlineKey, tagKey, tagsRange } from "../../meta/keys.ts";
 import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";
 import type { NewChange } from "./changes.store.ts";

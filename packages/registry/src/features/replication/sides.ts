@@ -4,7 +4,7 @@ import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { type Digest, type RepositoryName, tagVersionAheadMsMax } from "@sampan/oci/model";
 import type { CopyFailure, RemoteRepository } from "@sampan/oci/remote";
-import type { OpenLocalRepository } from "../../content/local-repository.ts";
+import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import type { RepositoryName } from "@sampan/oci/model";
-import { lastPushMs } from "../../content/repushes.ts";
+import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import {
   caughtUp,

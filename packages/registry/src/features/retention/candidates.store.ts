@@ -1,16 +1,16 @@
-// Reads the artifacts that retention evaluates: those of the artifact list (content/listed.ts), except for
+// Reads the artifacts that retention evaluates: those of the artifact list (content/manifests/artifact-visibility.ts), except for
 // the ones that a tag attaches, or once attached, to a subject. Those stay as long as their subject does.
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { accessoryTagsOf, subjectOfTag } from "../../content/accessory-tags.ts";
-import { decodeOutline } from "../../content/content.ts";
-import { formerAccessoriesRange, formerSubjectsRange, repushKey } from "../../content/gc-keys.ts";
-import { decodeManifest, type ManifestOf } from "../../content/manifest-records.ts";
-import { tagsTogetherMax } from "../../content/manifest-removal.ts";
-import { listManifests } from "../../content/manifests.ts";
-import { decodeRepush } from "../../content/repushes.ts";
-import { timedTags } from "../../content/tags.ts";
+import { accessoryTagsOf, subjectOfTag } from "../../content/tags/accessory-tags.ts";
+import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { formerAccessoriesRange, formerSubjectsRange, repushKey } from "../../content/gc/gc-keys.ts";
+import { decodeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { tagsTogetherMax } from "../../content/manifests/manifest-removal.ts";
+import { listManifests } from "../../content/manifests/manifests.ts";
+import { decodeRepush } from "../../content/manifests/repeated-pushes.ts";
+import { timedTags } from "../../content/tags/tags.ts";
 import {
   keyAfter,
   manifestKey,

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { strictStorm } from "@sampan/kv/txn/strict";
-import { countArtifacts } from "../../content/push-times.ts";
-import { listTagsOf } from "../../content/tags.ts";
+import { countArtifacts } from "../../content/manifests/push-times.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
 import { decodeEvent } from "../../events/outbox.ts";
 import { listExecutions, stopExecution } from "../../jobs/executions.ts";
 import { type JobWorld, withJobs } from "../../jobs/testing/job-world.ts";

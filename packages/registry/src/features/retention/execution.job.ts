@@ -5,7 +5,7 @@
 
 import { AssertionError, errorMessage } from "@sampan/env";
 import type { RepositoryName } from "@sampan/oci/model";
-import { listRepositoryNames } from "../../content/repositories.ts";
+import { listRepositoryNames } from "../../content/repositories/repositories.ts";
 import { listExecutions } from "../../jobs/executions.ts";
 import { FinalJobError, type JobContext } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

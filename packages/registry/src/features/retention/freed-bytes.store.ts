@@ -3,10 +3,10 @@
 
 import type { Key, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeBlob } from "../../content/blob-records.ts";
-import { decodeOutline } from "../../content/content.ts";
-import { heldBlobs } from "../../content/held-blobs.ts";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import { decodeBlob } from "../../content/blobs/blob-records.ts";
+import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { blobKey, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
 import { type ManifestSet, manifestName } from "../gc/untagged.store.ts";
 

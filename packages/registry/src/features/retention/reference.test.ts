@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { fuzz } from "@sampan/oci/testing/fuzz";
-import { listManifests } from "../../content/manifests.ts";
-import { listTagsOf } from "../../content/tags.ts";
+import { listManifests } from "../../content/manifests/manifests.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
 import { blobBytes } from "../../meta/testing/deletion-world.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {

@@ -4,9 +4,9 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeManifest, decodeTag, type ManifestOf } from "../../content/manifest-records.ts";
-import { deleteTagUnless } from "../../content/manifest-removal.ts";
-import { lastPushMs } from "../../content/repushes.ts";
+import { decodeManifest, decodeTag, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
+import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
 import { manifestKey, tagKey } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

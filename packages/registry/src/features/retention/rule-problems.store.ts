@@ -2,7 +2,7 @@
 // already stored stops the run.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import { findRuleProblem, hasSameSelectors } from "../../content/rule-matches.ts";
+import { findRuleProblem, hasSameSelectors } from "../../content/tags/rule-matches.ts";
 import { selectorsOf } from "../immutability/immutability.core.ts";
 import { listImmutableRules } from "../immutability/immutable-tags.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { findRepository } from "../../content/repositories.ts";
-import { finishDeletion } from "../../content/repository-removal.ts";
+import { findRepository } from "../../content/repositories/repositories.ts";
+import { finishDeletion } from "../../content/repositories/repository-removal.ts";
 import { worldTest } from "../../distribution/testing/registry-world.ts";
 import { JobLog } from "../../jobs/job-log.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

@@ -5,10 +5,10 @@
 import { type Env, errorMessage, IoError, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ManifestOf } from "../../content/manifest-records.ts";
-import { statManifest } from "../../content/manifests.ts";
-import { listReferrers } from "../../content/referrers.ts";
-import { isBeingDeleted } from "../../content/repository-removal.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { statManifest } from "../../content/manifests/manifests.ts";
+import { listReferrers } from "../../content/manifests/referrers.ts";
+import { isBeingDeleted } from "../../content/repositories/repository-removal.ts";
 import type { JobContext, JobKind } from "../../jobs/job-kind.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

@@ -5,7 +5,7 @@
 
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { digestSegment, textSegment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix } from "../../meta/keys.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";

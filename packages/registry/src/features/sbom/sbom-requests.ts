@@ -5,7 +5,7 @@ import { type Env, err, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { EventConsumer } from "../../events/consumer.ts";
 import { emitJobEvent } from "../../jobs/actor.ts";

@@ -2,7 +2,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findTask } from "../../jobs/records.ts";
 import { manifestKey } from "../../meta/keys.ts";
 import { isInProgress } from "../scanning/scan.core.ts";

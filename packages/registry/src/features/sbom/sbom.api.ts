@@ -3,9 +3,9 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import type { ManifestOf } from "../../content/manifest-records.ts";
-import { findListedManifest, type ListedManifest } from "../../content/manifests.ts";
-import { listReferrers } from "../../content/referrers.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { findListedManifest, type ListedManifest } from "../../content/manifests/manifests.ts";
+import { listReferrers } from "../../content/manifests/referrers.ts";
 import { failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { read, reply } from "../../management/route.ts";

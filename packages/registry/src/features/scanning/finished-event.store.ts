@@ -1,7 +1,7 @@
 // The event that ends a vulnerability scan or the generation of an SBOM.
 
 import type { Transaction } from "@sampan/kv/txn";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import type { ImageRecord as SbomRecord } from "../sbom/sbom.core.ts";
 import { severityOf } from "./scan.core.ts";

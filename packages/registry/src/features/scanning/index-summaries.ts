@@ -2,7 +2,7 @@
 
 import { IoError, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { readKey, referencesRange } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

@@ -7,7 +7,7 @@ import { type Env, errorCode, errorMessage, IoError, ok } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { ScanError } from "@sampan/scanner/model";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readChangedKeys, readFeedRevision } from "../advisories/advisories.store.ts";

@@ -3,7 +3,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import { LRUCache } from "lru-cache";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { readFeedRevision } from "../advisories/advisories.store.ts";
 import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { decodeCompressed } from "./compressed.store.ts";

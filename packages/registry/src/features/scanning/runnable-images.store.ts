@@ -3,7 +3,7 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
-import { decodeManifest, type ManifestOf } from "../../content/manifest-records.ts";
+import { decodeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { manifestKey } from "../../meta/keys.ts";
 import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { isRunnableImage } from "./scan.core.ts";

@@ -5,8 +5,8 @@
 import { err, IoError, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { isChild } from "../../content/listed.ts";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import { isChild } from "../../content/manifests/artifact-visibility.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { type Actor, emitJobEvent } from "../../jobs/actor.ts";
 import { addExecution, listExecutions, numbersSetting } from "../../jobs/executions.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";

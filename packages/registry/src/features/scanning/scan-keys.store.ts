@@ -10,7 +10,7 @@
 
 import type { Key, Range } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { digestSegment, textSegment, u64Segment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, keyAfter, readFeatureKey, under } from "../../meta/keys.ts";

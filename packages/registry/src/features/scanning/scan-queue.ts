@@ -6,7 +6,7 @@ import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
-import { decodeManifest, type ManifestOf } from "../../content/manifest-records.ts";
+import { decodeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { Actor } from "../../jobs/actor.ts";
 import { addExecution, numbersSetting, stopAll } from "../../jobs/executions.ts";

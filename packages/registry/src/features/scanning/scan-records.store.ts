@@ -3,7 +3,7 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import type { MergedSummary } from "./index-scan.core.ts";
 import type { Scan } from "./scan.core.ts";

@@ -5,7 +5,7 @@ import type { Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { Inventory } from "@sampan/scanner/model";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { JobContext } from "../../jobs/job-kind.ts";
 import type { Trigger } from "../../jobs/records.ts";

@@ -3,7 +3,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { taskKey } from "../../jobs/job-keys.ts";
 import { decode, type Task } from "../../jobs/records.ts";
 import { aggregateScans } from "./index-scan.core.ts";

@@ -2,7 +2,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { authorize } from "../../management/authorization.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";

@@ -6,7 +6,7 @@
 import { parseDigest, parseRepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import { visibleProjects } from "../../auth/visible-projects.ts";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { authorize } from "../../management/authorization.ts";
 import { failed } from "../../management/failure.ts";

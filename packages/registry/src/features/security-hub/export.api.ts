@@ -7,7 +7,7 @@ import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import type { Identity } from "../../auth/auth.ts";
 import { subjectIn } from "../../auth/permissions.ts";
-import { findRuleProblem } from "../../content/rule-matches.ts";
+import { findRuleProblem } from "../../content/tags/rule-matches.ts";
 import { patternProblem } from "../../core/pattern-check.ts";
 import { mayInProject } from "../../core/rbac.ts";
 import { emitJobEvent } from "../../jobs/actor.ts";

@@ -3,9 +3,9 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { listParents } from "../../content/listed.ts";
-import type { ManifestOf } from "../../content/manifest-records.ts";
-import { listTagsOf } from "../../content/tags.ts";
+import { listParents } from "../../content/manifests/artifact-visibility.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
 import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";
 
 const parentsMax = 100;

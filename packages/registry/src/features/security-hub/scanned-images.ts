@@ -3,7 +3,7 @@
 
 import { setImmediate } from "node:timers/promises";
 import type { Store } from "@sampan/kv/txn";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ReportedFinding } from "../scanning/scan.core.ts";

@@ -2,7 +2,7 @@
 // walks the scan records and reads the report of each image that its conditions do not rule out.
 
 import { severities } from "@sampan/scanner/model";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProject, findProjectById, type Project } from "../projects/projects.store.ts";

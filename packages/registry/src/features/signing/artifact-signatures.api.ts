@@ -2,7 +2,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { ManifestOf } from "../../content/manifest-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import type { ApiArtifactSignature } from "../../schema/index.ts";
 import { indexesOf } from "../vulnerability-policy/exemptions.store.ts";
 import { readEffectiveSigners } from "./signers.store.ts";

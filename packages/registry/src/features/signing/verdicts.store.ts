@@ -6,7 +6,7 @@
 
 import type { Key, Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { decodeTag, type ManifestOf } from "../../content/manifest-records.ts";
+import { decodeTag, type ManifestOf } from "../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { digestSegment, textSegment } from "../../meta/key-segments.ts";
 import {

@@ -1,7 +1,7 @@
 // Sums the sizes of all blob records, a page at a time.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import { decodeBlob } from "../../content/blob-records.ts";
+import { decodeBlob } from "../../content/blobs/blob-records.ts";
 import { keyAfter, storedBlobsRange } from "../../meta/keys.ts";
 
 export interface BlobBytes {

@@ -7,7 +7,7 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { checkBlobLocation } from "../../blobs/location.ts";
-import { decodeLocation } from "../../content/locations.ts";
+import { decodeLocation } from "../../content/blobs/locations.ts";
 import { bytes, featurePrefix, keyPrefixes, prefixBytes, under } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";

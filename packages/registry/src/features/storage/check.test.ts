@@ -7,8 +7,8 @@ import { computeDigest, type Digest } from "@sampan/oci/model";
 import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
-import { commitBlob } from "../../content/blob-links.ts";
-import { deleteManifest } from "../../content/manifest-removal.ts";
+import { commitBlob } from "../../content/blobs/blob-links.ts";
+import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import {
   isStored,
   type MetaWorld,

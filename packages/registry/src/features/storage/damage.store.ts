@@ -11,10 +11,10 @@ import { ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, Reference, RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
-import { type BlobRecord, decodeBlob, encodeBlob } from "../../content/blob-records.ts";
-import { decodeContent, encodeContent } from "../../content/content.ts";
-import { encodeLocation } from "../../content/locations.ts";
-import { type ManifestContent, type ManifestStat, statManifest } from "../../content/manifests.ts";
+import { type BlobRecord, decodeBlob, encodeBlob } from "../../content/blobs/blob-records.ts";
+import { decodeContent, encodeContent } from "../../content/manifests/content-records.ts";
+import { encodeLocation } from "../../content/blobs/locations.ts";
+import { type ManifestContent, type ManifestStat, statManifest } from "../../content/manifests/manifests.ts";
 import {
   blobKey,
   bytes,

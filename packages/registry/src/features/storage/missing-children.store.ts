@@ -3,7 +3,7 @@
 
 import type { Key, Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeOutline } from "../../content/content.ts";
+import { decodeOutline } from "../../content/manifests/content-records.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { keyAfter, manifestKey, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

@@ -2,9 +2,9 @@
 
 import type { Entry, Key, Range, Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { decodeBlob } from "../../content/blob-records.ts";
-import { decodeContent } from "../../content/content.ts";
-import type { ManifestContent } from "../../content/manifests.ts";
+import { decodeBlob } from "../../content/blobs/blob-records.ts";
+import { decodeContent } from "../../content/manifests/content-records.ts";
+import type { ManifestContent } from "../../content/manifests/manifests.ts";
 import {
   contentsRange,
   keyAfter,

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { RepositoryName } from "@sampan/oci/model";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
-import { findBlob } from "../../content/blob-links.ts";
-import { putManifest } from "../../content/manifest-push.ts";
-import type { ManifestContent } from "../../content/manifests.ts";
+import { findBlob } from "../../content/blobs/blob-links.ts";
+import { putManifest } from "../../content/manifests/manifest-push.ts";
+import type { ManifestContent } from "../../content/manifests/manifests.ts";
 import { formatKey } from "../../meta/keys.ts";
 import {
   app,

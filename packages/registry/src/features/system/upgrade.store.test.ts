@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { strictCalm, strictStorm } from "@sampan/kv/txn/strict";
-import { deleteManifest } from "../../content/manifest-removal.ts";
-import { listByPushTime } from "../../content/push-times.ts";
+import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
+import { listByPushTime } from "../../content/manifests/push-times.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { readHead } from "../../events/log.ts";
 import { searchEvents } from "../../events/search.ts";

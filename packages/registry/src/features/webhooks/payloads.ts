@@ -3,8 +3,8 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { findRepository } from "../../content/repositories.ts";
-import { listTagsOf } from "../../content/tags.ts";
+import { findRepository } from "../../content/repositories/repositories.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { reportMediaTypes } from "../../schema/index.ts";
 import type { WebhookEventType } from "../../schema/webhook.ts";

@@ -1,8 +1,8 @@
 // Pushes manifests whose config and layers are really stored, for tests that read their content.
 
 import { computeDigest, type Digest, mediaTypes, parseManifest } from "@sampan/oci/model";
-import { commitBlob } from "../../content/blob-links.ts";
-import { putManifest } from "../../content/manifest-push.ts";
+import { commitBlob } from "../../content/blobs/blob-links.ts";
+import { putManifest } from "../../content/manifests/manifest-push.ts";
 import { isStored, nowMs, repository, tag, value } from "../../meta/testing/meta-world.ts";
 import type { Api } from "./api-world.ts";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import type { Digest } from "@sampan/oci/model";
 import { computeDigest, mediaTypes, parseManifest } from "@sampan/oci/model";
-import { listWork } from "../../content/collection-records.ts";
+import { listWork } from "../../content/gc/work-queue.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { deleteCondemned } from "../../features/gc/delete-phase.store.ts";
 import { condemnUnneeded } from "../../features/gc/mark-phase.store.ts";

@@ -3,15 +3,15 @@
 
 import type { Entry, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { findBlob } from "../../content/blob-links.ts";
-import { decodeBlob, decodeBlobLink } from "../../content/blob-records.ts";
-import { decodeContent, decodeOutline } from "../../content/content.ts";
-import { awaitedBlobKey } from "../../content/gc-keys.ts";
-import { heldBlobs } from "../../content/held-blobs.ts";
-import { isListed } from "../../content/listed.ts";
-import { decodeLocation } from "../../content/locations.ts";
-import { decodeManifest, decodeTag } from "../../content/manifest-records.ts";
-import { findRepository } from "../../content/repositories.ts";
+import { findBlob } from "../../content/blobs/blob-links.ts";
+import { decodeBlob, decodeBlobLink } from "../../content/blobs/blob-records.ts";
+import { decodeContent, decodeOutline } from "../../content/manifests/content-records.ts";
+import { awaitedBlobKey } from "../../content/gc/gc-keys.ts";
+import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
+import { isListed } from "../../content/manifests/artifact-visibility.ts";
+import { decodeLocation } from "../../content/blobs/locations.ts";
+import { decodeManifest, decodeTag } from "../../content/manifests/manifest-records.ts";
+import { findRepository } from "../../content/repositories/repositories.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { labelKey, labelManifestKey } from "../../features/labels/label-keys.store.ts";
 import { findLabel } from "../../features/labels/labels.store.ts";

@@ -11,8 +11,8 @@ import { createStrictStore, type StrictRates, strictCalm } from "@sampan/kv/txn/
 import type { Annotations, Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
 import { computeDigest, mediaTypes, parseManifest } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
-import { commitBlob } from "../../content/blob-links.ts";
-import { putManifest } from "../../content/manifest-push.ts";
+import { commitBlob } from "../../content/blobs/blob-links.ts";
+import { putManifest } from "../../content/manifests/manifest-push.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { listDueCounts, storeCount } from "../../features/quotas/usage-count.store.ts";
 import { install } from "../../features/system/installation.store.ts";

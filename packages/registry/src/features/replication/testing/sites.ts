@@ -12,7 +12,7 @@ import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { computeDigest, mediaTypes, pushTimeHeader, tagVersionHeader } from "@sampan/oci/model";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
-import type { OpenLocalRepository } from "../../../content/local-repository.ts";
+import type { OpenLocalRepository } from "../../../content/repositories/local-repository.ts";
 import { createDistributionServices } from "../../../distribution/create.ts";
 import { install } from "../../../features/system/installation.store.ts";
 import { outboxRange } from "../../../meta/keys.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { putManifest } from "../../../content/manifest-push.ts";
+import { putManifest } from "../../../content/manifests/manifest-push.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { JobLog } from "../../../jobs/job-log.ts";
 import { manifestKey } from "../../../meta/keys.ts";

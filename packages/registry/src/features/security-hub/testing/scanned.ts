@@ -2,7 +2,7 @@
 
 import type { Store } from "@sampan/kv/txn";
 import type { Severity } from "@sampan/scanner/model";
-import type { ManifestOf } from "../../../content/manifest-records.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { pushImage, repository, testImage } from "../../../meta/testing/meta-world.ts";
 import { encodeCompressed } from "../../scanning/compressed.store.ts";
 import { type ReportedFinding, summarize } from "../../scanning/scan.core.ts";

@@ -1,0 +1,407 @@
+// Blobs as repositories see them: the blob record (where the bytes are stored, shared by all
+// repositories) and the link (this repository has the blob).
+//
+// A deleted link is condemned, not removed, because a push in flight may have seen it live and still
+// reference the blob. A condemned link therefore counts while a manifest of the repository references
+// the blob. Only that case costs a scan, and pushes that share a layer never conflict over its link.
+
+import type { Result } from "@sampan/env";
+import { err, ok } from "@sampan/env";
+import type { Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { BlobLocation } from "../../blobs/blobs.ts";
+import { projectOf } from "../../core/project-name.ts";
+import { projectKey } from "../../features/projects/project-keys.store.ts";
+import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
+import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
+import { decodeQuota } from "../../features/quotas/quota-records.store.ts";
+import {
+  bytesIn,
+  pendingLinkKey,
+  refreshPendingLinks,
+  reserveBlob,
+} from "../../features/quotas/quota-reservations.store.ts";
+import { getGroups } from "../../meta/groups.ts";
+import {
+  blobKey,
+  blobLinkKey,
+  keyAfter,
+  locationKey,
+  readKey,
+  referenceKey,
+  referencesRange,
+  uploadKey,
+} from "../../meta/keys.ts";
+import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import type { RecordState } from "../../meta/record-state.ts";
+import { live } from "../../meta/record-state.ts";
+import { adoptLinkedBlob } from "./optional-blob-adoption.ts";
+import type { BlobLinkRecord, BlobRecord } from "./blob-records.ts";
+import { decodeBlob, decodeBlobLink, encodeBlob, encodeBlobLink } from "./blob-records.ts";
+import { addWork, type WorkItem } from "../gc/work-queue.ts";
+import { encodeLocation } from "./locations.ts";
+import { decodeUpload } from "../uploads/uploads.ts";
+
+export interface FoundBlob {
+  readonly location: BlobLocation;
+  readonly bytes: number;
+  /** The store check found that the bytes are wrong or unreadable. */
+  readonly isDamaged?: boolean;
+}
+
+/** Returns null if this repository does not have the blob. Hot path: one read of two keys. */
+export async function findBlob(
+  reader: Reader,
+  repository: RepositoryName,
+  digest: Digest,
+): Promise<FoundBlob | null> {
+  const keys = [blobLinkKey(repository, digest), blobKey(digest)];
+  const [link = null, blob = null] = await reader.getMany(keys);
+  if (link === null || blob === null) return null;
+  if (!(await linkCounts(reader, link, { repository, digest }))) return null;
+  // The blob's state does not matter: garbage collection never deletes a blob whose link counts.
+  const { location, bytes, isDamaged } = decodeBlob(blob);
+  return isDamaged === true ? { location, bytes, isDamaged } : { location, bytes };
+}
+
+/**
+ * Returns the blob's location without checking any repository; the caller must authorize the
+ * access. Returns null if the blob does not exist or is condemned.
+ */
+export async function locateBlob(reader: Reader, digest: Digest): Promise<FoundBlob | null> {
+  const record = await reader.get(blobKey(digest));
+  if (record === null) return null;
+  const { state, location, bytes } = decodeBlob(record);
+  return state.type === "live" ? { location, bytes } : null;
+}
+
+export interface BlobOf {
+  readonly repository: RepositoryName;
+  readonly digest: Digest;
+}
+
+/** Returns true if the link gives the repository the blob. A live link needs no further read. */
+export async function linkCounts(reader: Reader, link: Uint8Array, of: BlobOf): Promise<boolean> {
+  return decodeBlobLink(link).state.type === "live" || (await isNamed(reader, of));
+}
+
+/** Returns true if a manifest of the repository references the blob. */
+export async function isNamed(reader: Reader, of: BlobOf): Promise<boolean> {
+  const range = referencesRange(of.digest, "blob", of.repository);
+  return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
+}
+
+export interface BlobCommit {
+  readonly repository: RepositoryName;
+  /** Verified against the bytes by the caller. */
+  readonly digest: Digest;
+  /** The location of the bytes, which must already be committed (durable). */
+  readonly location: BlobLocation;
+  readonly bytes: number;
+  /**
+   * The upload whose record is removed in the same transaction. Null for a monolithic upload, which
+   * needs no record because its bytes are too recent for the orphan sweep.
+   */
+  readonly uploadId: string | null;
+  /**
+   * Returns whether an existing copy of the blob is intact. If it is not, the new bytes replace it,
+   * which is how a push repairs a damaged blob.
+   */
+  readonly isStored: (blob: FoundBlob) => Promise<boolean>;
+  /** Wall clock, milliseconds since the epoch. */
+  readonly nowMs: number;
+}
+
+export interface CommittedBlob {
+  /** The blob's location after the commit. */
+  readonly location: BlobLocation;
+  /**
+   * A location that no record references any more, which the caller must delete: its own bytes if
+   * another upload stored the same blob first, or the old bytes of a damaged blob.
+   */
+  readonly surplus: BlobLocation | null;
+}
+
+export type BlobCommitFailure =
+  | { readonly code: "upload-unknown" }
+  | { readonly code: "project-unknown" }
+  | ({ readonly code: "quota-exceeded" } & QuotaExcess);
+
+/**
+ * Turns uploaded bytes into a blob of the repository. It is safe to retry after an undetermined
+ * outcome: bytes that already belong to the blob are never returned as surplus.
+ */
+export function commitBlob(
+  store: Store,
+  commit: BlobCommit,
+): Promise<Result<CommittedBlob, BlobCommitFailure | CommitFailure>> {
+  const contested: Contested = { quota: [] };
+  return runTransaction(store, (transaction, attempt) =>
+    runCommit(transaction, commit, attempt, contested),
+  );
+}
+
+/** The quota key, if an earlier run found a limit. A retry waits for it before it reads. */
+interface Contested {
+  quota: readonly Key[];
+}
+
+async function runCommit(
+  transaction: Transaction,
+  commit: BlobCommit,
+  attempt: Attempt,
+  contested: Contested,
+): Promise<Result<CommittedBlob, BlobCommitFailure>> {
+  const { repository, digest, location } = commit;
+  if (attempt.isRetry) await transaction.lock([...contested.quota, blobKey(digest)], { hot: true });
+  const seen = await readCommit(transaction, commit);
+  if (!seen.project) return err({ code: "project-unknown" });
+  const blob = seen.blob === null ? null : decodeBlob(seen.blob);
+  const isOurs = blob?.location === location;
+  const isReused = blob !== null && (isOurs || (await commit.isStored(blob)));
+  if (!ownsUpload(commit, seen.upload)) {
+    const done = isOurs || (isReused && attempt.mayBeDone && seen.link);
+    if (!done) return err({ code: "upload-unknown" });
+  }
+  // If the location is the blob's already, an earlier run was committed and made the reservation.
+  const link = { repository, digest, bytes: commit.bytes };
+  const excess = isOurs ? null : await reserve(transaction, link, seen.quota, contested);
+  if (excess !== null) return err({ code: "quota-exceeded", ...excess });
+  await linkBlob(transaction, link, commit.nowMs);
+  if (commit.uploadId !== null) transaction.delete(uploadKey(commit.uploadId));
+  if (!isReused) {
+    const record: BlobRecord = { state: live, bytes: commit.bytes, location };
+    transaction.put(blobKey(digest), encodeBlob(record));
+    transaction.put(locationKey(location), encodeLocation({ type: "blob", digest }));
+    if (blob !== null) transaction.delete(locationKey(blob.location));
+    return ok({ location, surplus: blob?.location ?? null });
+  }
+  if (blob.isDamaged === true && !isOurs) {
+    // `isStored` has found the marked bytes intact after all.
+    transaction.put(blobKey(digest), encodeBlob({ ...blob, state: live, isDamaged: false }));
+  } else {
+    rescueBlob(transaction, digest, blob);
+  }
+  if (!isOurs) transaction.delete(locationKey(location));
+  return ok({ location: blob.location, surplus: isOurs ? null : location });
+}
+
+async function readCommit(transaction: Transaction, commit: BlobCommit) {
+  const { repository, digest, uploadId } = commit;
+  const project = projectOf(repository);
+  const values = await getGroups(transaction, {
+    project: project === null ? [] : [projectKey(project), quotaKey(project)],
+    upload: uploadId === null ? [] : [uploadKey(uploadId)],
+    blob: [blobKey(digest), blobLinkKey(repository, digest)],
+  });
+  const [blob = null, link = null] = values.blob;
+  const [upload = null] = values.upload;
+  const [owner = null, quota = null] = values.project;
+  return { project: owner !== null, quota, upload, blob, link: link !== null };
+}
+
+/** Counts a new link against the project's limit, if it has one. Returns null if the blob fits. */
+async function reserve(
+  transaction: Transaction,
+  link: BlobOf & { readonly bytes: number },
+  quota: Uint8Array | null,
+  contested: Contested,
+): Promise<QuotaExcess | null> {
+  const project = projectOf(link.repository);
+  if (quota === null || project === null) return null;
+  contested.quota = [quotaKey(project)];
+  return await reserveBlob(transaction, { ...link, project }, decodeQuota(quota));
+}
+
+function ownsUpload(commit: BlobCommit, value: Uint8Array | null): boolean {
+  if (commit.uploadId === null) return true;
+  if (value === null) return false;
+  const upload = decodeUpload(commit.uploadId, value);
+  return upload.repository === commit.repository && upload.location === commit.location;
+}
+
+/** Writes the link live. A manifest that awaits the blob as a foreign layer references it at once. */
+async function linkBlob(
+  transaction: Transaction,
+  blob: BlobOf & { readonly bytes: number },
+  linkedMs: number,
+): Promise<void> {
+  const of = { repository: blob.repository, digest: blob.digest };
+  putLink(transaction, of, { state: live, linkedMs });
+  addWork(transaction, "linked", { atMs: linkedMs, items: [{ kind: "link", ...of }] });
+  const project = projectOf(of.repository);
+  if (project !== null && (await adoptLinkedBlob(transaction, blob))) {
+    // The adoption has charged the blob, so its reservation ends.
+    await refreshPendingLinks(transaction, project, [{ ...blob, project }]);
+  }
+}
+
+export function putLink(transaction: Transaction, of: BlobOf, link: BlobLinkRecord): void {
+  const record = encodeBlobLink(link);
+  transaction.put(blobLinkKey(of.repository, of.digest), record);
+  const by = { repository: of.repository, manifest: null };
+  transaction.put(referenceKey(of.digest, "link", by), record);
+}
+
+/** Rewrites a condemned blob as live. The write conflicts with a concurrent garbage collection. */
+export function rescueBlob(transaction: Transaction, digest: Digest, blob: BlobRecord): void {
+  if (blob.state.type === "live") return;
+  transaction.put(blobKey(digest), encodeBlob({ ...blob, state: live }));
+}
+
+export interface BlobMount extends BlobOf {
+  readonly from: RepositoryName;
+  /** Wall clock, milliseconds since the epoch. */
+  readonly nowMs: number;
+}
+
+export type BlobMountFailure =
+  | { readonly code: "blob-unknown" }
+  | { readonly code: "project-unknown" }
+  | ({ readonly code: "quota-exceeded" } & QuotaExcess);
+
+/**
+ * Links a blob of `from` into `repository` (a cross-repository mount). The caller has checked that
+ * the actor may pull from `from`. For a mount without `from`, call `listBlobRepositories` first.
+ */
+export function mountBlob(
+  store: Store,
+  mount: BlobMount,
+): Promise<Result<FoundBlob, BlobMountFailure | CommitFailure>> {
+  const { from, repository, digest } = mount;
+  const contested: Contested = { quota: [] };
+  return runTransaction<FoundBlob, BlobMountFailure>(store, async (transaction, attempt) => {
+    if (attempt.isRetry) await transaction.lock(contested.quota, { hot: true });
+    const project = projectOf(repository);
+    if (project === null) return err({ code: "project-unknown" });
+    const keys = [
+      projectKey(project),
+      quotaKey(project),
+      blobLinkKey(from, digest),
+      blobKey(digest),
+    ];
+    const [projectValue = null, quota = null, link = null, value = null] =
+      await transaction.getMany(keys);
+    if (projectValue === null) return err({ code: "project-unknown" });
+    if (link === null || value === null) return err({ code: "blob-unknown" });
+    const counts = await linkCounts(transaction, link, { repository: from, digest });
+    if (!counts) return err({ code: "blob-unknown" });
+    const blob = decodeBlob(value);
+    const added = { repository, digest, bytes: blob.bytes };
+    const excess = await reserve(transaction, added, quota, contested);
+    if (excess !== null) return err({ code: "quota-exceeded", ...excess });
+    rescueBlob(transaction, digest, blob);
+    await linkBlob(transaction, added, mount.nowMs);
+    return ok({ location: blob.location, bytes: blob.bytes });
+  });
+}
+
+/** Up to `limit` repositories that have the blob, in lexical order. */
+export async function listBlobRepositories(
+  reader: Reader,
+  digest: Digest,
+  limit: number,
+): Promise<RepositoryName[]> {
+  const range = referencesRange(digest, "link", null);
+  const entries = await reader.scan(range, { limit });
+  const repositories: RepositoryName[] = [];
+  for (const { key, value } of entries) {
+    const segments = readKey(key);
+    segments.digest();
+    segments.u8();
+    const repository = segments.text() as RepositoryName;
+    if (decodeBlobLink(value).state.type === "live") repositories.push(repository);
+  }
+  return repositories;
+}
+
+export interface BlobDeletion extends BlobOf {
+  /** Wall clock, milliseconds since the epoch. */
+  readonly nowMs: number;
+}
+
+export type BlobDeletionFailure =
+  | { readonly code: "blob-unknown" }
+  | { readonly code: "blob-in-use" };
+
+/** Removes the blob from the repository. Fails if a manifest of the repository references it. */
+export function deleteBlob(
+  store: Store,
+  { repository, digest, nowMs }: BlobDeletion,
+): Promise<Result<null, BlobDeletionFailure | CommitFailure>> {
+  const of = { repository, digest };
+  const contested: Contested = { quota: [] };
+  return runTransaction<null, BlobDeletionFailure>(store, async (transaction, attempt) => {
+    const project = projectOf(repository);
+    if (project === null) return err({ code: "blob-unknown" });
+    if (attempt.isRetry) await transaction.lock(contested.quota, { hot: true });
+    const keys = [blobLinkKey(repository, digest), pendingLinkKey({ ...of, project })];
+    const [value = null, pending = null] = await transaction.getMany(keys);
+    const link = value === null ? null : decodeBlobLink(value);
+    const condemned = link === null || link.state.type !== "live";
+    if (condemned && attempt.mayBeDone) return ok(null);
+    if (link === null) return err({ code: "blob-unknown" });
+    if (await isNamed(transaction, of)) return err({ code: "blob-in-use" });
+    if (condemned) return err({ code: "blob-unknown" });
+    condemnLink(transaction, of, link);
+    addWork(transaction, "freed", { atMs: nowMs, items: [{ kind: "link", ...of }] });
+    if (pending !== null) {
+      contested.quota = [quotaKey(project)];
+      await refreshPendingLinks(transaction, project, [
+        { ...of, project, bytes: bytesIn(pending) },
+      ]);
+    }
+    return ok(null);
+  });
+}
+
+function condemnLink(transaction: Transaction, of: BlobOf, link: BlobLinkRecord): void {
+  const state: RecordState = { type: "condemned", atTs: transaction.startTs };
+  putLink(transaction, of, { ...link, state });
+}
+
+/** Each link takes two keys, which keeps a page well below the transaction size limit. */
+const linksPage = 1_000;
+
+/** Condemns all links in the range, one page per transaction. `nowMs` is wall-clock time. */
+export async function condemnBlobLinks(
+  store: Store,
+  range: Range,
+  nowMs: number,
+): Promise<Result<null, CommitFailure>> {
+  let start = range.start;
+  for (;;) {
+    const from = { ...range, start };
+    const page = await runTransaction<Key | null, never>(store, async (transaction) =>
+      ok(await condemnLinksPage(transaction, from, nowMs)),
+    );
+    if (!page.ok) return page;
+    if (page.value === null) return ok(null);
+    start = page.value;
+  }
+}
+
+/** Condemns the first links of the range. Returns where the next page starts, or null at the end. */
+export async function condemnLinksPage(
+  transaction: Transaction,
+  range: Range,
+  nowMs: number,
+): Promise<Key | null> {
+  const entries = await transaction.scan(range, { limit: linksPage });
+  const items: WorkItem[] = [];
+  // Garbage collection skips a link that is newer than its work item, and no later item would follow.
+  let atMs = nowMs;
+  for (const { key, value } of entries) {
+    const segments = readKey(key);
+    const of = { repository: segments.text() as RepositoryName, digest: segments.digest() };
+    const link = decodeBlobLink(value);
+    if (link.state.type === "condemned") continue;
+    condemnLink(transaction, of, link);
+    items.push({ kind: "link", ...of });
+    atMs = Math.max(atMs, link.linkedMs);
+  }
+  addWork(transaction, "freed", { atMs, items });
+  const last = entries.length < linksPage ? undefined : entries.at(-1);
+  return last === undefined ? null : keyAfter(last.key);
+}

@@ -1,0 +1,22 @@
+// Which blobs a stored manifest holds. For optional blobs (optional-blobs.ts) this differs between
+// repositories, so the outline alone does not show it.
+
+import type { Reader } from "@sampan/kv/txn";
+import type { Digest } from "@sampan/oci/model";
+import { referenceKey } from "../../meta/keys.ts";
+import type { Outline } from "../manifests/content-records.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
+
+/** Returns the required blobs of a stored manifest and the optional blobs that it holds. */
+export async function heldBlobs(
+  reader: Reader,
+  { repository, digest }: ManifestOf,
+  { blobs, optionalBlobs = [] }: Outline,
+): Promise<readonly Digest[]> {
+  if (optionalBlobs.length === 0) return blobs;
+  const by = { repository, manifest: digest };
+  const references = await reader.getMany(
+    optionalBlobs.map((blob) => referenceKey(blob, "blob", by)),
+  );
+  return [...blobs, ...optionalBlobs.filter((_, index) => references[index] !== null)];
+}

@@ -1,0 +1,69 @@
+// Lets a manifest hold an optional blob that arrived after it (optional-blobs.ts).
+
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { projectOf } from "../../core/project-name.ts";
+import { isNamedIn } from "../../features/quotas/quota-charge.store.ts";
+import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
+import { decodeQuota, encodeQuota } from "../../features/quotas/quota-records.store.ts";
+import { noteCount } from "../../features/quotas/usage-count.store.ts";
+import { manifestKey, readFeatureKey, referenceKey, referencesRange } from "../../meta/keys.ts";
+import { awaitedBlobKey, awaitedBlobRange } from "../gc/gc-keys.ts";
+
+interface BlobOf {
+  readonly repository: RepositoryName;
+  readonly digest: Digest;
+}
+
+/** Returns a manifest that awaits the blob, or null if there is none or another manifest holds it. */
+export async function findAdopter(
+  reader: Reader,
+  { repository, digest }: BlobOf,
+): Promise<Digest | null> {
+  const first = { limit: 1, keysOnly: true };
+  const [waiting] = await reader.scan(awaitedBlobRange(digest, repository), first);
+  if (waiting === undefined) return null;
+  const [holding] = await reader.scan(referencesRange(digest, "blob", repository), first);
+  if (holding !== undefined) return null;
+  const segments = readFeatureKey(waiting.key);
+  segments.digest();
+  segments.text();
+  return segments.digest();
+}
+
+/** Call it in a transaction that links the blob. Returns true if a manifest has adopted the blob. */
+export async function adoptLinkedBlob(
+  transaction: Transaction,
+  blob: BlobOf & { readonly bytes: number },
+): Promise<boolean> {
+  const manifest = await findAdopter(transaction, blob);
+  if (manifest !== null) await holdBlob(transaction, blob, manifest);
+  return manifest !== null;
+}
+
+/** The caller makes sure that the blob and its link are live. */
+export async function holdBlob(
+  transaction: Transaction,
+  { repository, digest, bytes }: BlobOf & { readonly bytes: number },
+  manifest: Digest,
+): Promise<void> {
+  const project = projectOf(repository);
+  if (project === null) return;
+  // Conflicts with a deletion of the manifest, which would leave the new reference behind.
+  await transaction.lock([manifestKey(repository, manifest)]);
+  const value = await transaction.get(quotaKey(project));
+  if (value === null) {
+    noteCount(transaction, project);
+  } else {
+    // The blob is already stored and in use, so it is charged even if that exceeds the limit.
+    const quota = decodeQuota(value);
+    const addedBytes = (await isNamedIn(transaction, project, { kind: "blob", digest }))
+      ? 0
+      : bytes;
+    const usedBytes = quota.usedBytes + addedBytes;
+    const changeBytes = quota.changeBytes + addedBytes;
+    transaction.put(quotaKey(project), encodeQuota({ ...quota, usedBytes, changeBytes }));
+  }
+  transaction.delete(awaitedBlobKey(digest, repository, manifest));
+  transaction.put(referenceKey(digest, "blob", { repository, manifest }), Buffer.alloc(0));
+}

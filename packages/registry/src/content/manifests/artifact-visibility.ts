@@ -1,0 +1,157 @@
+// Decides which manifests are listed as artifacts, by Harbor's rule. Accessories are not listed,
+// because they are shown with their subject. The children of an index are listed only if they are
+// tagged. An unlisted manifest has no row in the push-time index (push-times.ts), so a page of the
+// list and its count are plain range reads. An index with too many children for one transaction
+// hides none of them.
+//
+// The rule depends on records that other transactions write, so each side locks what the other
+// writes. An index push locks its children and the tags that keep them listed. A transaction that
+// removes a child's last tag locks the child.
+
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import {
+  keyAfter,
+  manifestKey,
+  outlineKey,
+  readKey,
+  referencesRange,
+  tagKey,
+} from "../../meta/keys.ts";
+import { decodeOutline, type Outline } from "./content-records.ts";
+import { decodeManifest } from "./manifest-records.ts";
+import { deletePushTime, putPushTime } from "./push-times.ts";
+import { listTagsOf } from "../tags/tags.ts";
+
+interface ManifestOf {
+  readonly repository: RepositoryName;
+  readonly digest: Digest;
+}
+
+/**
+ * The most children that an index hides. Each takes four keys in the transaction, and no image has
+ * this many platforms.
+ */
+export const hiddenChildrenMax = 500;
+
+/** Returns true if an index of the repository references the manifest. */
+export async function isChild(reader: Reader, of: ManifestOf): Promise<boolean> {
+  return (await listParents(reader, of, 1)).length > 0;
+}
+
+/** Returns up to `limit` indexes of the repository that list the manifest. */
+export async function listParents(
+  reader: Reader,
+  { repository, digest }: ManifestOf,
+  limit: number,
+): Promise<Digest[]> {
+  const parents = referencesRange(digest, "child", repository);
+  return (await reader.scan(parents, { limit, keysOnly: true })).map(({ key }) =>
+    manifestInReference(key),
+  );
+}
+
+/** Returns true if the manifest is listed as an artifact. Do not call it for an accessory. */
+export async function isListed(reader: Reader, of: ManifestOf): Promise<boolean> {
+  return !(await isHidden(reader, of)) || (await hasTag(reader, of));
+}
+
+/** Parent indexes read per batch. The first one almost always hides its children. */
+const parentsTogether = 16;
+
+async function isHidden(reader: Reader, { repository, digest }: ManifestOf): Promise<boolean> {
+  const parents = referencesRange(digest, "child", repository);
+  for (let range = parents; ; ) {
+    const page = await reader.scan(range, { limit: parentsTogether, keysOnly: true });
+    if (page.length === 0) return false;
+    const outlines = await reader.getMany(
+      page.map(({ key }) => outlineKey(manifestInReference(key))),
+    );
+    if (outlines.some((outline) => outline !== null && hidesChildren(decodeOutline(outline)))) {
+      return true;
+    }
+    const last = page.at(-1);
+    if (last === undefined || page.length < parentsTogether) return false;
+    range = { start: keyAfter(last.key), end: parents.end };
+  }
+}
+
+function hidesChildren({ children }: Pick<Outline, "children">): boolean {
+  return children.length <= hiddenChildrenMax;
+}
+
+/** Returns the manifest that holds a blob or child reference. */
+export function manifestInReference(referenceKey: Uint8Array): Digest {
+  const segments = readKey(referenceKey);
+  segments.digest();
+  segments.u8();
+  segments.text();
+  return segments.digest();
+}
+
+export async function hasTag(reader: Reader, of: ManifestOf): Promise<boolean> {
+  return (await tagOf(reader, of)) !== null;
+}
+
+async function tagOf(reader: Reader, { repository, digest }: ManifestOf): Promise<Tag | null> {
+  const [tag = null] = await listTagsOf(reader, repository, { digest, limit: 1 });
+  return tag;
+}
+
+/** Unlists a hidden child that has no tag left. Call it in the transaction that removed a tag. */
+export async function unlistUntagged(transaction: Transaction, of: ManifestOf): Promise<void> {
+  if (!(await isHidden(transaction, of))) return;
+  const key = manifestKey(of.repository, of.digest);
+  await transaction.lock([key]);
+  const link = await transaction.get(key);
+  if (link === null || (await hasTag(transaction, of))) return;
+  deletePushTime(transaction, { ...of, pushedMs: decodeManifest(link).pushedMs });
+}
+
+/** The children of an index and their manifest links; a link is null if the repository lacks it. */
+export interface Children {
+  readonly repository: RepositoryName;
+  readonly digests: readonly Digest[];
+  readonly links: readonly (Uint8Array | null)[];
+}
+
+/**
+ * Unlists the untagged children. Call it in the transaction that links the index and locks them.
+ */
+export async function unlistChildren(transaction: Transaction, children: Children): Promise<void> {
+  const { repository, digests, links } = children;
+  if (!hidesChildren({ children: digests })) return;
+  const tags = await Promise.all(
+    digests.map((digest) => tagOf(transaction, { repository, digest })),
+  );
+  const kept = tags.filter((tag) => tag !== null);
+  await transaction.lock(kept.map((tag) => tagKey(repository, tag)));
+  for (const [index, digest] of digests.entries()) {
+    const link = links[index] ?? null;
+    if (link === null || (tags[index] ?? null) !== null) continue;
+    deletePushTime(transaction, { repository, digest, pushedMs: decodeManifest(link).pushedMs });
+  }
+}
+
+/**
+ * Lists the children again that no other index hides. Call it in the transaction that deletes the
+ * index, after its references have been removed.
+ */
+export async function relistChildren(
+  transaction: Transaction,
+  repository: RepositoryName,
+  digests: readonly Digest[],
+): Promise<void> {
+  if (digests.length === 0 || !hidesChildren({ children: digests })) return;
+  const keys = digests.map((digest) => manifestKey(repository, digest));
+  await transaction.lock(keys);
+  const links = await transaction.getMany(keys);
+  const outlines = await transaction.getMany(digests.map(outlineKey));
+  for (const [index, digest] of digests.entries()) {
+    const link = links[index] ?? null;
+    const outline = outlines[index] ?? null;
+    if (link === null || outline === null || decodeOutline(outline).isAccessory) continue;
+    if (await isHidden(transaction, { repository, digest })) continue;
+    putPushTime(transaction, { repository, digest, pushedMs: decodeManifest(link).pushedMs });
+  }
+}

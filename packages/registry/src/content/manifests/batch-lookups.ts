@@ -1,0 +1,39 @@
+// Batch lookups of manifest content and blob locations. They check no repository: the caller must
+// have seen that the repository links the manifest, which keeps it and its blobs stored.
+
+import type { Reader } from "@sampan/kv/txn";
+import type { Digest } from "@sampan/oci/model";
+import type { BlobLocation } from "../../blobs/blobs.ts";
+import { blobKey, contentKey } from "../../meta/keys.ts";
+import { decodeBlob } from "../blobs/blob-records.ts";
+import { decodeContent } from "./content-records.ts";
+import type { ManifestContent } from "./manifests.ts";
+
+/**
+ * Returns the contents in the order of `digests`, with null for one that has since been deleted.
+ */
+export async function readContents(
+  reader: Reader,
+  digests: readonly Digest[],
+): Promise<(ManifestContent | null)[]> {
+  const values = await reader.getMany(digests.map(contentKey));
+  return values.map((value) => (value === null ? null : decodeContent(value).content));
+}
+
+export interface LocatedBlob {
+  readonly location: BlobLocation;
+  readonly bytes: number;
+}
+
+/** Returns the blobs in the order of `digests`, with null for one that has since been deleted. */
+export async function locateBlobs(
+  reader: Reader,
+  digests: readonly Digest[],
+): Promise<(LocatedBlob | null)[]> {
+  const values = await reader.getMany(digests.map(blobKey));
+  return values.map((value) => {
+    if (value === null) return null;
+    const { location, bytes } = decodeBlob(value);
+    return { location, bytes };
+  });
+}

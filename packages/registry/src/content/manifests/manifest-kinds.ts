@@ -1,0 +1,111 @@
+// Classifies a manifest for pull policies. The pusher chooses the subject, tags, annotations and media
+// types, and runtimes ignore some of them: podman unpacks a layer of any media type, and containerd
+// parses a config of any media type. A manifest therefore counts as runnable unless the bytes of its
+// config or of all its layers show that no runtime could start it.
+
+import { IoError } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
+import type { Descriptor, Digest, ImageManifest, Manifest } from "@sampan/oci/model";
+import { bareMediaType, mediaTypes, parseManifest } from "@sampan/oci/model";
+import { LRUCache } from "lru-cache";
+import type { BlobStore } from "../../blobs/blobs.ts";
+import { readBlobBody } from "../../blobs/whole-body.ts";
+import { locateBlobs, readContents } from "./batch-lookups.ts";
+import type { ManifestStat } from "./manifests.ts";
+import { mayBeArchive, mayBeImageConfig, tarBlockBytes } from "../blobs/runnable.core.ts";
+
+export type ManifestKind =
+  | { readonly type: "index"; readonly children: readonly Digest[] }
+  /** A container runtime may be able to start it, whatever it claims to be. */
+  | { readonly type: "runnable" }
+  /** A signature, attestation, SBOM or other referrer that cannot be run. */
+  | { readonly type: "accessory" }
+  /** Any other manifest that cannot be run, such as a Helm chart. */
+  | { readonly type: "artifact" };
+
+export interface ManifestKinds {
+  /** The reader must see the manifest's link. The result is cached, since content is immutable. */
+  of(reader: Reader, manifest: ManifestStat): Promise<ManifestKind>;
+}
+
+/** The cache holds this many digests, counting the children of indexes. */
+const cachedDigestsMax = 50_000;
+/** A larger config is not read, and counts as an image config. */
+const configBytesMax = 4 * 1024 * 1024;
+
+const imageConfigs: readonly string[] = [mediaTypes.ociConfig, mediaTypes.dockerConfig];
+const filesystemLayer = /^application\/vnd\.(?:oci\.image\.layer|docker\.image\.rootfs)\.|erofs/;
+/** Layers of accessories that are attached by a tag or an index instead of a subject. */
+const accessoryLayer =
+  /^(?:application|text)\/(?:vnd\.(?:dev\.cosign|dsse|in-toto|cyclonedx|syft)|spdx)/;
+
+export function createManifestKinds({ blobs }: { readonly blobs: BlobStore }): ManifestKinds {
+  const cache = new LRUCache<string, ManifestKind>({
+    maxSize: cachedDigestsMax,
+    sizeCalculation: (kind) => 1 + (kind.type === "index" ? kind.children.length : 0),
+  });
+
+  async function readManifest(reader: Reader, stat: ManifestStat): Promise<Manifest | null> {
+    const [content = null] = await readContents(reader, [stat.digest]);
+    if (content === null) {
+      throw new IoError("corrupt", `the content of manifest ${stat.digest} is missing`);
+    }
+    const bytes =
+      content.type === "inline"
+        ? content.bytes
+        : await readBlobBody(blobs.body(content.location, { start: 0, end: stat.bytes }));
+    const parsed = parseManifest(bytes, stat.mediaType);
+    return parsed.ok ? parsed.value : null;
+  }
+
+  /** Returns up to `bytesMax` leading bytes, or null if the registry does not store the blob. */
+  async function readStart(reader: Reader, { digest }: Descriptor, bytesMax: number) {
+    const [stored = null] = await locateBlobs(reader, [digest]);
+    if (stored === null) return null;
+    const end = Math.min(stored.bytes, bytesMax);
+    if (end === 0) return new Uint8Array();
+    return readBlobBody(blobs.body(stored.location, { start: 0, end }));
+  }
+
+  async function hasImageConfig(reader: Reader, manifest: ImageManifest): Promise<boolean> {
+    const { mediaType, config } = manifest;
+    if (mediaType === mediaTypes.dockerManifest) return true;
+    if (imageConfigs.includes(bareMediaType(config.mediaType))) return true;
+    const bytes = await readStart(reader, config, configBytesMax + 1);
+    return bytes === null || bytes.length > configBytesMax || mayBeImageConfig(bytes);
+  }
+
+  async function hasFilesystem(reader: Reader, { layers }: ImageManifest): Promise<boolean> {
+    if (layers.some(({ mediaType }) => filesystemLayer.test(bareMediaType(mediaType)))) return true;
+    for (const layer of layers) {
+      const start = await readStart(reader, layer, tarBlockBytes);
+      if (start === null || mayBeArchive(start)) return true;
+    }
+    return false;
+  }
+
+  async function classify(reader: Reader, stat: ManifestStat): Promise<ManifestKind> {
+    const manifest = await readManifest(reader, stat);
+    if (manifest === null) return { type: "runnable" };
+    if (manifest.type === "index") {
+      return { type: "index", children: [...new Set(manifest.children.map((c) => c.digest))] };
+    }
+    if ((await hasImageConfig(reader, manifest)) && (await hasFilesystem(reader, manifest))) {
+      return { type: "runnable" };
+    }
+    const { subject, layers } = manifest;
+    const hasAccessoryLayers =
+      layers.length > 0 && layers.every(({ mediaType }) => accessoryLayer.test(mediaType));
+    return { type: subject !== null || hasAccessoryLayers ? "accessory" : "artifact" };
+  }
+
+  return {
+    async of(reader, stat) {
+      const cached = cache.get(stat.digest);
+      if (cached !== undefined) return cached;
+      const kind = await classify(reader, stat);
+      cache.set(stat.digest, kind);
+      return kind;
+    },
+  };
+}

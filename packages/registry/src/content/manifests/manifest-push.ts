@@ -1,0 +1,443 @@
+// Pushes a manifest in one transaction, so that the push is atomic.
+//
+// Under snapshot isolation, records that a push only reads can change concurrently. Where that
+// matters:
+// - an existing manifest link is locked, to conflict with a deletion of the manifest;
+// - the children of a new index are locked, to conflict with a deletion that found them
+//   unreferenced;
+// - the project is locked if the repository is new, to conflict with a deletion of the project;
+// - condemned blobs and content are rewritten, to conflict with garbage collection;
+// - the quota record is written if the project has a limit (quota-charge.ts);
+// - blob links and an existing repository are only read. Their deletion waits instead
+//   (blob-links.ts, repositories.ts), so that pushes to one repository do not conflict.
+
+import type { Result } from "@sampan/env";
+import { assert, err, ok } from "@sampan/env";
+import type { Key, Store, Transaction } from "@sampan/kv/txn";
+import type { Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
+import { optionalBlobs, referrerArtifactType, requiredBlobs } from "@sampan/oci/model";
+import type { BlobLocation } from "../../blobs/blobs.ts";
+import type { ProjectName } from "../../core/project-name.ts";
+import { projectOf } from "../../core/project-name.ts";
+import { createOutbox } from "../../events/outbox.ts";
+import { immutableTagsKey } from "../../features/immutability/immutable-keys.store.ts";
+import type { TagImmutable } from "../../features/immutability/immutable-tags.store.ts";
+import { projectKey } from "../../features/projects/project-keys.store.ts";
+import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
+import type { Named, QuotaCharged } from "../../features/quotas/quota-charge.store.ts";
+import { chargeQuota } from "../../features/quotas/quota-charge.store.ts";
+import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
+import { noteRefusal } from "../../features/quotas/quotas.store.ts";
+import type { Values } from "../../meta/groups.ts";
+import { getGroups } from "../../meta/groups.ts";
+import {
+  blobKey,
+  blobLinkKey,
+  contentKey,
+  locationKey,
+  manifestKey,
+  outlineKey,
+  referenceKey,
+  referrerKey,
+  repositoryKey,
+  tagKey,
+} from "../../meta/keys.ts";
+import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
+import { runTransaction, unlessDone } from "../../meta/outcome.ts";
+import { live } from "../../meta/record-state.ts";
+import { decodeBlob } from "../blobs/blob-records.ts";
+import type { Outline } from "./content-records.ts";
+import {
+  decodeContent,
+  decodeOutline,
+  encodeContent,
+  encodeOutline,
+  outlineOf,
+} from "./content-records.ts";
+import { childBucketKey } from "../gc/gc-keys.ts";
+import { isListed, unlistChildren } from "./artifact-visibility.ts";
+import { encodeLocation } from "../blobs/locations.ts";
+import { decodeManifest, encodeManifest } from "./manifest-records.ts";
+import type { ManifestContent } from "./manifests.ts";
+import { manifestInlineBytesMax } from "./manifests.ts";
+import type { SizeMismatch } from "./reference-checks.ts";
+import { missingDigests, rescueNamed, sizeMismatch } from "./reference-checks.ts";
+import { availableBlobs, awaitBlob, trackOptionalBlobs } from "../blobs/optional-blobs.ts";
+import { immutableAmong, isPushSuperseded, moveTags, type TagChanges } from "../tags/push-tags.ts";
+import { lowerPushTime, putPushTime } from "./push-times.ts";
+import { encodeReferrer, referrerBytesMax } from "./referrers.ts";
+import { decodeRepository, encodeRepository } from "../repositories/repositories.ts";
+import { finishDeletion, isBeingDeleted, withReleasedQuota } from "../repositories/repository-removal.ts";
+import { putRepush, recordRepush } from "./repeated-pushes.ts";
+import { type TagSuperseded, tombstoneKey } from "../tags/tag-versions.ts";
+
+export interface ManifestPush {
+  readonly repository: RepositoryName;
+  /** The tags to point at the manifest, at most `pushTagsMax`. Empty for a plain push by digest. */
+  readonly tags: readonly Tag[];
+  /** Verified against the bytes by the caller. */
+  readonly digest: Digest;
+  readonly manifest: Manifest;
+  /** Size of the content, in bytes. */
+  readonly bytes: number;
+  /** Inline up to `manifestInlineBytesMax`; otherwise a committed (durable) blob store location. */
+  readonly content: ManifestContent;
+  /** The content belongs to a manifest of another repository. The push fails if it is gone. */
+  readonly isCopy?: boolean;
+  /** If true, the children of an index need not be in the repository (a sparse index). */
+  readonly sparse?: boolean;
+  /** The user name for the audit log, or `anonymous`. */
+  readonly actor: string;
+  /** Wall clock, milliseconds since the epoch. */
+  readonly nowMs: number;
+  /** The version of a replicated write. The caller checks it against `tagVersionAheadMsMax`. */
+  readonly tagVersion?: number | undefined;
+  /** The push time that a replicated write has at its source. The caller checks it likewise. */
+  readonly pushedMs?: number | undefined;
+}
+
+/** The maximum number of tags in one push (the `tag` parameters of a PUT by digest). */
+export const pushTagsMax = 64;
+
+export interface PushedManifest {
+  /** The value of the `OCI-Subject` header. The subject need not exist. */
+  readonly subject: Digest | null;
+  /** Set if the content was already stored at another location. The caller deletes these bytes. */
+  readonly surplus: BlobLocation | null;
+}
+
+export type ManifestPushFailure =
+  /** Config, layers or children that are not in the repository; foreign layers may be absent. */
+  | { readonly code: "manifest-blob-unknown"; readonly digests: readonly Digest[] }
+  /** The size in a descriptor differs from the size of the stored content. */
+  | ({ readonly code: "size-mismatch" } & SizeMismatch)
+  /** The first component of the name is missing or is not an existing project. */
+  | { readonly code: "project-unknown" }
+  /** The push would exceed the project's quota. */
+  | ({ readonly code: "quota-exceeded" } & QuotaExcess)
+  /** The tag may not be moved to another manifest. */
+  | TagImmutable
+  | TagSuperseded
+  /** The source of a copy has been deleted. */
+  | { readonly code: "content-unknown" }
+  /** A referrer's annotations are too large for the referrers list. */
+  | { readonly code: "annotations-too-large" };
+
+/**
+ * Links the manifest into the repository and points the tags at it. The first manifest creates the
+ * repository. Pushing an existing manifest again succeeds. After any failure other than
+ * `undetermined`, no record references the content's location.
+ */
+export async function putManifest(
+  store: Store,
+  push: ManifestPush,
+): Promise<Result<PushedManifest, ManifestPushFailure | CommitFailure>> {
+  assert(push.tags.length <= pushTagsMax, "the caller bounds the tags of a push");
+  assert(
+    push.content.type === "location" || push.content.bytes.length <= manifestInlineBytesMax,
+    "the caller puts a large manifest into the blob store",
+  );
+  const project = projectOf(push.repository);
+  if (project === null) return err({ code: "project-unknown" });
+  const outline = outlineOf(push.manifest);
+  const referrer = outline.subject === null ? null : encodeReferrer(push.manifest, push.bytes);
+  if (referrer !== null && referrer.length > referrerBytesMax) {
+    return err({ code: "annotations-too-large" });
+  }
+  const plan: Plan = {
+    push: { ...push, tags: [...new Set(push.tags)] },
+    project,
+    outline,
+    referrer,
+    met: { linked: false, limited: false },
+  };
+  const pushed = await withReleasedQuota(store, push.repository, () => commitPush(store, plan));
+  if (!pushed.ok && pushed.error.code === "quota-exceeded") {
+    await noteRefusal(store, push);
+  }
+  return pushed;
+}
+
+/** A deleted repository is emptied before a push revives it. */
+async function commitPush(
+  store: Store,
+  plan: Plan,
+): Promise<Result<PushedManifest, ManifestPushFailure | CommitFailure>> {
+  for (;;) {
+    const pushed = await runTransaction(store, async (transaction, attempt) =>
+      unlessDone(await runPush(transaction, plan, attempt), attempt),
+    );
+    if (pushed.ok) return pushed;
+    if (pushed.error.code !== "being-deleted") return err(pushed.error);
+    const finished = await finishDeletion(store, plan.push.repository);
+    if (!finished.ok) return err({ code: "contended" });
+  }
+}
+
+/** The outcomes of one attempt that `commitPush` handles or passes on. */
+type AttemptFailure = { readonly code: "undetermined" } | { readonly code: "being-deleted" };
+
+interface Plan {
+  readonly push: ManifestPush;
+  readonly project: ProjectName;
+  readonly outline: Outline;
+  /** The manifest's encoded referrer record, or null if it has no subject. */
+  readonly referrer: Uint8Array | null;
+  /** What the previous attempt found. It only decides which locks a retry waits for. */
+  readonly met: { linked: boolean; limited: boolean };
+}
+
+/**
+ * Returns the keys that concurrent pushes contend for, in lock order: the quota, the manifest link
+ * (or the project, for a new manifest), then the tags.
+ */
+function contestedKeys({ push, project, met }: Plan): Key[] {
+  const quota = met.limited ? [quotaKey(project)] : [];
+  const first = met.linked ? manifestKey(push.repository, push.digest) : projectKey(project);
+  const tags = push.tags.map((tag) => tagKey(push.repository, tag)).sort(Buffer.compare);
+  return [...quota, first, ...tags];
+}
+
+async function runPush(
+  transaction: Transaction,
+  planned: Plan,
+  attempt: Attempt,
+): Promise<Result<PushedManifest, ManifestPushFailure | AttemptFailure>> {
+  if (attempt.isRetry) await transaction.lock(contestedKeys(planned), { hot: true });
+  const plan = await withOptionalBlobs(transaction, planned);
+  const { push, outline } = plan;
+  const seen = await readPush(transaction, plan);
+  if (seen.project[0] === null) return err({ code: "project-unknown" });
+  const [repository = null] = seen.repository;
+  const isCondemned = repository !== null && decodeRepository(repository).state.type !== "live";
+  if (isCondemned && (await isBeingDeleted(transaction, push.repository))) {
+    return err({ code: "being-deleted" });
+  }
+  if (isPushSuperseded(push, seen)) return err({ code: "tag-superseded" });
+  const kept = immutableAmong(push, seen.tags, seen.rules[0] ?? null);
+  if (kept !== null) return err(kept);
+  const { links, blobs, children } = seen;
+  const named = { ...push, outline, links, blobs, children };
+  const missing = await missingDigests(transaction, named);
+  if (missing.length > 0) return err({ code: "manifest-blob-unknown", digests: missing });
+  const mismatch = sizeMismatch(named);
+  if (mismatch !== null) return err({ code: "size-mismatch", ...mismatch });
+
+  if (push.isCopy === true && seen.content[0] === null) return err({ code: "content-unknown" });
+  // An earlier attempt may have committed, and the manifest and its bytes may since have been
+  // deleted.
+  const mayBeFreed = attempt.mayBeDone && push.content.type === "location";
+  if (mayBeFreed && seen.content[0] === null) return err({ code: "undetermined" });
+  const linked = seen.manifest[0] !== null;
+  plan.met.linked = linked;
+  const charged = linked ? ok(null) : await chargePush(transaction, plan, seen);
+  if (!charged.ok) return err({ code: "quota-exceeded", ...charged.error });
+  rescueNamed(transaction, named);
+  const surplus = putContent(transaction, planned, seen.content[0] ?? null);
+  await completeOutline(transaction, planned);
+  if (linked) {
+    if (push.tags.length === 0) await recordRepush(transaction, push, push.nowMs);
+    await trackOptionalBlobs(transaction, push, planned.outline.optionalBlobs ?? []);
+  } else {
+    await createRepository(transaction, plan, repository);
+    await lockChildren(transaction, plan);
+    linkManifest(transaction, plan, children);
+  }
+  const { moved, raised } = await moveTags(transaction, push, seen);
+  if (linked && moved.length > 0) {
+    await transaction.lock([manifestKey(push.repository, push.digest)]);
+  }
+  const isChanged = !linked || moved.length > 0;
+  if (isChanged) await listManifest(transaction, plan, seen);
+  const pushedMs = push.pushedMs;
+  if (pushedMs !== undefined && (isChanged || raised.length > 0 || push.tags.length === 0)) {
+    await lowerPushTime(transaction, { ...push, pushedMs });
+    // The grace periods of garbage collection and retention count from the arrival.
+    putRepush(transaction, push, push.nowMs);
+  }
+  addEvents(transaction, plan, { isNew: !linked, moved, raised, charged: charged.value });
+  return ok({ subject: outline.subject, surplus });
+}
+
+/** Adds the optional blobs that the repository has to the outline's blobs: the push treats them alike. */
+async function withOptionalBlobs(transaction: Transaction, plan: Plan): Promise<Plan> {
+  const { blobs, optionalBlobs } = plan.outline;
+  if (optionalBlobs === undefined) return plan;
+  const available = await availableBlobs(transaction, plan.push.repository, optionalBlobs);
+  return { ...plan, outline: { ...plan.outline, blobs: [...blobs, ...available] } };
+}
+
+/** Format 2 stored no optional blobs, and its migration skips damaged or unreferenced content. */
+async function completeOutline(transaction: Transaction, { push, outline }: Plan): Promise<void> {
+  if (outline.optionalBlobs === undefined) return;
+  const stored = await transaction.get(outlineKey(push.digest));
+  if (stored === null || decodeOutline(stored).optionalBlobs !== undefined) return;
+  transaction.put(outlineKey(push.digest), encodeOutline(outline));
+}
+
+type Seen = Awaited<ReturnType<typeof readPush>>;
+
+function readPush(transaction: Transaction, { push, project, outline }: Plan) {
+  const { repository, digest } = push;
+  return getGroups(transaction, {
+    project: [projectKey(project)],
+    quota: [quotaKey(project)],
+    rules: [immutableTagsKey(project)],
+    repository: [repositoryKey(repository)],
+    manifest: [manifestKey(repository, digest)],
+    content: [contentKey(digest)],
+    tags: push.tags.map((tag) => tagKey(repository, tag)),
+    tombstones: push.tags.map((tag) => tombstoneKey({ repository, tag })),
+    links: outline.blobs.map((blob) => blobLinkKey(repository, blob)),
+    blobs: outline.blobs.map((blob) => blobKey(blob)),
+    children: outline.children.map((child) => manifestKey(repository, child)),
+  });
+}
+
+/** Charges the push to the quota. The value is null if the project has no limit. */
+async function chargePush(
+  transaction: Transaction,
+  { push, project, outline, met }: Plan,
+  seen: Seen,
+): Promise<Result<QuotaCharged | null, QuotaExcess>> {
+  const value = seen.quota[0] ?? null;
+  met.limited = value !== null;
+  if (value === null) return ok(null);
+  const named: Named[] = [{ kind: "content", digest: push.digest, bytes: push.bytes }];
+  for (const [index, digest] of outline.blobs.entries()) {
+    const blob = seen.blobs[index] ?? null;
+    if (blob !== null) named.push({ kind: "blob", digest, bytes: decodeBlob(blob).bytes });
+  }
+  const { repository, nowMs } = push;
+  return chargeQuota(transaction, { project, repository, value, named, nowMs });
+}
+
+/**
+ * Stores the content if it is new. Returns the location of the pushed bytes if they are surplus.
+ */
+function putContent(
+  transaction: Transaction,
+  { push, outline }: Plan,
+  value: Uint8Array | null,
+): BlobLocation | null {
+  const { digest, content } = push;
+  const own = content.type === "location" ? content.location : null;
+  if (value === null) {
+    transaction.put(contentKey(digest), encodeContent({ state: live, content }));
+    transaction.put(outlineKey(digest), encodeOutline(outline));
+    if (own !== null) {
+      transaction.put(locationKey(own), encodeLocation({ type: "manifest", digest }));
+    }
+    return null;
+  }
+  const stored = decodeContent(value);
+  if (stored.state.type !== "live") {
+    transaction.put(contentKey(digest), encodeContent({ ...stored, state: live }));
+  }
+  const kept = stored.content.type === "location" ? stored.content.location : null;
+  return own === kept ? null : own;
+}
+
+async function createRepository(
+  transaction: Transaction,
+  { push, project }: Plan,
+  value: Uint8Array | null,
+): Promise<void> {
+  if (value !== null && decodeRepository(value).state.type === "live") return;
+  await transaction.lock([projectKey(project)]);
+  const record = { state: live, createdMs: push.nowMs };
+  transaction.put(repositoryKey(push.repository), encodeRepository(record));
+}
+
+/** More than any image has platforms. Each child adds a reference and a lock to the transaction. */
+const lockedChildrenMax = 2_000;
+
+/** Also locks the children that a sparse index lacks, because one may be pushed concurrently. */
+async function lockChildren(transaction: Transaction, { push, outline }: Plan): Promise<void> {
+  const { children } = outline;
+  // A deletion also locks the bucket of its digest, and there are only 256 buckets.
+  const keyOf = children.length > lockedChildrenMax ? childBucketKey : manifestKey;
+  await transaction.lock(children.map((child) => keyOf(push.repository, child)));
+}
+
+function linkManifest(transaction: Transaction, plan: Plan, children: Values): void {
+  const { push, outline, referrer } = plan;
+  const { repository, digest, manifest } = push;
+  const record = encodeManifest({
+    mediaType: manifest.mediaType,
+    bytes: push.bytes,
+    pushedMs: push.pushedMs ?? push.nowMs,
+    totalBytes: push.bytes + namedBytes(manifest, outline, children),
+    artifactType: referrerArtifactType(manifest),
+  });
+  transaction.put(manifestKey(repository, digest), record);
+  const refer = (to: Digest, kind: "blob" | "child") =>
+    transaction.put(referenceKey(to, kind, { repository, manifest: digest }), noBytes);
+  for (const blob of outline.blobs) refer(blob, "blob");
+  const held = new Set(outline.blobs);
+  for (const [index, child] of outline.children.entries()) {
+    if (children[index] !== null || !held.has(child)) refer(child, "child");
+  }
+  for (const blob of outline.optionalBlobs ?? []) {
+    if (!held.has(blob)) awaitBlob(transaction, push, blob);
+  }
+  const byRepository = referenceKey(digest, "content", { repository, manifest: null });
+  transaction.put(byRepository, noBytes);
+  if (referrer !== null && outline.subject !== null) {
+    transaction.put(referrerKey(repository, outline.subject, digest), referrer);
+  }
+}
+
+const noBytes = Buffer.alloc(0);
+
+function namedBytes(manifest: Manifest, outline: Outline, children: Values): number {
+  const held = new Set(outline.blobs);
+  const blobs = [...requiredBlobs(manifest), ...optionalBlobs(manifest)]
+    .filter(({ digest }) => held.has(digest))
+    .reduce((sum, blob) => sum + blob.size, 0);
+  const totals = children.map((value) => (value === null ? 0 : decodeManifest(value).totalBytes));
+  // The sizes come from the client, so the sum is capped to fit the record's varint.
+  return Math.min(
+    totals.reduce((sum, total) => sum + total, blobs),
+    totalBytesMax,
+  );
+}
+
+const totalBytesMax = 2 ** 52;
+
+/** Updates the artifact list for the manifest and, if it is a new index, for its children. */
+async function listManifest(transaction: Transaction, plan: Plan, seen: Seen): Promise<void> {
+  const { push, outline } = plan;
+  const { repository, digest } = push;
+  const link = seen.manifest[0] ?? null;
+  const pushedMs = link === null ? (push.pushedMs ?? push.nowMs) : decodeManifest(link).pushedMs;
+  const isArtifact = !outline.isAccessory;
+  if (isArtifact && (push.tags.length > 0 || (await isListed(transaction, push)))) {
+    putPushTime(transaction, { repository, digest, pushedMs });
+  }
+  if (link !== null || outline.children.length === 0) return;
+  const children = { repository, digests: outline.children, links: seen.children };
+  await unlistChildren(transaction, children);
+}
+
+function addEvents(
+  transaction: Transaction,
+  { push, project }: Plan,
+  {
+    isNew,
+    moved,
+    raised,
+    charged,
+  }: TagChanges & { readonly isNew: boolean; readonly charged: QuotaCharged | null },
+): void {
+  const outbox = createOutbox(transaction, { actor: push.actor, occurredMs: push.nowMs });
+  const { repository, digest, manifest } = push;
+  const { mediaType } = manifest;
+  for (const tag of raised) outbox.add({ type: "tag.version-raised", repository, tag });
+  if (!isNew && moved.length === 0) return;
+  outbox.add({ type: "artifact.pushed", repository, digest, mediaType, tags: moved });
+  if (charged?.warns !== true) return;
+  const { usedBytes, hardBytes } = charged.quota;
+  const pushed = { repository, digest, tag: moved[0] };
+  outbox.add({ type: "quota.nearly-full", project, usedBytes, hardBytes, ...pushed });
+}

@@ -1,0 +1,100 @@
+// The records that a manifest pull reads: the tag and the manifest link. A cluster stores a value
+// of less than 255 bytes inline in its commit record, so reading it takes one seek.
+//
+//   tag             version ‖ digest ‖ media ‖ size:varint ‖ pushedMs:varint ‖
+//                   tagVersion:varint (only in version 2; version 1 is a user's write, whose
+//                   tagVersion equals pushedMs)
+//   manifest's tag  version ‖ pushedMs:varint, as the tag has it; empty in old rows
+//   manifest link   version ‖ media ‖ size:varint ‖ pushedMs:varint ‖ totalBytes:varint ‖
+//                   artifactType:text (may be empty)
+
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+
+const plainTagVersion = 1;
+const versionedTagVersion = 2;
+const tagTimeVersion = 1;
+const manifestVersion = 1;
+
+export interface ManifestOf {
+  readonly repository: RepositoryName;
+  readonly digest: Digest;
+}
+
+export interface TagRecord {
+  readonly digest: Digest;
+  readonly mediaType: string;
+  readonly bytes: number;
+  readonly pushedMs: number;
+  /** Orders the writes to the tag across registries (tag-versions.ts). */
+  readonly tagVersion: number;
+  /** True if replication wrote it, or if its version had to be ahead of the clock. */
+  readonly isReplicated?: boolean;
+}
+
+export interface ManifestRecord {
+  readonly mediaType: string;
+  readonly bytes: number;
+  readonly pushedMs: number;
+  /**
+   * The size of the manifest plus its config and layers, or plus the total sizes of its children.
+   */
+  readonly totalBytes: number;
+  /** The manifest's artifact type, or else its config media type. Null for an index without one. */
+  readonly artifactType: string | null;
+}
+
+export function encodeTag(record: TagRecord): Uint8Array {
+  const isPlain = record.tagVersion === record.pushedMs && record.isReplicated !== true;
+  const writer = new RecordWriter(isPlain ? plainTagVersion : versionedTagVersion);
+  writer.digest(record.digest);
+  writer.media(record.mediaType);
+  writer.varint(record.bytes);
+  writer.varint(record.pushedMs);
+  if (!isPlain) writer.varint(record.tagVersion);
+  return writer.finish();
+}
+
+/** Hot path. */
+export function decodeTag(bytes: Uint8Array): TagRecord {
+  const reader = new RecordReader(bytes, versionedTagVersion);
+  const digest = reader.digest();
+  const mediaType = reader.media();
+  const size = reader.varint();
+  const pushedMs = reader.varint();
+  const isReplicated = reader.version !== plainTagVersion;
+  const tagVersion = isReplicated ? reader.varint() : pushedMs;
+  return { digest, mediaType, bytes: size, pushedMs, tagVersion, isReplicated };
+}
+
+export function encodeTagTime({ pushedMs }: Pick<TagRecord, "pushedMs">): Uint8Array {
+  const writer = new RecordWriter(tagTimeVersion);
+  writer.varint(pushedMs);
+  return writer.finish();
+}
+
+/** Hot path. */
+export function decodeTagTime(bytes: Uint8Array): number {
+  return new RecordReader(bytes, tagTimeVersion).varint();
+}
+
+export function encodeManifest(record: ManifestRecord): Uint8Array {
+  const writer = new RecordWriter(manifestVersion);
+  writer.media(record.mediaType);
+  writer.varint(record.bytes);
+  writer.varint(record.pushedMs);
+  writer.varint(record.totalBytes);
+  writer.text(record.artifactType ?? "");
+  return writer.finish();
+}
+
+/** Hot path. */
+export function decodeManifest(bytes: Uint8Array): ManifestRecord {
+  const reader = new RecordReader(bytes, manifestVersion);
+  const mediaType = reader.media();
+  const size = reader.varint();
+  const pushedMs = reader.varint();
+  const totalBytes = reader.varint();
+  const artifactType = reader.text();
+  return { mediaType, bytes: size, pushedMs, totalBytes, artifactType: artifactType || null };
+}

@@ -1,0 +1,327 @@
+// Removes the records of one manifest or tag. Content and blobs stay until garbage collection finds
+// them unreferenced. Requests use artifact-removal.ts, which adds the rules for indexes and accessories.
+
+import type { Result } from "@sampan/env";
+import { err, IoError, ok } from "@sampan/env";
+import type { Key, Store, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { isNewerTagState } from "@sampan/oci/model";
+import { projectOf } from "../../core/project-name.ts";
+import { createOutbox } from "../../events/outbox.ts";
+import { immutableTagsKey } from "../../features/immutability/immutable-keys.store.ts";
+import {
+  findImmutable,
+  immutableTagsIn,
+  type TagImmutable,
+} from "../../features/immutability/immutable-tags.store.ts";
+import { projectKey } from "../../features/projects/project-keys.store.ts";
+import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
+import { type Named, refundQuota, sizedBlobs } from "../../features/quotas/quota-charge.store.ts";
+import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
+import {
+  manifestKey,
+  manifestTagKey,
+  outlineKey,
+  referenceKey,
+  referrerKey,
+  tagKey,
+} from "../../meta/keys.ts";
+import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { forgetFormerSubjects, recordTagLoss } from "../tags/accessory-tags.ts";
+import { manifestCleanups } from "../cleanup.ts";
+import { addWork, type WorkItem } from "../gc/work-queue.ts";
+import { decodeOutline, type Outline } from "./content-records.ts";
+import { awaitedBlobKey, childBucketKey, repushKey } from "../gc/gc-keys.ts";
+import { heldBlobs } from "../blobs/manifest-blobs.ts";
+import { relistChildren, unlistUntagged } from "./artifact-visibility.ts";
+import { decodeManifest, decodeTag } from "./manifest-records.ts";
+import { adoptBlobs } from "../blobs/optional-blobs.ts";
+import { deletePushTime } from "./push-times.ts";
+import {
+  deletionVersion,
+  putTombstones,
+  readTagState,
+  type TagSuperseded,
+  tagStateOf,
+} from "../tags/tag-versions.ts";
+import { listTagsOf } from "../tags/tags.ts";
+
+export interface ManifestDeletion {
+  readonly repository: RepositoryName;
+  readonly digest: Digest;
+  readonly actor: string;
+  /** Wall clock, milliseconds since the epoch. */
+  readonly nowMs: number;
+  /** Deletes the manifest even if it has immutable tags; the caller has already checked them. */
+  readonly evenImmutable?: boolean;
+  /** Runs in the transaction that removes the manifest. */
+  readonly onUnlink?: (transaction: Transaction, outline: Outline) => Promise<void>;
+}
+
+export type ManifestDeletionFailure = { readonly code: "manifest-unknown" } | TagImmutable;
+
+/**
+ * The most tags deleted in the same transaction as their manifest. More are deleted first, in
+ * pages.
+ */
+export const tagsTogetherMax = 256;
+
+/**
+ * Removes the manifest from the repository, with its tags, labels, references and referrer entry.
+ * The children of an index stay. This takes one transaction, unless the manifest has hundreds of
+ * tags: those are deleted first, a page at a time, each with its own event.
+ */
+export async function deleteManifest(
+  store: Store,
+  what: ManifestDeletion,
+): Promise<Result<null, ManifestDeletionFailure | CommitFailure>> {
+  const deleted = await deleteManifestUnless(store, what, async () => false);
+  return deleted.ok ? ok(null) : deleted;
+}
+
+type IsNeeded = (transaction: Transaction) => Promise<boolean>;
+
+/**
+ * Like `deleteManifest`, but returns false and keeps the manifest if `isNeeded` returns true in the
+ * transaction.
+ */
+export async function deleteManifestUnless(
+  store: Store,
+  what: ManifestDeletion,
+  isNeeded: IsNeeded,
+): Promise<Result<boolean, ManifestDeletionFailure | CommitFailure>> {
+  const met: Met = { contested: [] };
+  for (;;) {
+    const step = await runTransaction(store, (transaction, attempt) =>
+      deleteStep(transaction, { ...what, isNeeded, met }, attempt),
+    );
+    if (!step.ok) return step;
+    if (step.value !== "more") return ok(step.value === "done");
+  }
+}
+
+/** What the previous attempt found. It only decides which locks a retry waits for. */
+interface Met {
+  contested: Key[];
+}
+
+/** `more` means that only a page of the manifest's tags was deleted. */
+type StepResult = Result<"done" | "more" | "needed", ManifestDeletionFailure>;
+
+async function deleteStep(
+  transaction: Transaction,
+  what: ManifestDeletion & { readonly met: Met; readonly isNeeded: IsNeeded },
+  attempt: Attempt,
+): Promise<StepResult> {
+  if (attempt.isRetry) await transaction.lock(what.met.contested, { hot: true });
+  const freed: WorkItem[] = [];
+  const step = await deleteManifestIn(transaction, { ...what, freed });
+  addWork(transaction, "freed", { atMs: what.nowMs, items: freed });
+  const isGone = !step.ok && step.error.code === "manifest-unknown";
+  return isGone && attempt.mayBeDone ? ok("done") : step;
+}
+
+/**
+ * Deletes a manifest in the caller's transaction, which may delete several. Appends to `freed` what the
+ * caller must queue for garbage collection.
+ */
+export async function deleteManifestIn(
+  transaction: Transaction,
+  what: ManifestDeletion & {
+    readonly isNeeded: IsNeeded;
+    readonly freed: WorkItem[];
+    readonly met?: Met;
+  },
+): Promise<StepResult> {
+  const { repository, digest, met = { contested: [] } } = what;
+  const project = projectOf(repository);
+  if (project === null) return err({ code: "manifest-unknown" });
+  const [link = null, outline = null, quota = null, rules = null] = await transaction.getMany([
+    manifestKey(repository, digest),
+    outlineKey(digest),
+    quotaKey(project),
+    immutableTagsKey(project),
+  ]);
+  // Indexes with the same children lock all of them, so a retry need only wait for the first.
+  const [child] = outline === null ? [] : decodeOutline(outline).children;
+  met.contested = [
+    ...(quota === null ? [] : [quotaKey(project)]),
+    ...(child === undefined ? [] : [manifestKey(repository, child)]),
+  ];
+  if (link === null) return err({ code: "manifest-unknown" });
+  if (await what.isNeeded(transaction)) return ok("needed");
+  const immutable = immutableTagsIn(repository, what.evenImmutable === true ? null : rules);
+  const immutableTag = await findImmutable(transaction, what, immutable);
+  if (immutableTag !== null) return err(immutableTag);
+  const limit = tagsTogetherMax + 1;
+  const tags = await listTagsOf(transaction, repository, { digest, limit });
+  await removeTags(transaction, what, tags);
+  const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: what.nowMs });
+  if (tags.length === limit) {
+    for (const tag of tags) outbox.add({ type: "tag.deleted", repository, digest, tag });
+    await unlistUntagged(transaction, what);
+    return ok("more");
+  }
+  if (outline === null)
+    throw new IoError("corrupt", `the reference list of manifest ${digest} is missing`);
+  const references = decodeOutline(outline);
+  await what.onUnlink?.(transaction, references);
+  const held = await heldBlobs(transaction, what, references);
+  await unlinkManifest(transaction, what, { outline: references, held });
+  what.freed.push({ kind: "content", digest });
+  for (const blob of held) what.freed.push({ kind: "link", repository, digest: blob });
+  await relistChildren(transaction, repository, references.children);
+  await forgetFormerSubjects(transaction, what);
+  for (const cleanup of manifestCleanups) await cleanup(transaction, what);
+  if (quota !== null) {
+    const { bytes } = decodeManifest(link);
+    const blobs = await sizedBlobs(transaction, held);
+    const named: Named[] = [{ kind: "content", digest, bytes }, ...blobs];
+    await refundQuota(transaction, { project, repository, value: quota, named, nowMs: what.nowMs });
+  }
+  // After the refund, because a manifest that takes over a blob is charged for it.
+  await adoptBlobs(
+    transaction,
+    held.map((blob) => ({ repository, digest: blob })),
+  );
+  deletePushTime(transaction, { repository, digest, pushedMs: decodeManifest(link).pushedMs });
+  outbox.add({ type: "artifact.deleted", repository, digest, tags });
+  return ok("done");
+}
+
+async function unlinkManifest(
+  transaction: Transaction,
+  { repository, digest }: ManifestDeletion,
+  { outline, held }: { readonly outline: Outline; readonly held: readonly Digest[] },
+): Promise<void> {
+  const { subject, children, optionalBlobs = [] } = outline;
+  const by = { repository, manifest: digest };
+  for (const blob of held) transaction.delete(referenceKey(blob, "blob", by));
+  // Only the keys that exist are deleted, or an index of many blobs would exceed a transaction.
+  const keys = [
+    ...children.map((child) => referenceKey(child, "child", by)),
+    ...optionalBlobs.map((blob) => awaitedBlobKey(blob, repository, digest)),
+  ];
+  const values = optionalBlobs.length === 0 ? [] : await transaction.getMany(keys);
+  for (const [index, key] of keys.entries()) if (values[index] !== null) transaction.delete(key);
+  // Conflicts with the push of an index that has too many children to lock each one.
+  await transaction.lock([childBucketKey(repository, digest)]);
+  transaction.delete(repushKey(repository, digest));
+  transaction.delete(referenceKey(digest, "content", { repository, manifest: null }));
+  if (subject !== null) transaction.delete(referrerKey(repository, subject, digest));
+  transaction.delete(manifestKey(repository, digest));
+  transaction.delete(manifestPullKey(repository, digest));
+}
+
+interface TagOf {
+  readonly repository: RepositoryName;
+  readonly digest: Digest;
+  readonly tag: Tag;
+}
+
+function removeTag(transaction: Transaction, { repository, digest, tag }: TagOf): void {
+  transaction.delete(tagKey(repository, tag));
+  transaction.delete(manifestTagKey(repository, digest, tag));
+}
+
+async function removeTags(
+  transaction: Transaction,
+  { repository, digest, nowMs }: ManifestDeletion,
+  tags: readonly Tag[],
+): Promise<void> {
+  if (tags.length === 0) return;
+  const values = await transaction.getMany(tags.map((tag) => tagKey(repository, tag)));
+  const tombstones = tags.map((tag, index) => {
+    const version = deletionVersion(tagStateOf(values[index] ?? null, null));
+    return { repository, tag, version, deletedMs: nowMs };
+  });
+  for (const tag of tags) removeTag(transaction, { repository, digest, tag });
+  await putTombstones(transaction, tombstones);
+}
+
+export interface TagDeletion {
+  readonly repository: RepositoryName;
+  readonly tag: Tag;
+  /** If set, the tag is deleted only if it points at this digest. */
+  readonly digest?: Digest;
+  readonly actor: string;
+  /** Wall clock, milliseconds since the epoch. */
+  readonly nowMs: number;
+  /** The version of a replicated deletion. The caller checks it against `tagVersionAheadMsMax`. */
+  readonly tagVersion?: number | undefined;
+}
+
+export type TagDeletionFailure = { readonly code: "tag-unknown" } | TagImmutable | TagSuperseded;
+
+/** Removes the tag alone; the manifest stays. */
+export function deleteTag(
+  store: Store,
+  what: TagDeletion,
+): Promise<Result<null, TagDeletionFailure | CommitFailure>> {
+  return deleteTagUnless(store, what, async () => false);
+}
+
+/** As `deleteTag`, but succeeds without a change if `isNeeded` returns true in the transaction. */
+export function deleteTagUnless(
+  store: Store,
+  what: TagDeletion,
+  isNeeded: IsNeeded,
+): Promise<Result<null, TagDeletionFailure | CommitFailure>> {
+  const { repository, tag, actor, nowMs } = what;
+  // The lock that a retry waits for (see `Met`). Deleting a tag of an index's child locks the
+  // child.
+  let manifest: Key | null = null;
+  return runTransaction<null, TagDeletionFailure>(store, async (transaction, attempt) => {
+    if (attempt.isRetry && manifest !== null) await transaction.lock([manifest], { hot: true });
+    const project = projectOf(repository);
+    if (project === null) return err({ code: "tag-unknown" });
+    const keys = [tagKey(repository, tag), immutableTagsKey(project)];
+    const [value = null, rules = null] = await transaction.getMany(keys);
+    if (value === null) {
+      const isRaised = await raiseTombstone(transaction, what, projectKey(project));
+      return isRaised || attempt.mayBeDone ? ok(null) : err({ code: "tag-unknown" });
+    }
+    const record = decodeTag(value);
+    const { digest } = record;
+    manifest = manifestKey(repository, digest);
+    if ((what.digest ?? digest) !== digest) return err({ code: "tag-unknown" });
+    const state = { version: record.tagVersion, digest };
+    const version = what.tagVersion ?? deletionVersion(state);
+    if (!isNewerTagState({ version, digest: null }, state)) return err({ code: "tag-superseded" });
+    if (immutableTagsIn(repository, rules).has(tag)) return err({ code: "tag-immutable", tag });
+    if (await isNeeded(transaction)) return ok(null);
+    removeTag(transaction, { repository, digest, tag });
+    await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs }]);
+    await recordTagLoss(transaction, repository, { ...record, tag });
+    await unlistUntagged(transaction, { repository, digest });
+    createOutbox(transaction, { actor, occurredMs: nowMs }).add({
+      type: "tag.deleted",
+      repository,
+      digest,
+      tag,
+    });
+    return ok(null);
+  });
+}
+
+/**
+ * Records a replicated deletion of a tag that does not exist, so that an older write that arrives later
+ * is refused. Returns false if there is nothing to record.
+ */
+async function raiseTombstone(
+  transaction: Transaction,
+  { repository, tag, actor, nowMs, tagVersion: version }: TagDeletion,
+  project: Key,
+): Promise<boolean> {
+  if (version === undefined) return false;
+  const state = await readTagState(transaction, { repository, tag });
+  if (!isNewerTagState({ version, digest: null }, state)) return false;
+  if ((await transaction.get(project)) === null) return false;
+  // Conflicts with a deletion of the project and with a push of the tag.
+  await transaction.lock([project, tagKey(repository, tag)]);
+  await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs }]);
+  const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
+  outbox.add({ type: "tag.version-raised", repository, tag });
+  return true;
+}

@@ -1,0 +1,128 @@
+// Reads manifests for pulls and listings. Hot path.
+
+import { IoError } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
+import type { Digest, Reference, RepositoryName } from "@sampan/oci/model";
+import type { BlobLocation } from "../../blobs/blobs.ts";
+import { contentKey, manifestKey, manifestsRange, readKey, tagKey } from "../../meta/keys.ts";
+import { decodeContent } from "./content-records.ts";
+import type { ManifestRecord } from "./manifest-records.ts";
+import { decodeManifest, decodeTag } from "./manifest-records.ts";
+
+/** Larger manifests are kept in the blob store, which bounds the size of a transaction. */
+export const manifestInlineBytesMax = 256 * 1024;
+
+export type ManifestContent =
+  | { readonly type: "inline"; readonly bytes: Uint8Array }
+  | { readonly type: "location"; readonly location: BlobLocation };
+
+/** The fields needed for the response headers. */
+export interface ManifestStat {
+  readonly digest: Digest;
+  readonly mediaType: string;
+  readonly bytes: number;
+  /** The push time of the tag or digest. Absent if the manifest is not stored. */
+  readonly pushedMs?: number;
+  /** These are set if the manifest was looked up by tag. */
+  readonly tagVersion?: number;
+  readonly isReplicated?: boolean;
+}
+
+export interface FoundManifest extends ManifestStat {
+  readonly content: ManifestContent;
+}
+
+/**
+ * Serves HEAD with one read. Returns null if the manifest, tag or repository does not exist;
+ * `findRepository` distinguishes these.
+ */
+export async function statManifest(
+  reader: Reader,
+  repository: RepositoryName,
+  reference: Reference,
+): Promise<ManifestStat | null> {
+  if (reference.type === "tag") {
+    const value = await reader.get(tagKey(repository, reference.tag));
+    return value === null ? null : decodeTag(value);
+  }
+  const value = await reader.get(manifestKey(repository, reference.digest));
+  return value === null ? null : statOf(reference.digest, value);
+}
+
+/**
+ * Serves GET: one read of two keys by digest, or two sequential reads by tag. Returns null like
+ * `statManifest`.
+ */
+export async function findManifest(
+  reader: Reader,
+  repository: RepositoryName,
+  reference: Reference,
+): Promise<FoundManifest | null> {
+  if (reference.type === "digest") return findByDigest(reader, repository, reference.digest);
+  const value = await reader.get(tagKey(repository, reference.tag));
+  if (value === null) return null;
+  const { digest, mediaType, bytes, pushedMs, tagVersion, isReplicated = false } = decodeTag(value);
+  const content = contentOf(digest, await reader.get(contentKey(digest)));
+  return { digest, mediaType, bytes, content, pushedMs, tagVersion, isReplicated };
+}
+
+async function findByDigest(
+  reader: Reader,
+  repository: RepositoryName,
+  digest: Digest,
+): Promise<FoundManifest | null> {
+  const keys = [manifestKey(repository, digest), contentKey(digest)];
+  const [link = null, content = null] = await reader.getMany(keys);
+  if (link === null) return null;
+  const { mediaType, bytes, pushedMs } = decodeManifest(link);
+  return { digest, mediaType, bytes, pushedMs, content: contentOf(digest, content) };
+}
+
+function statOf(digest: Digest, link: Uint8Array): ManifestStat {
+  const { mediaType, bytes, pushedMs } = decodeManifest(link);
+  return { digest, mediaType, bytes, pushedMs };
+}
+
+// Condemned content is served too: garbage collection never deletes content that is linked.
+function contentOf(digest: Digest, value: Uint8Array | null): ManifestContent {
+  if (value === null) throw new IoError("corrupt", `the content of manifest ${digest} is missing`);
+  return decodeContent(value).content;
+}
+
+export interface ListedManifest extends ManifestRecord {
+  readonly digest: Digest;
+}
+
+/** Returns the full manifest link record for the API, or null like `findManifest`. */
+export async function findListedManifest(
+  reader: Reader,
+  repository: RepositoryName,
+  reference: Reference,
+): Promise<ListedManifest | null> {
+  const stat = await statManifest(reader, repository, reference);
+  if (stat === null) return null;
+  const { digest } = stat;
+  const link = await reader.get(manifestKey(repository, digest));
+  return link === null ? null : { digest, ...decodeManifest(link) };
+}
+
+export interface ManifestPage {
+  readonly manifests: readonly ListedManifest[];
+  readonly more: boolean;
+}
+
+/** Lists the repository's manifests in digest order. `limit` is 1 to 10,000. */
+export async function listManifests(
+  reader: Reader,
+  repository: RepositoryName,
+  page: { readonly after: Digest | null; readonly limit: number },
+): Promise<ManifestPage> {
+  const range = manifestsRange(repository, page.after);
+  const entries = await reader.scan(range, { limit: page.limit + 1 });
+  const manifests = entries.slice(0, page.limit).map(({ key, value }) => {
+    const segments = readKey(key);
+    segments.text();
+    return { digest: segments.digest(), ...decodeManifest(value) };
+  });
+  return { manifests, more: entries.length > page.limit };
+}

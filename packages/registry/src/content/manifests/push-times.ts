@@ -1,0 +1,120 @@
+// The index of artifacts by push time, newest first. artifact-visibility.ts decides which manifests are
+// artifacts. Every transaction keeps these rows in step with that rule, so any page of a list is a
+// range read.
+
+import type { Reader, Snapshot, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { ProjectName } from "../../core/project-name.ts";
+import {
+  manifestKey,
+  projectPushTimeKey,
+  projectPushTimesRange,
+  pushTimeKey,
+  pushTimesRange,
+  readKey,
+} from "../../meta/keys.ts";
+import { decodeManifest, encodeManifest } from "./manifest-records.ts";
+import type { ListedManifest } from "./manifests.ts";
+
+export interface PushTime {
+  readonly repository: RepositoryName;
+  readonly digest: Digest;
+  /** The push time from the manifest link. */
+  readonly pushedMs: number;
+}
+
+const noBytes = Buffer.alloc(0);
+
+export function putPushTime(transaction: Transaction, of: PushTime): void {
+  for (const key of keysOf(of)) transaction.put(key, noBytes);
+}
+
+export function deletePushTime(transaction: Transaction, of: PushTime): void {
+  for (const key of keysOf(of)) transaction.delete(key);
+}
+
+/** Moves the push time of a manifest back to `of.pushedMs`, unless it is already as early. */
+export async function lowerPushTime(transaction: Transaction, of: PushTime): Promise<void> {
+  const { repository, digest, pushedMs } = of;
+  const link = await transaction.get(manifestKey(repository, digest));
+  const record = link === null ? null : decodeManifest(link);
+  if (record === null || record.pushedMs <= pushedMs) return;
+  transaction.put(manifestKey(repository, digest), encodeManifest({ ...record, pushedMs }));
+  if ((await transaction.get(pushTimeKey(repository, record.pushedMs, digest))) === null) return;
+  deletePushTime(transaction, { repository, digest, pushedMs: record.pushedMs });
+  putPushTime(transaction, of);
+}
+
+function keysOf({ repository, digest, pushedMs }: PushTime) {
+  return [
+    pushTimeKey(repository, pushedMs, digest),
+    projectPushTimeKey(repository, pushedMs, digest),
+  ];
+}
+
+export interface Artifact extends ListedManifest {
+  readonly repository: RepositoryName;
+}
+
+export interface ArtifactPage {
+  readonly artifacts: readonly Artifact[];
+  /** The number of artifacts on all pages. */
+  readonly total: number;
+}
+
+/** Lists the artifacts of a repository or project, newest push first. `limit` is 0 to 10,000. */
+export async function listByPushTime(
+  reader: Snapshot,
+  of: { readonly repository: RepositoryName } | { readonly project: ProjectName },
+  page: { readonly skip: number; readonly limit: number },
+): Promise<ArtifactPage> {
+  const isOne = "repository" in of;
+  const range = isOne ? pushTimesRange(of.repository) : projectPushTimesRange(of.project);
+  const { total, keys } = await reader.count(range, page);
+  const entries = keys.map((key) => {
+    const segments = readKey(key);
+    const first = segments.text() as RepositoryName;
+    segments.falling();
+    const repository = isOne ? first : (segments.text() as RepositoryName);
+    return { repository, digest: segments.digest() };
+  });
+  return { artifacts: await readArtifacts(reader, entries), total };
+}
+
+/** Reads up to 10,000 artifacts in the given order, skipping those that do not exist. */
+export async function readArtifacts(
+  reader: Reader,
+  entries: readonly Pick<Artifact, "repository" | "digest">[],
+): Promise<Artifact[]> {
+  if (entries.length === 0) return [];
+  const keys = entries.map(({ repository, digest }) => manifestKey(repository, digest));
+  const links = await reader.getMany(keys);
+  return entries.flatMap((entry, index) => {
+    const link = links[index] ?? null;
+    return link === null ? [] : [{ ...entry, ...decodeManifest(link) }];
+  });
+}
+
+export async function countArtifacts(
+  reader: Snapshot,
+  repository: RepositoryName,
+): Promise<number> {
+  return (await reader.count(pushTimesRange(repository), { skip: 0, limit: 0 })).total;
+}
+
+export interface Pushes {
+  /** The number of artifacts. */
+  readonly count: number;
+  /** The latest push time, or null if there are no artifacts. */
+  readonly newestMs: number | null;
+}
+
+export async function countPushes(reader: Snapshot, repository: RepositoryName): Promise<Pushes> {
+  const page = { skip: 0, limit: 1 };
+  const { total, keys } = await reader.count(pushTimesRange(repository), page);
+  const [newest] = keys;
+  if (newest === undefined) return { count: total, newestMs: null };
+  const segments = readKey(newest);
+  segments.text();
+  return { count: total, newestMs: segments.falling() };
+}

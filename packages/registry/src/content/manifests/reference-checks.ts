@@ -1,0 +1,90 @@
+// Checks the content that a pushed manifest references: it must be in the repository, have the
+// declared size and be safe from garbage collection. Works on the records that the push has read.
+
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
+import { requiredBlobs, requiredManifests } from "@sampan/oci/model";
+import type { Values } from "../../meta/groups.ts";
+import { live } from "../../meta/record-state.ts";
+import { linkCounts, putLink, rescueBlob } from "../blobs/blob-links.ts";
+import { decodeBlob, decodeBlobLink } from "../blobs/blob-records.ts";
+import type { Outline } from "./content-records.ts";
+import { decodeManifest } from "./manifest-records.ts";
+
+export interface NamedContent {
+  readonly repository: RepositoryName;
+  readonly manifest: Manifest;
+  /** Its `blobs` include the optional blobs that the repository has. */
+  readonly outline: Outline;
+  /** If true, children may be missing. */
+  readonly sparse?: boolean;
+  /** The repository's links and the blob records, in the order of the outline's blobs. */
+  readonly links: Values;
+  readonly blobs: Values;
+  /** The manifest links, in the order of the outline's children. */
+  readonly children: Values;
+}
+
+export async function missingDigests(reader: Reader, named: NamedContent): Promise<Digest[]> {
+  const { repository, outline, links, blobs, children } = named;
+  // An entry of an index may be a blob.
+  const held = new Set(outline.blobs);
+  const absent = outline.children.filter(
+    (digest, index) => children[index] === null && !held.has(digest),
+  );
+  const missing = named.sparse === true ? [] : absent;
+  for (const [index, digest] of outline.blobs.entries()) {
+    const link = links[index] ?? null;
+    const of = { repository, digest };
+    const there = link !== null && blobs[index] !== null;
+    const counts = there && (isUnused(link) || (await linkCounts(reader, link, of)));
+    if (!counts) missing.push(digest);
+  }
+  return missing;
+}
+
+export interface SizeMismatch {
+  readonly digest: Digest;
+  readonly claimed: number;
+  readonly stored: number;
+}
+
+/**
+ * Returns the first descriptor whose size differs from the stored size. Missing content is skipped.
+ * A digest may occur in several descriptors, and each is checked.
+ */
+export function sizeMismatch(named: NamedContent): SizeMismatch | null {
+  const { manifest, outline, blobs, children } = named;
+  const sizes = new Map<Digest, number>();
+  for (const [index, digest] of outline.blobs.entries()) {
+    const value = blobs[index] ?? null;
+    if (value !== null) sizes.set(digest, decodeBlob(value).bytes);
+  }
+  for (const [index, digest] of outline.children.entries()) {
+    const value = children[index] ?? null;
+    if (value !== null) sizes.set(digest, decodeManifest(value).bytes);
+  }
+  for (const { digest, size } of [...requiredBlobs(manifest), ...requiredManifests(manifest)]) {
+    const stored = sizes.get(digest) ?? size;
+    if (stored !== size) return { digest, claimed: size, stored };
+  }
+  return null;
+}
+
+/** Rewrites as live every referenced blob and link that garbage collection has marked. */
+export function rescueNamed(transaction: Transaction, named: NamedContent): void {
+  const { repository, outline, links, blobs } = named;
+  for (const [index, digest] of outline.blobs.entries()) {
+    const blob = blobs[index] ?? null;
+    if (blob !== null) rescueBlob(transaction, digest, decodeBlob(blob));
+    // Garbage collection marked the link because no manifest referenced the blob. Now one does.
+    const link = links[index] ?? null;
+    if (link === null || !isUnused(link)) continue;
+    // `linkedMs` stays: unlike a new link, this one gets no entry in the garbage collection queue.
+    putLink(transaction, { repository, digest }, { ...decodeBlobLink(link), state: live });
+  }
+}
+
+function isUnused(link: Uint8Array): boolean {
+  return decodeBlobLink(link).state.type === "unused";
+}

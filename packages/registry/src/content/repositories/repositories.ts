@@ -1,0 +1,179 @@
+// Repository records. The first manifest push creates the record.
+//
+//   repository   version ‖ state ‖ createdMs:varint
+//
+// A deleted repository is condemned first, because a push in flight may have seen it live and still
+// commit. The record is removed only when no such push can remain.
+
+import type { Reader, Snapshot } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import type { ProjectName } from "../../core/project-name.ts";
+import { prefixBytes, readKey, repositoriesRange, repositoryKey } from "../../meta/keys.ts";
+import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+import type { RecordState } from "../../meta/record-state.ts";
+import { readState, writeState } from "../../meta/record-state.ts";
+
+const repositoryVersion = 1;
+
+export interface Repository {
+  readonly name: RepositoryName;
+  /** Wall clock, milliseconds since the epoch. */
+  readonly createdMs: number;
+}
+
+export interface RepositoryPage {
+  readonly repositories: readonly Repository[];
+  readonly more: boolean;
+}
+
+export interface RepositoryRecord {
+  readonly state: RecordState;
+  readonly createdMs: number;
+}
+
+export function encodeRepository(record: RepositoryRecord): Uint8Array {
+  const writer = new RecordWriter(repositoryVersion);
+  writeState(writer, record.state);
+  writer.varint(record.createdMs);
+  return writer.finish();
+}
+
+export function decodeRepository(bytes: Uint8Array): RepositoryRecord {
+  const reader = new RecordReader(bytes, repositoryVersion);
+  return { state: readState(reader), createdMs: reader.varint() };
+}
+
+/** Returns null if nothing has been pushed to the repository or it was deleted. */
+export async function findRepository(
+  reader: Reader,
+  name: RepositoryName,
+): Promise<Repository | null> {
+  const value = await reader.get(repositoryKey(name));
+  if (value === null) return null;
+  const { state, createdMs } = decodeRepository(value);
+  return state.type === "live" ? { name, createdMs } : null;
+}
+
+export interface RepositoryCursor {
+  /** Null lists all projects. */
+  readonly project: ProjectName | null;
+  /** The list starts after this name, which may be any text. Null starts at the beginning. */
+  readonly after: string | null;
+  /** 0 to 10,000. */
+  readonly limit: number;
+}
+
+/** Lists repositories in lexical order. */
+export async function listRepositories(
+  reader: Snapshot,
+  page: RepositoryCursor,
+): Promise<RepositoryPage> {
+  const { names, records, more } = await listLive(reader, page);
+  const repositories = names.map((name, index) => {
+    const { createdMs } = decodeRepository(Buffer.from(records[index] ?? "", "latin1"));
+    return { name, createdMs };
+  });
+  return { repositories, more };
+}
+
+/** Like `listRepositories`, but returns only the names. */
+export async function listRepositoryNames(
+  reader: Snapshot,
+  page: RepositoryCursor,
+): Promise<{ readonly names: readonly RepositoryName[]; readonly more: boolean }> {
+  return await listLive(reader, page);
+}
+
+export interface RepositoryCount {
+  /** Null lists all projects. */
+  readonly projects: readonly ProjectName[] | null;
+  /** Lists only names that contain this substring, or all if null. */
+  readonly part: string | null;
+  readonly skip: number;
+  /** 0 to 10,000. */
+  readonly limit: number;
+}
+
+/** Returns the total count and one page at any offset, in lexical order. */
+export async function pageRepositories(
+  reader: Snapshot,
+  count: RepositoryCount,
+): Promise<{ readonly repositories: readonly Repository[]; readonly total: number }> {
+  const { names, total } = await pageRepositoryNames(reader, count);
+  const values = names.length === 0 ? [] : await reader.getMany(names.map(repositoryKey));
+  const repositories = names.map((name, index) => {
+    return { name, createdMs: decodeRepository(values[index] ?? noBytes).createdMs };
+  });
+  return { repositories, total };
+}
+
+const noBytes = Buffer.alloc(0);
+
+/** Like `pageRepositories`, but returns only the names. */
+export async function pageRepositoryNames(
+  reader: Snapshot,
+  { projects, part, skip, limit }: RepositoryCount,
+): Promise<{ readonly names: readonly RepositoryName[]; readonly total: number }> {
+  const ranges = (projects ?? [null]).map((project) => repositoriesRange(project, null));
+  // The order does not matter for a plain count.
+  if (limit > 0) ranges.sort((a, b) => Buffer.compare(a.start, b.start));
+  const bytes = part === null ? null : Buffer.from(part, "utf8");
+  const which = {
+    valueStart: liveStart,
+    ...(bytes === null ? {} : { keyPart: { from: prefixBytes, bytes } }),
+  };
+  const keys: Uint8Array[] = [];
+  let total = 0;
+  for (const range of ranges) {
+    const window = { skip: Math.max(0, skip - total), limit: limit - keys.length };
+    const counted = await reader.count(range, { ...which, ...window });
+    keys.push(...counted.keys);
+    total += counted.total;
+  }
+  return { names: keys.map((key) => readKey(key).text() as RepositoryName), total };
+}
+
+interface LivePage {
+  readonly names: RepositoryName[];
+  /** The record of each name, as a latin1 string. */
+  readonly records: string[];
+  readonly more: boolean;
+}
+
+// Hot path.
+async function listLive(reader: Snapshot, page: RepositoryCursor): Promise<LivePage> {
+  const names: RepositoryName[] = [];
+  const records: string[] = [];
+  if (page.limit === 0) return { names, records, more: false };
+  let { after } = page;
+  // Condemned repositories are rare, so one scan almost always fills the page.
+  for (;;) {
+    const limit = page.limit + 1 - names.length;
+    const range = repositoriesRange(page.project, after);
+    const { keys, values } = await reader.scanLatin1(range, { limit });
+    for (const [index, key] of keys.entries()) {
+      const record = values[index] ?? "";
+      if (!isLiveRepository(record)) continue;
+      if (names.length === page.limit) return { names, records, more: true };
+      names.push(nameIn(key));
+      records.push(record);
+    }
+    const last = keys.at(-1);
+    if (last === undefined || keys.length < limit) return { names, records, more: false };
+    after = nameIn(last);
+  }
+}
+
+/** A key of that range is the prefix, the name (which is ASCII) and a zero byte. */
+function nameIn(key: string): RepositoryName {
+  return key.slice(prefixBytes, -1) as RepositoryName;
+}
+
+/** The first two bytes of a live record: its version and state. */
+const liveStart = Uint8Array.of(repositoryVersion, 0);
+
+// Checks the version and state bytes first, and decodes the record only if they differ.
+function isLiveRepository(record: string): boolean {
+  if (record.charCodeAt(0) === repositoryVersion && record.charCodeAt(1) === 0) return true;
+  return decodeRepository(Buffer.from(record, "latin1")).state.type === "live";
+}

@@ -1,0 +1,104 @@
+// Accessories that are attached by a tag made from their subject's digest: cosign's `sha256-HEX.sig`,
+// `.att` and `.sbom`, and the index under `sha256-HEX` that clients maintain for registries without a
+// referrers API (OCI distribution-spec, "Referrers Tag Schema").
+//
+// Cosign adds a signature by moving the tag to a new manifest. The old manifest is then recorded as a
+// former accessory, so that it is still deleted with its subject.
+
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { digestAlgorithm, digestHex, mediaTypes } from "@sampan/oci/model";
+import { outlineKey, readFeatureKey, tagKey } from "../../meta/keys.ts";
+import { decodeOutline } from "../manifests/content-records.ts";
+import { formerAccessoryKey, formerSubjectKey, formerSubjectsRange } from "../gc/gc-keys.ts";
+import type { ManifestOf } from "../manifests/manifest-records.ts";
+import { decodeTag, type TagRecord } from "../manifests/manifest-records.ts";
+
+export interface AccessoryTag extends TagRecord {
+  readonly tag: Tag;
+}
+
+/** Returns the tags that attach accessories to the subject. */
+export async function accessoryTagsOf(
+  reader: Reader,
+  { repository, digest: subject }: ManifestOf,
+): Promise<AccessoryTag[]> {
+  // The specification truncates the hash to 64 characters.
+  const start = `${digestAlgorithm(subject)}-${digestHex(subject).slice(0, 64)}`;
+  const tags = ["", ".sig", ".att", ".sbom"].map((suffix) => `${start}${suffix}` as Tag);
+  const values = await reader.getMany(tags.map((tag) => tagKey(repository, tag)));
+  const found: AccessoryTag[] = [];
+  for (const [index, tag] of tags.entries()) {
+    const value = values[index] ?? null;
+    if (value === null) continue;
+    const record = { ...decodeTag(value), tag };
+    if (record.digest !== subject && (await isAttachment(reader, record))) found.push(record);
+  }
+  return found;
+}
+
+/** An ordinary image may have such a tag too: some mirroring tools tag images with a digest. */
+async function isAttachment(reader: Reader, record: AccessoryTag): Promise<boolean> {
+  const { tag, digest, mediaType } = record;
+  if (!tag.includes(".")) return mediaType === mediaTypes.ociIndex;
+  if (!tag.endsWith(".sig")) return true;
+  const outline = await reader.get(outlineKey(digest));
+  return outline !== null && decodeOutline(outline).isAccessory;
+}
+
+/** Returns the subject that the tag names. A truncated sha512 hash names none. */
+export function subjectOfTag(tag: Tag): Digest | null {
+  const hex = /^sha256-([0-9a-f]{64})(?:\.(?:sig|att|sbom))?$/.exec(tag)?.[1];
+  return hex === undefined ? null : (`sha256:${hex}` as Digest);
+}
+
+/** Call it when a tag is moved away or deleted, and the manifest that it pointed to stays. */
+export async function recordTagLoss(
+  transaction: Transaction,
+  repository: RepositoryName,
+  lost: AccessoryTag,
+): Promise<void> {
+  const subject = subjectOfTag(lost.tag);
+  if (subject === null || subject === lost.digest) return;
+  if (await isAttachment(transaction, lost)) {
+    recordFormerAccessory(transaction, { repository, digest: lost.digest }, subject);
+  }
+}
+
+export function recordFormerAccessory(
+  transaction: Transaction,
+  { repository, digest }: ManifestOf,
+  subject: Digest,
+): void {
+  transaction.put(formerAccessoryKey(repository, subject, digest), noBytes);
+  transaction.put(formerSubjectKey(repository, digest, subject), noBytes);
+}
+
+const noBytes = Buffer.alloc(0);
+
+export function forgetFormerAccessory(
+  transaction: Transaction,
+  { repository, digest }: ManifestOf,
+  subject: Digest,
+): void {
+  transaction.delete(formerAccessoryKey(repository, subject, digest));
+  transaction.delete(formerSubjectKey(repository, digest, subject));
+}
+
+/** Further records are removed when their subject is deleted. */
+const formerSubjectsMax = 64;
+
+/** Call it in the transaction that deletes the manifest. */
+export async function forgetFormerSubjects(
+  transaction: Transaction,
+  of: ManifestOf,
+): Promise<void> {
+  const range = formerSubjectsRange(of.repository, of.digest);
+  const entries = await transaction.scan(range, { limit: formerSubjectsMax, keysOnly: true });
+  for (const { key } of entries) {
+    const segments = readFeatureKey(key);
+    segments.text();
+    segments.digest();
+    forgetFormerAccessory(transaction, of, segments.digest());
+  }
+}

@@ -1,0 +1,128 @@
+// Creates and moves the tags of a manifest push.
+
+import type { Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName, Tag, TagState } from "@sampan/oci/model";
+import { isNewerTagState } from "@sampan/oci/model";
+import {
+  immutableTagsIn,
+  type TagImmutable,
+} from "../../features/immutability/immutable-tags.store.ts";
+import type { Values } from "../../meta/groups.ts";
+import { manifestTagKey } from "../../meta/keys.ts";
+import { recordTagLoss } from "./accessory-tags.ts";
+import { unlistUntagged } from "../manifests/artifact-visibility.ts";
+import { decodeTag, type TagRecord } from "../manifests/manifest-records.ts";
+import { decodeTagTimes, putTagPulls } from "./tag-times.ts";
+import { nextTagVersion, type TagName, tagStateOf, tombstoneKey } from "./tag-versions.ts";
+import { putTag } from "./tags.ts";
+
+export interface TagsPush {
+  readonly repository: RepositoryName;
+  readonly tags: readonly Tag[];
+  readonly digest: Digest;
+  readonly manifest: { readonly mediaType: string };
+  /** Size of the manifest. */
+  readonly bytes: number;
+  readonly nowMs: number;
+  readonly tagVersion?: number | undefined;
+  readonly pushedMs?: number | undefined;
+}
+
+/** The stored values of the push's tags, in the order of `tags`. */
+export interface StoredTags {
+  readonly tags: Values;
+  readonly tombstones: Values;
+}
+
+function stateAt(stored: StoredTags, index: number): TagState | null {
+  return tagStateOf(stored.tags[index] ?? null, stored.tombstones[index] ?? null);
+}
+
+/** Returns true if the push carries a version and would replace a newer state of one of its tags. */
+export function isPushSuperseded(push: TagsPush, stored: StoredTags): boolean {
+  const { digest, tagVersion: version } = push;
+  if (version === undefined) return false;
+  return push.tags.some((_, index) => {
+    const state = stateAt(stored, index);
+    return state?.digest !== digest && !isNewerTagState({ version, digest }, state);
+  });
+}
+
+/**
+ * Returns the first immutable tag that the push would move. `values` are the current tag records
+ * and `rules` is the project's record of immutability rules.
+ */
+export function immutableAmong(
+  push: TagsPush,
+  values: Values,
+  rules: Uint8Array | null,
+): TagImmutable | null {
+  if (rules === null) return null;
+  const immutable = immutableTagsIn(push.repository, rules);
+  for (const [index, tag] of push.tags.entries()) {
+    const value = values[index] ?? null;
+    const isMoved = value !== null && decodeTag(value).digest !== push.digest;
+    if (isMoved && immutable.has(tag)) return { code: "tag-immutable", tag };
+  }
+  return null;
+}
+
+export interface TagChanges {
+  /** The tags that were created or moved. */
+  readonly moved: readonly Tag[];
+  /** The tags that already pointed at the manifest and got the version or time of the push. */
+  readonly raised: readonly Tag[];
+}
+
+/** Points the tags at the manifest. */
+export async function moveTags(
+  transaction: Transaction,
+  push: TagsPush,
+  stored: StoredTags,
+): Promise<TagChanges> {
+  const { repository, digest } = push;
+  const { mediaType } = push.manifest;
+  const pushedMs = push.pushedMs ?? push.nowMs;
+  const isReplicated = (push.tagVersion ?? push.pushedMs) !== undefined;
+  const record = { digest, mediaType, bytes: push.bytes, pushedMs, isReplicated };
+  const moved: Tag[] = [];
+  const raised: Tag[] = [];
+  for (const [index, tag] of push.tags.entries()) {
+    const value = stored.tags[index] ?? null;
+    const before = value === null ? null : decodeTag(value);
+    const tagVersion = push.tagVersion ?? nextTagVersion(stateAt(stored, index), push.nowMs);
+    if (before?.digest === digest) {
+      if (!updatesTag(push, before)) continue;
+      await rewriteTag(transaction, { repository, tag }, { ...record, tagVersion });
+      raised.push(tag);
+      continue;
+    }
+    putTag(transaction, { repository, tag }, { ...record, tagVersion });
+    if (stored.tombstones[index] !== null) transaction.delete(tombstoneKey({ repository, tag }));
+    if (before !== null) {
+      transaction.delete(manifestTagKey(repository, before.digest, tag));
+      await recordTagLoss(transaction, repository, { ...before, tag });
+      await unlistUntagged(transaction, { repository, digest: before.digest });
+    }
+    moved.push(tag);
+  }
+  return { moved, raised };
+}
+
+/** Returns true if a push of the digest that the tag already has corrects its version or push time. */
+function updatesTag({ tagVersion, pushedMs }: TagsPush, stored: TagRecord): boolean {
+  if (tagVersion === undefined) return pushedMs !== undefined && pushedMs !== stored.pushedMs;
+  if (tagVersion !== stored.tagVersion) return tagVersion > stored.tagVersion;
+  return pushedMs !== undefined && pushedMs < stored.pushedMs;
+}
+
+/** Replaces the records of a tag that keeps its digest, and therefore its pull time. */
+async function rewriteTag(transaction: Transaction, name: TagName, record: TagRecord) {
+  const { repository, tag } = name;
+  const { digest } = record;
+  const row = await transaction.get(manifestTagKey(repository, digest, tag));
+  const pulledMs = row === null ? null : decodeTagTimes(row).pulledMs;
+  putTag(transaction, name, record);
+  if (pulledMs === null) return;
+  await putTagPulls(transaction, [{ repository, tags: new Map([[tag, { digest, pulledMs }]]) }]);
+}

@@ -1,0 +1,107 @@
+// Compares the patterns of a rule with the repositories and tags that exist, at a bounded cost.
+
+import type { Snapshot } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import { type Selector, selects } from "../../core/doublestar.ts";
+import { isInDoubt, type PatternScope, patternProblem } from "../../core/pattern-check.ts";
+import type { ProjectName } from "../../core/project-name.ts";
+import { listRepositoryNames } from "../repositories/repositories.ts";
+import { listTags } from "./tags.ts";
+
+/** A name must pass all selectors of its list. */
+export interface RuleSelectors {
+  readonly repositories: readonly Selector[];
+  readonly tags: readonly Selector[];
+}
+
+export interface RuleMatches {
+  /** The selected repositories that were read. */
+  readonly repositories: number;
+  /** The selected tags in them. */
+  readonly tags: number;
+  /** False if a limit ended the count. */
+  readonly isComplete: boolean;
+}
+
+const namesMax = 10_000;
+const repositoriesMax = 1_000;
+const tagsMax = 10_000;
+
+/** Without a project, the repository patterns match full names. */
+export async function countMatches(
+  reader: Snapshot,
+  project: ProjectName | null,
+  rule: RuleSelectors,
+): Promise<RuleMatches> {
+  const { repositories, tags, isComplete } = await readTags(reader, project, rule.repositories);
+  return { repositories, tags: tags.filter(passesAll(rule.tags)).length, isComplete };
+}
+
+/** Returns the problem of the rule's first wrong pattern, or null. Most rules need no read. */
+export async function findRuleProblem(
+  reader: Snapshot,
+  project: ProjectName,
+  rule: RuleSelectors,
+): Promise<string | null> {
+  const repositories = async () => (await readNames(reader, project)).names.map(withinProject);
+  const tags = async () => (await readTags(reader, project, rule.repositories)).tags;
+  return (
+    (await firstProblem(rule.repositories, { kind: "repository", project }, repositories)) ??
+    (await firstProblem(rule.tags, { kind: "tag" }, tags))
+  );
+}
+
+async function firstProblem(
+  selectors: readonly Selector[],
+  scope: PatternScope,
+  readExisting: () => Promise<readonly string[]>,
+): Promise<string | null> {
+  const needsNames = selectors.some(({ pattern }) => isInDoubt(pattern, scope));
+  const names = needsNames ? await readExisting() : [];
+  for (const { pattern } of selectors) {
+    const problem = patternProblem(pattern, { ...scope, names });
+    if (problem !== null) return problem;
+  }
+  return null;
+}
+
+/** Returns true if both rules have the same patterns, used in the same way. */
+export function hasSameSelectors(a: RuleSelectors, b: RuleSelectors): boolean {
+  const textOf = ({ repositories, tags }: RuleSelectors) =>
+    JSON.stringify([repositories, tags], ["pattern", "excludes"]);
+  return textOf(a) === textOf(b);
+}
+
+function readNames(reader: Snapshot, project: ProjectName | null) {
+  return listRepositoryNames(reader, { project, after: null, limit: namesMax });
+}
+
+const withinProject = (name: RepositoryName): string => name.slice(name.indexOf("/") + 1);
+
+function passesAll(selectors: readonly Selector[]): (name: string) => boolean {
+  const tests = selectors.map(selects);
+  return (name) => tests.every((test) => test(name));
+}
+
+async function readTags(
+  reader: Snapshot,
+  project: ProjectName | null,
+  selectors: readonly Selector[],
+): Promise<{ repositories: number; tags: string[]; isComplete: boolean }> {
+  const { names, more } = await readNames(reader, project);
+  const passes = passesAll(selectors);
+  const tags: string[] = [];
+  let repositories = 0;
+  for (const name of names) {
+    if (!passes(project === null ? name : withinProject(name))) continue;
+    const limit = tagsMax - tags.length;
+    if (repositories === repositoriesMax || limit === 0) {
+      return { repositories, tags, isComplete: false };
+    }
+    const page = await listTags(reader, name, { after: null, limit });
+    repositories += 1;
+    tags.push(...(JSON.parse(page?.json ?? "[]") as string[]));
+    if (page?.more === true) return { repositories, tags, isComplete: false };
+  }
+  return { repositories, tags, isComplete: !more };
+}

@@ -1,0 +1,65 @@
+// Creates a tag for an existing manifest. Unlike a push, it never moves an existing tag.
+
+import type { Result } from "@sampan/env";
+import { err, ok } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { projectOf } from "../../core/project-name.ts";
+import { createOutbox } from "../../events/outbox.ts";
+import { manifestKey, outlineKey, tagKey } from "../../meta/keys.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { decodeOutline } from "../manifests/content-records.ts";
+import { decodeManifest, decodeTag } from "../manifests/manifest-records.ts";
+import { putPushTime } from "../manifests/push-times.ts";
+import { nextTagVersion, tagStateOf, tombstoneKey } from "./tag-versions.ts";
+import { putTag } from "./tags.ts";
+
+export interface TagCreation {
+  readonly repository: RepositoryName;
+  readonly digest: Digest;
+  readonly tag: Tag;
+  readonly actor: string;
+  /** Wall clock, milliseconds since the epoch. */
+  readonly nowMs: number;
+}
+
+export type TagCreationFailure =
+  | { readonly code: "manifest-unknown" }
+  /** The tag already points at this or another manifest. */
+  | { readonly code: "tag-exists" };
+
+export async function createTag(
+  store: Store,
+  what: TagCreation,
+): Promise<Result<null, TagCreationFailure | CommitFailure>> {
+  const { repository, digest, tag, actor, nowMs } = what;
+  if (projectOf(repository) === null) return err({ code: "manifest-unknown" });
+  const keys = [
+    manifestKey(repository, digest),
+    tagKey(repository, tag),
+    outlineKey(digest),
+    tombstoneKey(what),
+  ];
+  return runTransaction<null, TagCreationFailure>(store, async (transaction, attempt) => {
+    if (attempt.isRetry) await transaction.lock([manifestKey(repository, digest)], { hot: true });
+    const [link = null, value = null, outline = null, tombstone = null] =
+      await transaction.getMany(keys);
+    const isOurs = value !== null && attempt.mayBeDone && decodeTag(value).digest === digest;
+    if (isOurs) return ok(null);
+    if (value !== null) return err({ code: "tag-exists" });
+    if (link === null) return err({ code: "manifest-unknown" });
+    // Conflicts with a concurrent deletion of the manifest.
+    await transaction.lock([manifestKey(repository, digest)]);
+    const { mediaType, bytes, pushedMs } = decodeManifest(link);
+    const tagVersion = nextTagVersion(tagStateOf(null, tombstone), nowMs);
+    putTag(transaction, what, { digest, mediaType, bytes, pushedMs: nowMs, tagVersion });
+    if (tombstone !== null) transaction.delete(tombstoneKey(what));
+    // A child of an index is listed from now on.
+    const isAccessory = outline !== null && decodeOutline(outline).isAccessory;
+    if (!isAccessory) putPushTime(transaction, { repository, digest, pushedMs });
+    const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
+    outbox.add({ type: "artifact.pushed", repository, digest, mediaType, tags: [tag] });
+    return ok(null);
+  });
+}

@@ -1,0 +1,151 @@
+// Stores tag versions (the protocol is in @sampan/oci, remote/tag-versions.ts). The version of an
+// existing tag is in its record. A deleted tag leaves a tombstone until it is created again.
+//
+//   kind 1   project:text bucket:u32 repository:text tag:text   →   version ‖ tagVersion:varint ‖
+//            deletedMs:varint (0.2.0 did not write it; its tagVersion is the time of the deletion)
+//
+// A project holds at most 65,536 tombstones: 64 in each of 1,024 hash buckets. A full bucket drops its
+// oldest, so the limit needs neither a counter on which deletions would conflict nor a background job.
+// Once a tombstone is dropped, a site that never received the deletion can bring the tag back.
+
+import { assert } from "@sampan/env";
+import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { RepositoryName, Tag, TagState } from "@sampan/oci/model";
+import { computeDigest, digestHex } from "@sampan/oci/model";
+import type { ProjectName } from "../../core/project-name.ts";
+import { projectOf } from "../../core/project-name.ts";
+import { textSegment, u32Segment } from "../../meta/key-segments.ts";
+import { bytes, featurePrefix, keyAfter, readFeatureKey, tagKey, under } from "../../meta/keys.ts";
+import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+import { decodeTag } from "../manifests/manifest-records.ts";
+
+const tombstoneVersion = 1;
+const buckets = 1_024;
+export const bucketTombstonesMax = 64;
+
+export interface TagName {
+  readonly repository: RepositoryName;
+  readonly tag: Tag;
+}
+
+export interface Tombstone extends TagName {
+  readonly version: number;
+  /** When this registry stored it. */
+  readonly deletedMs: number;
+}
+
+/** A write carried a version, and the stored state of the tag is newer. */
+export interface TagSuperseded {
+  readonly code: "tag-superseded";
+}
+
+function projectPrefix(project: ProjectName): string {
+  return featurePrefix("tagVersions", 1) + textSegment(project);
+}
+
+function bucketPrefix({ repository, tag }: TagName): string {
+  const project = projectOf(repository);
+  assert(project !== null, "a repository with tags belongs to a project");
+  const hash = digestHex(computeDigest(Buffer.from(`${repository}:${tag}`)));
+  return projectPrefix(project) + u32Segment(Number.parseInt(hash.slice(0, 4), 16) % buckets);
+}
+
+export function tombstoneKey(name: TagName): Key {
+  return bytes(bucketPrefix(name) + textSegment(name.repository) + textSegment(name.tag));
+}
+
+function decodeTombstone(value: Uint8Array): Pick<Tombstone, "version" | "deletedMs"> {
+  const reader = new RecordReader(value, tombstoneVersion);
+  const version = reader.varint();
+  return { version, deletedMs: reader.isAtEnd ? version : reader.varint() };
+}
+
+/** Returns the state that the values of a tag's record and of its tombstone describe. */
+export function tagStateOf(
+  record: Uint8Array | null,
+  tombstone: Uint8Array | null,
+): TagState | null {
+  if (record === null) {
+    return tombstone === null
+      ? null
+      : { version: decodeTombstone(tombstone).version, digest: null };
+  }
+  const { tagVersion, digest } = decodeTag(record);
+  return { version: tagVersion, digest };
+}
+
+/** Returns the tag's version and digest, its tombstone, or null if there is neither. */
+export async function readTagState(reader: Reader, name: TagName): Promise<TagState | null> {
+  if (projectOf(name.repository) === null) return null;
+  const keys = [tagKey(name.repository, name.tag), tombstoneKey(name)];
+  const [record = null, tombstone = null] = await reader.getMany(keys);
+  return tagStateOf(record, tombstone);
+}
+
+/** Returns the version of a user's write. It is above the stored one even if the clock went back. */
+export function nextTagVersion(stored: TagState | null, nowMs: number): number {
+  return Math.max(Math.floor(nowMs), (stored?.version ?? 0) + 1);
+}
+
+/** Returns the version of a user's deletion, which must lose to any later write at another site. */
+export function deletionVersion(deleted: TagState | null): number {
+  return (deleted?.version ?? 0) + 1;
+}
+
+/** Stores the tombstones, and drops the oldest ones of each bucket that overflows. */
+export async function putTombstones(
+  transaction: Transaction,
+  tombstones: readonly Tombstone[],
+): Promise<void> {
+  const prefixes = new Set(tombstones.map(bucketPrefix));
+  const added = new Set<string>();
+  for (const tombstone of tombstones) {
+    const writer = new RecordWriter(tombstoneVersion);
+    writer.varint(tombstone.version);
+    writer.varint(Math.floor(tombstone.deletedMs));
+    const key = tombstoneKey(tombstone);
+    transaction.put(key, writer.finish());
+    added.add(Buffer.from(key).toString("latin1"));
+  }
+  // Concurrent deletions can overfill a bucket, and the next one trims it.
+  const limit = 2 * bucketTombstonesMax;
+  const scans = [...prefixes].map((prefix) => transaction.scan(under(prefix), { limit }));
+  for (const entries of await Promise.all(scans)) {
+    if (entries.length <= bucketTombstonesMax) continue;
+    const oldest = entries
+      .filter(({ key }) => !added.has(Buffer.from(key).toString("latin1")))
+      .sort((a, b) => decodeTombstone(a.value).deletedMs - decodeTombstone(b.value).deletedMs)
+      .slice(0, entries.length - bucketTombstonesMax);
+    for (const { key } of oldest) transaction.delete(key);
+  }
+}
+
+/** Lists up to `limit` tombstones of the project in a fixed order, continuing after `after`. */
+export async function listTombstones(
+  reader: Reader,
+  project: ProjectName,
+  { after, limit }: { readonly after: TagName | null; readonly limit: number },
+): Promise<Tombstone[]> {
+  const all = under(projectPrefix(project));
+  const range = after === null ? all : { start: keyAfter(tombstoneKey(after)), end: all.end };
+  return (await reader.scan(range, { limit })).map(({ key, value }) => {
+    const segments = readFeatureKey(key);
+    segments.text();
+    segments.u32();
+    const repository = segments.text() as RepositoryName;
+    return { repository, tag: segments.text() as Tag, ...decodeTombstone(value) };
+  });
+}
+
+const removedPage = 1_000;
+
+/** Deletes a page of the project's tombstones. Returns true if more may remain. */
+export async function removeProjectTombstones(
+  transaction: Transaction,
+  project: ProjectName,
+): Promise<boolean> {
+  const range = under(projectPrefix(project));
+  const entries = await transaction.scan(range, { limit: removedPage, keysOnly: true });
+  for (const { key } of entries) transaction.delete(key);
+  return entries.length === removedPage;
+}

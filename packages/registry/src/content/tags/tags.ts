@@ -1,0 +1,209 @@
+// Tags in lexical order (OCI distribution-spec, "Listing Tags").
+
+import type { Entry, JoinedKeys, Reader, Snapshot, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import {
+  keyAfter,
+  manifestTagKey,
+  manifestTagsRange,
+  readKey,
+  repositoryTagsRange,
+  tagKey,
+  tagsPrefixBytes,
+  tagsRange,
+} from "../../meta/keys.ts";
+import { decodeTag, encodeTag, encodeTagTime, type TagRecord } from "../manifests/manifest-records.ts";
+import { countArtifacts } from "../manifests/push-times.ts";
+import { findRepository } from "../repositories/repositories.ts";
+import { decodeTagTimes } from "./tag-times.ts";
+
+/** The separator of two tags in a JSON array. Tags contain no character that JSON escapes. */
+const between = '","';
+const nothing: JoinedKeys = { text: "", count: 0 };
+
+export interface TagPage {
+  /** The tags as a JSON array. */
+  readonly json: string;
+  readonly last: Tag | null;
+  /** True if more tags follow this page. False if `limit` is 0. */
+  readonly more: boolean;
+}
+
+/**
+ * Returns the first `limit` (0 to 10,000) tags after `after`, which may be any text, or null if the
+ * repository does not exist. Hot path.
+ */
+export async function listTags(
+  reader: Snapshot,
+  repository: RepositoryName,
+  page: { readonly after: string | null; readonly limit: number },
+): Promise<TagPage | null> {
+  const range = tagsRange(repository, page.after);
+  const limit = page.limit + 1;
+  // All keys have the same prefix before the tag, which is ASCII and ends with a zero byte.
+  const joining = { limit, skip: tagsPrefixBytes(repository), drop: 1, separator: between };
+  const { text, count } = page.limit === 0 ? nothing : await reader.scanJoined(range, joining);
+  // A repository with tags exists, so only an empty page needs the check.
+  if (count === 0) {
+    const exists = (await findRepository(reader, repository)) !== null;
+    return exists ? { json: "[]", last: null, more: false } : null;
+  }
+  const more = count > page.limit;
+  const tags = more ? text.slice(0, text.lastIndexOf(between)) : text;
+  const lastStart = tags.lastIndexOf(between);
+  const last = lastStart < 0 ? tags : tags.slice(lastStart + between.length);
+  return { json: `["${tags}"]`, last: last as Tag, more };
+}
+
+/** Up to `limit` tags that point at the manifest, in lexical order. */
+export async function listTagsOf(
+  reader: Reader,
+  repository: RepositoryName,
+  of: { readonly digest: Digest; readonly limit: number },
+): Promise<Tag[]> {
+  const range = manifestTagsRange(repository, of.digest);
+  const entries = await reader.scan(range, { limit: of.limit, keysOnly: true });
+  return entries.map(({ key }) => {
+    const segments = readKey(key);
+    segments.text();
+    segments.digest();
+    return segments.text() as Tag;
+  });
+}
+
+/** Returns the digests of the tags that contain `part`, and the number of such tags. */
+export async function findTagged(
+  reader: Snapshot,
+  repository: RepositoryName,
+  { part, limit }: { readonly part: string; readonly limit: number },
+): Promise<{ readonly digests: readonly Digest[]; readonly total: number }> {
+  const from = tagsPrefixBytes(repository);
+  const keyPart = { from, bytes: Buffer.from(part, "utf8") };
+  const range = tagsRange(repository, null);
+  const { total, keys } = await reader.count(range, { skip: 0, limit, keyPart });
+  const values = keys.length === 0 ? [] : await reader.getMany(keys);
+  const digests = values.flatMap((value) => (value === null ? [] : decodeTag(value).digest));
+  return { digests: [...new Set(digests)], total };
+}
+
+export interface TimedTag {
+  readonly tag: Tag;
+  readonly digest: Digest;
+  /** When the tag was last created or moved, in milliseconds since the epoch. */
+  readonly pushedMs: number;
+  /** When the manifest was last pulled by this tag; null if it never was. */
+  readonly pulledMs: number | null;
+}
+
+/**
+ * The limit of the single scan that is used when most of a repository's artifacts are requested.
+ */
+const tagsTogetherMax = 1_000;
+
+/**
+ * Returns up to `limit` tags for each digest, in the order of `digests`. Tags are in lexical order.
+ */
+export async function listTimedTags(
+  reader: Snapshot,
+  repository: RepositoryName,
+  of: { readonly digests: readonly Digest[]; readonly limit: number },
+): Promise<TimedTag[][]> {
+  const { digests, limit } = of;
+  if ((await countArtifacts(reader, repository)) <= digests.length * 2) {
+    const range = repositoryTagsRange(repository);
+    const entries = await reader.scan(range, { limit: tagsTogetherMax });
+    if (entries.length < tagsTogetherMax) {
+      const found = new Map(digests.map((digest) => [digest, [] as TimedTag[]]));
+      for (const each of await timedTags(reader, repository, entries)) {
+        found.get(each.digest)?.push(each);
+      }
+      return digests.map((digest) => (found.get(digest) ?? []).slice(0, limit));
+    }
+  }
+  const found = digests.map(async (digest) => {
+    const entries = await reader.scan(manifestTagsRange(repository, digest), { limit });
+    return timedTags(reader, repository, entries);
+  });
+  return Promise.all(found);
+}
+
+/** Returns the number of the manifest's tags and one page at any offset, in lexical order. */
+export async function pageTagsOf(
+  reader: Snapshot,
+  repository: RepositoryName,
+  of: {
+    readonly digest: Digest;
+    /** Lists only tags that contain this substring, or all if null. */
+    readonly part: string | null;
+    readonly skip: number;
+    /** 0 to 10,000. */
+    readonly limit: number;
+  },
+): Promise<{ readonly tags: readonly TimedTag[]; readonly total: number }> {
+  const range = manifestTagsRange(repository, of.digest);
+  const keyPart = { from: range.start.length, bytes: Buffer.from(of.part ?? "", "utf8") };
+  const { total, keys } = await reader.count(range, { skip: of.skip, limit: of.limit, keyPart });
+  const values = keys.length === 0 ? [] : await reader.getMany(keys);
+  const entries = keys.map((key, index) => ({ key, value: values[index] ?? noBytes }));
+  return { tags: await timedTags(reader, repository, entries), total };
+}
+
+/** Yields all tags of a repository in batches of up to `limit`, ordered by digest. */
+export async function* scanTimedTags(
+  reader: Reader,
+  repository: RepositoryName,
+  limit: number,
+): AsyncGenerator<readonly TimedTag[]> {
+  for (let range = repositoryTagsRange(repository); ; ) {
+    const entries = await reader.scan(range, { limit });
+    yield await timedTags(reader, repository, entries);
+    const last = entries.at(-1);
+    if (last === undefined || entries.length < limit) return;
+    range = { start: keyAfter(last.key), end: range.end };
+  }
+}
+
+const noBytes = Buffer.alloc(0);
+
+/** Decodes the rows that list tags under their manifests. */
+export async function timedTags(
+  reader: Reader,
+  repository: RepositoryName,
+  entries: readonly Entry[],
+): Promise<TimedTag[]> {
+  const tags = entries.map(({ key, value }) => {
+    const segments = readKey(key);
+    segments.text();
+    const digest = segments.digest();
+    const { pushedMs, pulledMs } = decodeTagTimes(value);
+    return { digest, tag: segments.text() as Tag, pushedMs, pulledMs };
+  });
+  if (tags.every((each): each is TimedTag => each.pushedMs !== null)) return tags;
+  const old = tags.flatMap(({ tag, pushedMs }) => (pushedMs === null ? [tag] : []));
+  const times = await tagTimes(reader, repository, old);
+  return tags.map((each) => ({ ...each, pushedMs: each.pushedMs ?? times.get(each.tag) ?? 0 }));
+}
+
+/** Reads the push times from the tag records, for old rows that do not store one. */
+async function tagTimes(
+  reader: Reader,
+  repository: RepositoryName,
+  tags: readonly Tag[],
+): Promise<ReadonlyMap<Tag, number>> {
+  const values = await reader.getMany(tags.map((tag) => tagKey(repository, tag)));
+  return new Map(
+    values.map((value, index) => {
+      return [tags[index] ?? ("" as Tag), value === null ? 0 : decodeTag(value).pushedMs] as const;
+    }),
+  );
+}
+
+/** Writes both records of a tag. When moving a tag, the caller deletes the old manifest's row. */
+export function putTag(
+  transaction: Transaction,
+  { repository, tag }: { readonly repository: RepositoryName; readonly tag: Tag },
+  record: TagRecord,
+): void {
+  transaction.put(tagKey(repository, tag), encodeTag(record));
+  transaction.put(manifestTagKey(repository, record.digest, tag), encodeTagTime(record));
+}

@@ -1,0 +1,135 @@
+// Records of upload sessions in progress. The record owns the location of the bytes, which protects
+// them from the orphan sweep. Only the blob store tracks the offset, so a PATCH writes no metadata.
+
+import type { Result } from "@sampan/env";
+import { err, ok } from "@sampan/env";
+import type { Reader, Store } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import type { BlobLocation } from "../../blobs/blobs.ts";
+import { projectOf } from "../../core/project-name.ts";
+import { projectKey } from "../../features/projects/project-keys.store.ts";
+import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
+import { locationKey, readKey, uploadKey, uploadsRange } from "../../meta/keys.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
+import { runTransaction, unlessDone } from "../../meta/outcome.ts";
+import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { encodeLocation } from "../blobs/locations.ts";
+
+const uploadVersion = 1;
+
+export interface Upload {
+  /** A UUID. */
+  readonly id: string;
+  readonly repository: RepositoryName;
+  readonly location: BlobLocation;
+  /** Wall clock, milliseconds since the epoch. */
+  readonly startedMs: number;
+  readonly actor: string;
+  /** The project had a storage limit when the upload was read. Not stored. */
+  readonly isLimited?: boolean;
+}
+
+function encodeUpload(upload: Upload): Uint8Array {
+  const { id: _, isLimited: __, ...fields } = upload;
+  return encodeJson(uploadVersion, fields);
+}
+
+export function decodeUpload(id: string, bytes: Uint8Array): Upload {
+  const fields = decodeJson<Omit<Upload, "id">>(bytes, uploadVersion);
+  const { repository, location, startedMs: started, actor } = fields;
+  return { id, repository, location, startedMs: started, actor };
+}
+
+/**
+ * Records a new upload. `id` must be fresh (`env.random.uuid()`) and the location must exist in the
+ * blob store. After any failure other than `undetermined`, no record references the location.
+ */
+export function createUpload(
+  store: Store,
+  upload: Upload,
+): Promise<Result<Upload, { readonly code: "project-unknown" } | CommitFailure>> {
+  return runTransaction(store, async (transaction, attempt) => {
+    const project = projectOf(upload.repository);
+    const keys = project === null ? [] : [projectKey(project), quotaKey(project)];
+    const [owner = null, quota = null] = await transaction.getMany(keys);
+    if (owner === null) return unlessDone(err({ code: "project-unknown" as const }), attempt);
+    transaction.put(uploadKey(upload.id), encodeUpload(upload));
+    transaction.put(
+      locationKey(upload.location),
+      encodeLocation({ type: "upload", id: upload.id }),
+    );
+    return ok(withLimit(upload, quota));
+  });
+}
+
+function withLimit(upload: Upload, quota: Uint8Array | null): Upload {
+  return quota === null ? upload : { ...upload, isLimited: true };
+}
+
+/** Ids are UUIDs. Any other text from a URL is never used in a key. */
+const idGrammar = /^[0-9a-f-]{36}$/;
+
+/** Returns null if the repository has no upload with this id. */
+export async function findUpload(
+  reader: Reader,
+  repository: RepositoryName,
+  id: string,
+): Promise<Upload | null> {
+  const project = projectOf(repository);
+  if (!idGrammar.test(id) || project === null) return null;
+  const [value = null, quota = null] = await reader.getMany([uploadKey(id), quotaKey(project)]);
+  if (value === null) return null;
+  const upload = decodeUpload(id, value);
+  return upload.repository === repository ? withLimit(upload, quota) : null;
+}
+
+/**
+ * Deletes the upload's record. The caller then deletes the bytes at its location, which no record
+ * references or ever will. After a failure the caller must not delete them: an unknown upload may
+ * have become a blob at the same location since it was looked up.
+ */
+export function deleteUpload(
+  store: Store,
+  what: { readonly repository: RepositoryName; readonly id: string },
+): Promise<Result<Upload, { readonly code: "upload-unknown" } | CommitFailure>> {
+  let deleted: Upload | null = null;
+  return runTransaction(store, async (transaction, attempt) => {
+    const upload = await findUpload(transaction, what.repository, what.id);
+    if (upload === null) {
+      const done = attempt.mayBeDone ? deleted : null;
+      if (done !== null && !(await isNamed(transaction, done))) return ok(done);
+      return err({ code: "upload-unknown" as const });
+    }
+    transaction.delete(uploadKey(upload.id));
+    transaction.delete(locationKey(upload.location));
+    // Remembered for a retry that finds that an earlier attempt has committed.
+    deleted = upload;
+    return ok(upload);
+  });
+}
+
+/**
+ * Only an upload's own commit gives its location a new owner, and it removes the upload record in
+ * the same transaction. Once the record is gone, a location without an owner never gets one.
+ */
+async function isNamed(reader: Reader, { location }: Upload): Promise<boolean> {
+  return (await reader.get(locationKey(location))) !== null;
+}
+
+export interface UploadPage {
+  readonly uploads: readonly Upload[];
+  /** Pass it as `after` to continue. Null on the last page. */
+  readonly next: string | null;
+}
+
+/** Scans up to `limit` uploads after `after` and returns those that started before `beforeMs`. */
+export async function listUploadsOlder(
+  reader: Reader,
+  page: { readonly beforeMs: number; readonly after: string | null; readonly limit: number },
+): Promise<UploadPage> {
+  const entries = await reader.scan(uploadsRange(page.after), { limit: page.limit });
+  const all = entries.map(({ key, value }) => decodeUpload(readKey(key).text(), value));
+  const uploads = all.filter((upload) => upload.startedMs < page.beforeMs);
+  const last = all.at(-1);
+  return { uploads, next: entries.length < page.limit || last === undefined ? null : last.id };
+}
