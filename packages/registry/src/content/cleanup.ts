@@ -9,7 +9,7 @@ import { removeLabelsOf } from "../features/labels/artifact-labels.store.ts";
 import { removeQuota } from "../features/quotas/quotas.store.ts";
 import { removeSbomOf } from "../features/sbom/sbom-records.store.ts";
 import { removeProjectScanner } from "../features/scanners/registrations.store.ts";
-import { removeScanOf } from "../features/scanning/scan-records.store.ts";
+import { removeScanOf } from "../features/scanning/records/scan-records.store.ts";
 import { removeProjectSigners } from "../features/signing/signers.store.ts";
 import { removeVerdictOf } from "../features/signing/verdicts.store.ts";
 import { removeVexDocuments } from "../features/vulnerability-policy/vex.store.ts";

@@ -7,7 +7,7 @@ import test from "node:test";
 import type { Env, Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../core/project-name.ts";
-import { setDescription } from "../features/artifacts/repository-descriptions.store.ts";
+import { setDescription } from "../features/artifacts/repositories/repository-descriptions.store.ts";
 import { addArtifactLabel } from "../features/labels/artifact-labels.store.ts";
 import { createLabel, deleteLabel } from "../features/labels/labels.store.ts";
 import { deleteProject, deleteRepository } from "../features/projects/project-removal.store.ts";

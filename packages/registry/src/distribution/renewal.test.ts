@@ -6,7 +6,7 @@ import { ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { type Auth, createAuth } from "../auth/auth.ts";
 import { putManifest } from "../content/manifests/manifest-push.ts";
-import { deleteArtifact } from "../features/artifacts/artifact-removal.store.ts";
+import { deleteArtifact } from "../features/artifacts/deletion/artifact-removal.store.ts";
 import { repository, testImage, uploadBlobs, value } from "../meta/testing/meta-world.ts";
 import { worldTest } from "./testing/registry-world.ts";
 

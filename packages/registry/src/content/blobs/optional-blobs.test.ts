@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { type Digest, mediaTypes } from "@sampan/oci/model";
-import { deleteArtifact } from "../../features/artifacts/artifact-removal.store.ts";
+import { deleteArtifact } from "../../features/artifacts/deletion/artifact-removal.store.ts";
 import { countUsage } from "../../features/quotas/usage-count.store.ts";
 import { keyPrefixes } from "../../meta/keys.ts";
 import {

@@ -4,7 +4,7 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Annotations, Digest, Manifest, RepositoryName } from "@sampan/oci/model";
 import { parseManifest, referrerArtifactType } from "@sampan/oci/model";
-import { signaturesOf } from "../../features/artifacts/accessories.store.ts";
+import { signaturesOf } from "../../features/artifacts/accessories/accessories.store.ts";
 import { readKey, referrersRange } from "../../meta/keys.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { findListedManifest, findManifest } from "./manifests.ts";

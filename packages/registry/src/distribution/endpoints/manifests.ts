@@ -21,7 +21,7 @@ import {
   type ArtifactDeletionFailure,
   deleteArtifact,
   manifestInUseMessage,
-} from "../../features/artifacts/artifact-removal.store.ts";
+} from "../../features/artifacts/deletion/artifact-removal.store.ts";
 import { readConfiguration } from "../../features/configuration/configuration.store.ts";
 import { statUndamagedManifest } from "../../features/storage/damage.store.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";

@@ -8,7 +8,7 @@ import { type Condition, type Filtered, matcherOf } from "../../management/filte
 import { type Listing, type ScanRequest, scanBatch } from "../../management/listing.ts";
 import { numberOf } from "../../management/number.ts";
 import { readPullTimesOf } from "../pulls/pulls.store.ts";
-import { withoutAccessories } from "./accessories.store.ts";
+import { withoutAccessories } from "./accessories/accessories.store.ts";
 import { typeOf } from "./artifact.api.ts";
 import type { ArtifactScope, ManifestOf, Visitor } from "./artifact-scan.store.ts";
 import { onlyListed, scanManifests, visitLabels, visitTags } from "./artifact-scan.store.ts";

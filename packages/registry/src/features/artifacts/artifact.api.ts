@@ -15,14 +15,14 @@ import { apiLabel } from "../labels/labels.api.ts";
 import { readPullTimes } from "../pulls/pulls.store.ts";
 import { sbomTypes } from "../sbom/sbom.core.ts";
 import { sbomOverviews } from "../sbom/sbom-overview.api.ts";
-import { apiScanSummary } from "../scanning/scan-overview.api.ts";
-import { readScans } from "../scanning/scan-status.ts";
+import { apiScanSummary } from "../scanning/reports/scan-overview.api.ts";
+import { readScans } from "../scanning/scans/scan-status.ts";
 import { apiSignatures } from "../signing/artifact-signatures.api.ts";
 import type { Verdicts } from "../signing/verdicts.ts";
-import { accessoriesOf } from "./accessories.store.ts";
-import { apiAccessory } from "./accessory.api.ts";
+import { accessoriesOf } from "./accessories/accessories.store.ts";
+import { apiAccessory } from "./accessories/accessory.api.ts";
 import type { ArtifactDetailsReader } from "./artifact-details.api.ts";
-import { iconDigestOf } from "./icons.core.ts";
+import { iconDigestOf } from "./icons/icons.core.ts";
 
 export interface ApiArtifactSource extends ListedManifest {
   readonly projectId: number;

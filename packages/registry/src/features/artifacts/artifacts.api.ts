@@ -15,13 +15,13 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../management/rout
 import { projectIn, projectParams, read, reply } from "../../management/route.ts";
 import { type Page, sortedPage } from "../../management/sorted-page.ts";
 import { arrayOf, artifactSchema } from "../../schema/index.ts";
-import { reportTypeOf } from "../scanning/scan-overview.api.ts";
+import { reportTypeOf } from "../scanning/reports/scan-overview.api.ts";
 import type { Verdicts } from "../signing/verdicts.ts";
 import type { ArtifactOptions, ArtifactReadContext } from "./artifact.api.ts";
 import { artifactOptions, artifactsJson } from "./artifact.api.ts";
 import type { ArtifactDetailsReader } from "./artifact-details.api.ts";
 import { artifactsOf } from "./artifact-listing.api.ts";
-import { deleteArtifact, manifestInUseMessage } from "./artifact-removal.store.ts";
+import { deleteArtifact, manifestInUseMessage } from "./deletion/artifact-removal.store.ts";
 import type { ArtifactParams, RepositoryParams } from "./path-params.api.ts";
 import {
   artifactAt,

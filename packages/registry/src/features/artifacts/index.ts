@@ -7,17 +7,17 @@ import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { createDeletionLoop } from "../projects/repository-deletions.job.ts";
 import type { Verdicts } from "../signing/verdicts.ts";
-import { additionRoutes } from "./additions.api.ts";
+import { additionRoutes } from "./additions/additions.api.ts";
 import { createArtifactContent } from "./artifact-content.store.ts";
 import { createArtifactDetails } from "./artifact-details.api.ts";
 import { artifactRoutes } from "./artifacts.api.ts";
-import { createChartReader } from "./chart.api.ts";
-import { copyRoutes } from "./copy.api.ts";
-import { iconRoutes } from "./icons.api.ts";
-import { repositoryRoutes } from "./repositories.api.ts";
-import { repositoryTagRoutes } from "./repository-tags.api.ts";
-import { ruleMatchesRoutes } from "./rule-matches.api.ts";
-import { tagRoutes } from "./tags.api.ts";
+import { createChartReader } from "./additions/chart.api.ts";
+import { copyRoutes } from "./copy/copy.api.ts";
+import { iconRoutes } from "./icons/icons.api.ts";
+import { repositoryRoutes } from "./repositories/repositories.api.ts";
+import { repositoryTagRoutes } from "./tags/repository-tags.api.ts";
+import { ruleMatchesRoutes } from "./tags/rule-matches.api.ts";
+import { tagRoutes } from "./tags/tags.api.ts";
 
 export { createPolicyViolationsFeature } from "./policy-violations.api.ts";
 

@@ -11,8 +11,8 @@ import type { RepositoryCursor } from "../../content/repositories/repositories.t
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { deleteArtifact, immutableIn } from "../artifacts/artifact-removal.store.ts";
-import { planDeletion } from "../artifacts/dependants.store.ts";
+import { deleteArtifact, immutableIn } from "../artifacts/deletion/artifact-removal.store.ts";
+import { planDeletion } from "../artifacts/deletion/dependants.store.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { isManifestNeeded, type ManifestSet, manifestName, ownBlobs } from "./untagged.store.ts";

@@ -21,7 +21,7 @@ import type { Execution, Trigger } from "../../jobs/records.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProjectById } from "../projects/projects.store.ts";
-import { labelledArtifact } from "../replication/consumer.ts";
+import { labelledArtifact } from "../replication/workers/consumer.ts";
 import { isEnabled, type PreheatDeps, whyDisabled } from "./open-provider.ts";
 import { followsEvents, type Policy, selectorsOf } from "./policy.core.ts";
 import {

@@ -2,15 +2,15 @@
 
 import type { Env } from "@sampan/env";
 import type { Feature } from "../../management/feature.ts";
-import { createPolicyConsumers } from "./consumer.ts";
+import { createPolicyConsumers } from "./workers/consumer.ts";
 import { createReplication, createScheduledReplication } from "./operations.job.ts";
 import { replicationRoutes } from "./replication.api.ts";
 import type { Replication } from "./replication.ts";
-import type { ReplicationDeps } from "./sides.ts";
-import { createLagMetrics } from "./status.job.ts";
-import { Supervisor } from "./supervisor.job.ts";
+import type { ReplicationDeps } from "./transfer/sides.ts";
+import { createLagMetrics } from "./policies/status.job.ts";
+import { Supervisor } from "./workers/supervisor.job.ts";
 
-export { usedByPolicy } from "./policies.store.ts";
+export { usedByPolicy } from "./policies/policies.store.ts";
 
 /** `instance` names this process among those that share the store. */
 export function createReplicationFeature(

@@ -8,9 +8,9 @@ import type { JobKind } from "../../jobs/job-kind.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { lineUpForNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { signalWork } from "./changes.store.ts";
-import { dryRun } from "./dry-run.ts";
-import { hasEnded, type ReplicationExecution } from "./execution.core.ts";
+import { signalWork } from "./workers/changes.store.ts";
+import { dryRun } from "./policies/dry-run.ts";
+import { hasEnded, type ReplicationExecution } from "./executions/execution.core.ts";
 import {
   addExecution,
   endExecution,
@@ -20,20 +20,20 @@ import {
   listTasks,
   putExecution,
   readLogPieces,
-} from "./executions.store.ts";
-import { findLease } from "./lease.ts";
+} from "./executions/executions.store.ts";
+import { findLease } from "./workers/lease.ts";
 import {
   createPolicy,
   deletePolicy,
   replicationJob,
   unknownPolicy,
   updatePolicy,
-} from "./policies.ts";
-import { findPolicy, listPolicies } from "./policies.store.ts";
-import { stopQueue } from "./queue.ts";
+} from "./policies/policies.ts";
+import { findPolicy, listPolicies } from "./policies/policies.store.ts";
+import { stopQueue } from "./workers/queue.ts";
 import type { Outcome, Replication, ReplicationFailure } from "./replication.ts";
-import { type ReplicationDeps, Sides } from "./sides.ts";
-import { readStatus } from "./status.job.ts";
+import { type ReplicationDeps, Sides } from "./transfer/sides.ts";
+import { readStatus } from "./policies/status.job.ts";
 
 interface OperationDeps extends ReplicationDeps {
   /** Called after a write that may have queued work. */

@@ -3,8 +3,8 @@
 import type { Result } from "@sampan/env";
 import type { Actor } from "../../jobs/actor.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
-import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
-import type { Policy, PolicyFields } from "./policy.core.ts";
+import type { ReplicationExecution, ReplicationTask } from "./executions/execution.core.ts";
+import type { Policy, PolicyFields } from "./policies/policy.core.ts";
 
 /** `message` is a complete explanation for the user. */
 export interface ReplicationFailure {

@@ -14,9 +14,9 @@ import type {
   ApiReplicationTask,
 } from "../../schema/index.ts";
 import type { RemoteRegistry } from "../registries/remote-registries.store.ts";
-import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
-import { whyStopped } from "./filters.core.ts";
-import type { Policy, PolicyFilter } from "./policy.core.ts";
+import type { ReplicationExecution, ReplicationTask } from "./executions/execution.core.ts";
+import { whyStopped } from "./policies/filters.core.ts";
+import type { Policy, PolicyFilter } from "./policies/policy.core.ts";
 import type { DryRun, PolicyStatus, ReplicationFailure } from "./replication.ts";
 
 const failures: Record<ReplicationFailure["code"], Exclude<ApiFailure, "unauthorized">> = {

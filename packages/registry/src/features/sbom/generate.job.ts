@@ -12,8 +12,8 @@ import { isBeingDeleted } from "../../content/repositories/repository-removal.ts
 import type { JobContext, JobKind } from "../../jobs/job-kind.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { deleteArtifact } from "../artifacts/artifact-removal.store.ts";
-import { emitScanFinished } from "../scanning/finished-event.store.ts";
+import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
+import { emitScanFinished } from "../scanning/scans/finished-event.store.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import type { Scans } from "../scanning/scan-services.ts";
 import { type AccessoryDeps, pushSbom, sbomActor, sbomCreator } from "./accessory-push.ts";

@@ -15,7 +15,7 @@ import { readLog } from "../../jobs/runs.ts";
 import { manifestKey } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { findProject } from "../projects/projects.store.ts";
-import { emitScanFinished } from "../scanning/finished-event.store.ts";
+import { emitScanFinished } from "../scanning/scans/finished-event.store.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import type { Reports, SbomScans, ScanRefusal } from "../scanning/scan-services.ts";
 import { type ImageRecord, sbomJobName } from "./sbom.core.ts";

@@ -13,7 +13,7 @@ import type { LogEvent } from "../../events/event.ts";
 import { outlineKey } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { isSignatureTag } from "../artifacts/accessories.store.ts";
+import { isSignatureTag } from "../artifacts/accessories/accessories.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { type EffectiveSigners, readEffectiveSigners } from "./signers.store.ts";
 import type { Attachment } from "./verdict.core.ts";

@@ -22,7 +22,7 @@ import {
   under,
 } from "../../meta/keys.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { signatureTag } from "../artifacts/accessories.store.ts";
+import { signatureTag } from "../artifacts/accessories/accessories.store.ts";
 import type { Attachment, ImageVerdict } from "./verdict.core.ts";
 
 const recordVersion = 1;

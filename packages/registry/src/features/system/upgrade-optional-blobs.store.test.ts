@@ -28,7 +28,7 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { deleteArtifact } from "../artifacts/artifact-removal.store.ts";
+import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { upgrade } from "./upgrade.store.ts";
 
 const layer = descriptor(foreignType, "windows base");

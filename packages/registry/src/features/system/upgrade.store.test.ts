@@ -21,7 +21,7 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { accessoriesOf, signatureTag } from "../artifacts/accessories.store.ts";
+import { accessoriesOf, signatureTag } from "../artifacts/accessories/accessories.store.ts";
 import { createUser } from "../users/users.store.ts";
 import { formatVersion, isInstalled } from "./installation.store.ts";
 import { upgrade } from "./upgrade.store.ts";

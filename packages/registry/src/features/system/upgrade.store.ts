@@ -25,7 +25,7 @@ import { allManifestsRange, eventsRange, formatKey, outlineKey, readKey } from "
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { isSignatureTag } from "../artifacts/accessories.store.ts";
+import { isSignatureTag } from "../artifacts/accessories/accessories.store.ts";
 import { projectsRange } from "../projects/project-keys.store.ts";
 import { decodeProject, putIsPublic } from "../projects/projects.store.ts";
 import { usersRange } from "../users/user-keys.store.ts";

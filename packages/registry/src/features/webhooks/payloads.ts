@@ -10,8 +10,8 @@ import { reportMediaTypes } from "../../schema/index.ts";
 import type { WebhookEventType } from "../../schema/webhook.ts";
 import type { Project } from "../projects/projects.store.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
-import { findExecution } from "../replication/executions.store.ts";
-import { findPolicy } from "../replication/policies.store.ts";
+import { findExecution } from "../replication/executions/executions.store.ts";
+import { findPolicy } from "../replication/policies/policies.store.ts";
 import type { Payload } from "./formats.core.ts";
 
 /** With `projectTargetsMax` copies, the largest payload still fits a transaction. */

@@ -12,7 +12,7 @@ import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { openSecret } from "../registries/sealed-secrets.ts";
-import { Alarm } from "../replication/concurrency.ts";
+import { Alarm } from "../replication/transfer/concurrency.ts";
 import { listRecords } from "../replication/records.store.ts";
 import type { Attempt } from "./delivery.core.ts";
 import { bodyOf, contentTypeOf } from "./formats.core.ts";

@@ -23,12 +23,12 @@ import {
   manifestOfScanKey,
   scanKey,
   scanPrefix,
-} from "../../features/scanning/scan-keys.store.ts";
+} from "../../features/scanning/records/scan-keys.store.ts";
 import {
   decodeLayerList,
   decodeScanRecord,
   findScanRecord,
-} from "../../features/scanning/scan-records.store.ts";
+} from "../../features/scanning/records/scan-records.store.ts";
 import {
   blobKey,
   contentKey,

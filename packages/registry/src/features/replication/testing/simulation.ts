@@ -8,7 +8,7 @@ import {
   deleteRemoteRegistry,
 } from "../../registries/remote-registries.store.ts";
 import { changesRange } from "../keys.store.ts";
-import { createPolicy } from "../policies.ts";
+import { createPolicy } from "../policies/policies.ts";
 
 export { purgeEventsBefore } from "../../../events/purge.ts";
 export type { Connect } from "../../registries/connection.ts";

@@ -1,0 +1,128 @@
+// Finds accessories, Harbor's term for signatures, SBOMs and other manifests that have an artifact
+// as their subject. Signatures in cosign's legacy form identify the subject by their tag.
+
+import type { Reader } from "@sampan/kv/txn";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import { decodeManifest, decodeTag, type ManifestRecord } from "../../../content/manifests/manifest-records.ts";
+import {
+  manifestKey,
+  outlineKey,
+  readKey,
+  referrersRange,
+  repositoryReferrersRange,
+  tagKey,
+  tagsRange,
+} from "../../../meta/keys.ts";
+
+export interface Accessory extends ManifestRecord {
+  readonly digest: Digest;
+  readonly subject: Digest;
+  /** True for a signature in cosign's legacy form. */
+  readonly isTagged: boolean;
+}
+
+/** Further referrers of an artifact are omitted. */
+export const accessoriesMax = 1_000;
+
+type Found = Pick<Accessory, "digest" | "subject" | "isTagged">;
+
+/**
+ * Returns the accessories of each subject, in order. Most repositories have no referrers, which a
+ * single scan detects.
+ */
+export async function accessoriesOf(
+  reader: Reader,
+  repository: RepositoryName,
+  subjects: readonly Digest[],
+): Promise<Accessory[][]> {
+  const all = repositoryReferrersRange(repository);
+  const [[some], tagged] = await Promise.all([
+    reader.scan(all, { limit: 1, keysOnly: true }),
+    signaturesOf(reader, repository, subjects),
+  ]);
+  const referring = some === undefined ? [] : await referrersOf(reader, repository, subjects);
+  const found = [...referring, ...tagged];
+  const links = await reader.getMany(found.map(({ digest }) => manifestKey(repository, digest)));
+  const accessories = found.flatMap((each, index) => {
+    const link = links[index] ?? null;
+    return link === null ? [] : [{ ...each, ...decodeManifest(link) }];
+  });
+  return subjects.map((subject) => accessories.filter((each) => each.subject === subject));
+}
+
+async function referrersOf(
+  reader: Reader,
+  repository: RepositoryName,
+  subjects: readonly Digest[],
+): Promise<Found[]> {
+  const scan = { limit: accessoriesMax, keysOnly: true } as const;
+  const found = subjects.map(async (subject) => {
+    const entries = await reader.scan(referrersRange(repository, subject, null), scan);
+    return entries.map(({ key }): Found => {
+      const segments = readKey(key);
+      segments.text();
+      segments.digest();
+      return { digest: segments.digest(), subject, isTagged: false };
+    });
+  });
+  return (await Promise.all(found)).flat();
+}
+
+/** Returns the signatures under cosign's `.sig` tags. */
+export async function signaturesOf(
+  reader: Reader,
+  repository: RepositoryName,
+  subjects: readonly Digest[],
+): Promise<Found[]> {
+  if (!(await hasSignatureTags(reader, repository))) return [];
+  const tags = subjects.map((subject) => tagKey(repository, signatureTag(subject)));
+  const values = await reader.getMany(tags);
+  const found = values.flatMap((value, index): Found[] => {
+    const subject = subjects[index];
+    if (value === null || subject === undefined) return [];
+    return [{ digest: decodeTag(value).digest, subject, isTagged: true }];
+  });
+  if (found.length === 0) return [];
+  // A manifest that has such a tag but is not a signature is listed as an artifact.
+  const outlines = await reader.getMany(found.map(({ digest }) => outlineKey(digest)));
+  return found.filter((_, index) => {
+    const outline = outlines[index] ?? null;
+    if (outline === null) return false;
+    const { isAccessory, subject } = decodeOutline(outline);
+    return isAccessory && subject === null;
+  });
+}
+
+/** In most repositories this one scan saves a read per artifact. */
+async function hasSignatureTags(reader: Reader, repository: RepositoryName): Promise<boolean> {
+  const signatureRange = tagsRange(repository, signatureStart);
+  const [first] = await reader.scan(signatureRange, { limit: 1, keysOnly: true });
+  if (first === undefined) return false;
+  const segments = readKey(first.key);
+  segments.text();
+  return segments.text().startsWith(signatureStart);
+}
+
+const signatureStart = "sha";
+
+/** `sha256-….sig`. */
+export function signatureTag(subject: Digest): Tag {
+  return `${subject.replace(":", "-")}.sig` as Tag;
+}
+
+export function isSignatureTag(tag: Tag): boolean {
+  return /^sha(?:256-[0-9a-f]{64}|512-[0-9a-f]{128})\.sig$/.test(tag);
+}
+
+/** Returns the manifests that are not accessories. If tagged, these are listed as artifacts. */
+export async function withoutAccessories(
+  reader: Reader,
+  digests: readonly Digest[],
+): Promise<Digest[]> {
+  const outlines = await reader.getMany(digests.map(outlineKey));
+  return digests.filter((_, index) => {
+    const outline = outlines[index] ?? null;
+    return outline !== null && !decodeOutline(outline).isAccessory;
+  });
+}

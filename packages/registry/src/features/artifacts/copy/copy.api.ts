@@ -1,0 +1,126 @@
+// POST of an artifact: copies an artifact from any repository of the registry.
+
+import type { Result } from "@sampan/env";
+import { err, ok } from "@sampan/env";
+import type { Digest, Reference, RepositoryName } from "@sampan/oci/model";
+import { parseReference, parseRepositoryName } from "@sampan/oci/model";
+import type { XStatic } from "typebox/schema";
+import { actorOf } from "../../../auth/auth.ts";
+import { statManifest } from "../../../content/manifests/manifests.ts";
+import { isBeingDeleted } from "../../../content/repositories/repository-removal.ts";
+import type { ProjectPermission } from "../../../core/permission.ts";
+import { projectOf } from "../../../core/project-name.ts";
+import { authorize } from "../../../management/authorization.ts";
+import { commitFailed, failed, tagImmutable } from "../../../management/failure.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
+import { projectIn, read } from "../../../management/route.ts";
+import { describeExcess } from "../../quotas/quota.core.ts";
+import type { CopyDeps } from "./artifact-copy.api.ts";
+import { type CopyFailure, copyArtifact } from "./artifact-copy.api.ts";
+import type { RepositoryParams } from "../path-params.api.ts";
+import { artifactsPath, repositoryIn, repositoryParams } from "../path-params.api.ts";
+
+const copyQuery = {
+  type: "object",
+  required: ["from"],
+  properties: { from: { type: "string", maxLength: 1024 } },
+} as const;
+
+type CopyRequest = ApiRequest<RepositoryParams, XStatic<typeof copyQuery>>;
+
+export const copyRoutes: readonly Route<CopyDeps>[] = [
+  {
+    operation: "CopyArtifact",
+    method: "POST",
+    path: artifactsPath,
+    access: { project: "artifact:create" },
+    schema: { params: repositoryParams, query: copyQuery },
+    handle: copy,
+  },
+];
+
+async function copy(context: Context, request: CopyRequest, deps: CopyDeps): Promise<ApiReply> {
+  const to = repositoryIn(projectIn(request), request.params.repository);
+  if (to === null) return failed("bad-request", "invalid target repository name");
+  if (projectIn(request).registryId !== undefined) {
+    return failed("method-not-allowed", "cannot copy an artifact into a proxy cache project");
+  }
+  const source = await sourceOf(context, request);
+  if (!source.ok) return source.error;
+  const { from, digest, shown } = source.value;
+  const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
+  const copied = await copyArtifact(deps, { from, to, digest, ...by });
+  if (!copied.ok) return copyFailed(copied.error, request.query.from);
+  const [path] = request.url.split("?", 1);
+  return { status: 201, headers: { Location: `${path}/${shown}` }, body: null };
+}
+
+interface Named {
+  readonly from: RepositoryName;
+  readonly digest: Digest;
+  /** The tag or digest, as the client specified it. */
+  readonly shown: string;
+}
+
+/** A copy exposes the content, so the caller must be allowed to pull it from the source project. */
+const needed: readonly ProjectPermission[] = ["artifact:read", "repository:pull"];
+
+async function sourceOf(
+  context: Context,
+  { query, identity }: CopyRequest,
+): Promise<Result<Named, ApiReply>> {
+  const named = parseSource(query.from);
+  const project = named === null ? null : projectOf(named.repository);
+  if (named === null || project === null) {
+    return err(
+      failed(
+        "bad-request",
+        "from must have the form PROJECT/REPOSITORY:TAG or PROJECT/REPOSITORY@DIGEST",
+      ),
+    );
+  }
+  for (const permission of needed) {
+    const asked = { identity, project, isName: true };
+    const allowed = await authorize(context, { project: permission }, asked);
+    if (!allowed.ok) return allowed;
+  }
+  const { repository: from, reference, shown } = named;
+  const found = await read(context, async (reader) =>
+    (await isBeingDeleted(reader, from)) ? null : statManifest(reader, from, reference),
+  );
+  if (found === null) return err(failed("not-found", `artifact ${query.from} not found`));
+  return ok({ from, digest: found.digest, shown });
+}
+
+interface SourceName {
+  readonly repository: RepositoryName;
+  readonly reference: Reference;
+  readonly shown: string;
+}
+
+function parseSource(text: string): SourceName | null {
+  const [, name = "", separator, shown = ""] = /^([^:@]+)([:@])(.+)$/.exec(text) ?? [];
+  const repository = parseRepositoryName(name);
+  const reference = parseReference(shown);
+  if (!repository.ok || !reference.ok) return null;
+  const isDigest = reference.value.type === "digest";
+  if (isDigest !== (separator === "@")) return null;
+  return { repository: repository.value, reference: reference.value, shown };
+}
+
+function copyFailed(failure: CopyFailure, from: string): ApiReply {
+  switch (failure.code) {
+    case "contended":
+    case "undetermined":
+      return commitFailed(failure);
+    case "quota-exceeded":
+      return failed("forbidden", describeExcess(failure));
+    case "tag-immutable":
+      return tagImmutable(failure.tag);
+    case "project-unknown":
+      return failed("not-found", "the target project was deleted");
+    default:
+      // The content was deleted during the copy, or was already damaged.
+      return failed("not-found", `cannot copy artifact ${from}: some of its content is missing`);
+  }
+}

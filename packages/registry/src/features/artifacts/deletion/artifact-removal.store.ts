@@ -1,0 +1,257 @@
+// Deletes an artifact with its accessories and children. `/v2/`, the management API and garbage
+// collection all call `deleteArtifact`. The rules are Harbor's:
+//
+// - A manifest that an index lists cannot be deleted.
+// - Accessories, and children that nothing else needs, are deleted too, recursively
+//   (dependants.store.ts).
+// - If any of that would remove an immutable tag, nothing is deleted.
+//
+// There may be more dependants than one transaction can hold. The artifact goes first, together
+// with a record of the remaining work (pending-deletions.store.ts), and each dependant follows in a
+// transaction that checks again that it is not needed. So everything that remains is always
+// complete, and the collector finishes a deletion that a crash interrupted.
+
+import type { Result } from "@sampan/env";
+import { err, ok } from "@sampan/env";
+import type { Store, Transaction } from "@sampan/kv/txn";
+import type { Digest } from "@sampan/oci/model";
+import {
+  accessoryTagsOf,
+  forgetFormerAccessory,
+  recordFormerAccessory,
+} from "../../../content/tags/accessory-tags.ts";
+import type { Outline } from "../../../content/manifests/content-records.ts";
+import { pendingDeletionKey } from "../../../content/gc/gc-keys.ts";
+import { isChild, listParents } from "../../../content/manifests/artifact-visibility.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import type { ManifestDeletionFailure } from "../../../content/manifests/manifest-removal.ts";
+import { deleteManifestUnless, deleteTagUnless } from "../../../content/manifests/manifest-removal.ts";
+import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
+import { listTagsOf } from "../../../content/tags/tags.ts";
+import { manifestKey } from "../../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
+import { isManifestNeeded } from "../../gc/untagged.store.ts";
+import {
+  type ImmutableTags,
+  readImmutableTags,
+  type TagImmutable,
+} from "../../immutability/immutable-tags.store.ts";
+import {
+  type DeletionPlan,
+  type Dependant,
+  dependantsOf,
+  hasAccessories,
+  type IsChildKept,
+  isDependantNeeded,
+  nothingRemoved,
+  planDeletion,
+  readerOf,
+} from "./dependants.store.ts";
+import {
+  findPendingDeletion,
+  type PendingDeletion,
+  putPendingDeletion,
+} from "./pending-deletions.store.ts";
+
+export interface ArtifactDeletion extends ManifestOf {
+  readonly actor: string;
+  /** Wall clock, milliseconds since the epoch. */
+  readonly nowMs: number;
+  /**
+   * Set by garbage collection. The artifact and its children are deleted only if they are untagged and
+   * were last pushed before this time, and no tags are removed except accessory tags.
+   */
+  readonly keepSinceMs?: number;
+  /** Set by replication. A tagged artifact is not deleted and is reported as in use. */
+  readonly onlyUntagged?: boolean;
+  /** Set by retention, and asked in the deleting transaction. A kept artifact is reported as in use. */
+  readonly isKept?: (transaction: Transaction) => Promise<boolean>;
+  readonly isChildKept?: IsChildKept;
+  /** Called for the artifact and for each dependant once it is deleted. */
+  readonly onDeleted?: (manifest: ManifestOf) => void;
+}
+
+export type ArtifactDeletionFailure =
+  | ManifestDeletionFailure
+  /** An index of the repository lists it, or `keepSinceMs` or `onlyUntagged` protects it. */
+  | ManifestInUse;
+
+export interface ManifestInUse {
+  readonly code: "manifest-in-use";
+  /** One of the indexes that list it, or null if none does any more. */
+  readonly index: Digest | null;
+}
+
+export function manifestInUseMessage({ index }: ManifestInUse): string {
+  const parent = index === null ? "an index" : `the index ${index}`;
+  return `cannot delete the manifest: it is referenced by ${parent}; delete the index first`;
+}
+
+export async function deleteArtifact(
+  store: Store,
+  what: ArtifactDeletion,
+): Promise<Result<null, ArtifactDeletionFailure | CommitFailure>> {
+  const { repository, digest, actor, nowMs, keepSinceMs = null, onDeleted = () => {} } = what;
+  const root = { repository, digest };
+  const { isKept, isChildKept } = what;
+  const gone = nothingRemoved.manifests;
+  const read = readerOf(store);
+  const blocked = await read(async (reader) => {
+    const immutable = await readImmutableTags(reader, repository);
+    if (immutable.isEmpty || (await reader.get(manifestKey(repository, digest))) === null) {
+      return null;
+    }
+    const plan = await planDeletion(reader, root, { gone, keepSinceMs, isChildKept });
+    return immutableIn(plan, immutable);
+  });
+  if (blocked !== null) return err(blocked);
+  const run: Run = {
+    store,
+    actor,
+    nowMs,
+    keepSinceMs,
+    onDeleted,
+    isChildKept,
+    isResumed: false,
+    queue: [],
+  };
+  const deleted = await deleteOne(run, root, async (reader) => {
+    if (keepSinceMs !== null) return isManifestNeeded(reader, root, { sinceMs: keepSinceMs, gone });
+    if ((await isChild(reader, root)) || (await isKept?.(reader))) return true;
+    if (what.onlyUntagged !== true) return false;
+    return (await listTagsOf(reader, repository, { digest, limit: 1 })).length > 0;
+  });
+  if (!deleted.ok) return deleted;
+  if (deleted.value) return drain(run);
+  const [index = null] = await readerOf(store)((reader) => listParents(reader, root, 1));
+  return err({ code: "manifest-in-use", index });
+}
+
+export function immutableIn(plan: DeletionPlan, immutable: ImmutableTags): TagImmutable | null {
+  for (const tag of plan.tags) if (immutable.has(tag)) return { code: "tag-immutable", tag };
+  return null;
+}
+
+/** Finishes an interrupted deletion. What was pushed after the deletion began stays. */
+export function resumeDeletion(
+  store: Store,
+  pending: PendingDeletion,
+): Promise<Result<null, CommitFailure>> {
+  const { repository, digest, actor, nowMs, keepSinceMs } = pending;
+  const queue = [{ repository, digest }];
+  return drain({ store, actor, nowMs, keepSinceMs, onDeleted: () => {}, isResumed: true, queue });
+}
+
+interface Run {
+  readonly store: Store;
+  readonly actor: string;
+  readonly nowMs: number;
+  readonly keepSinceMs: number | null;
+  readonly onDeleted: (manifest: ManifestOf) => void;
+  readonly isChildKept?: IsChildKept | undefined;
+  readonly isResumed: boolean;
+  /** Deleted manifests that have a pending record. */
+  readonly queue: ManifestOf[];
+}
+
+/** Returns false if the manifest is needed. */
+async function deleteOne(
+  run: Run,
+  { repository, digest }: ManifestOf,
+  isNeeded: (transaction: Transaction) => Promise<boolean>,
+): Promise<Result<boolean, ManifestDeletionFailure | CommitFailure>> {
+  const { store, actor, nowMs, keepSinceMs } = run;
+  const of = { repository, digest };
+  let isPending = false;
+  const onUnlink = async (transaction: Transaction, { children }: Outline): Promise<void> => {
+    if (children.length === 0 && !(await hasAccessories(transaction, of))) return;
+    const { startTs } = transaction;
+    putPendingDeletion(transaction, { ...of, startTs, actor, nowMs, keepSinceMs, children });
+    isPending = true;
+  };
+  const deleted = await deleteManifestUnless(store, { ...of, actor, nowMs, onUnlink }, isNeeded);
+  if (deleted.ok && deleted.value) {
+    run.onDeleted(of);
+    if (isPending) run.queue.push(of);
+  }
+  return deleted;
+}
+
+async function drain(run: Run): Promise<Result<null, CommitFailure>> {
+  const read = readerOf(run.store);
+  for (let next = run.queue.pop(); next !== undefined; next = run.queue.pop()) {
+    const of = next;
+    const pending = await read((reader) => findPendingDeletion(reader, of));
+    if (pending === null) continue;
+    const untagged = await deleteAccessoryTags(run, pending);
+    if (!untagged.ok) return untagged;
+    for await (const dependant of dependantsOf(read, pending, pending.children)) {
+      const deleted = await deleteDependant(run, dependant, pending.digest);
+      if (!deleted.ok) return deleted;
+    }
+    const finished = await runTransaction<null, never>(run.store, async (transaction) => {
+      const current = await findPendingDeletion(transaction, of);
+      if (current?.startTs !== pending.startTs) return ok(null);
+      transaction.delete(pendingDeletionKey(of.repository, of.digest));
+      return ok(null);
+    });
+    if (!finished.ok) return finished;
+  }
+  return ok(null);
+}
+
+/** Removes only the tags, because one SBOM or signature may be attached to several images. */
+async function deleteAccessoryTags(
+  run: Run,
+  subject: ManifestOf,
+): Promise<Result<null, CommitFailure>> {
+  const { store, actor, nowMs } = run;
+  const { repository } = subject;
+  const tags = await readerOf(store)((reader) => accessoryTagsOf(reader, subject));
+  for (const { tag, digest, pushedMs } of tags) {
+    if (run.isResumed && pushedMs > nowMs) continue;
+    const deletion = { repository, tag, digest, actor, nowMs };
+    const deleted = await deleteTagUnless(store, deletion, async (transaction) => {
+      if (await isBack(transaction, subject)) return true;
+      recordFormerAccessory(transaction, { repository, digest }, subject.digest);
+      return false;
+    });
+    if (!deleted.ok && isCommitFailure(deleted.error)) return err(deleted.error);
+  }
+  return ok(null);
+}
+
+async function deleteDependant(
+  run: Run,
+  dependant: Dependant,
+  parent: Digest,
+): Promise<Result<null, CommitFailure>> {
+  const { repository, relation } = dependant;
+  const subject = { repository, digest: parent };
+  const deleted = await deleteOne(run, dependant, async (transaction) => {
+    if (relation !== "child" && (await isBack(transaction, subject))) return true;
+    if (run.isResumed && ((await lastPushMs(transaction, dependant)) ?? 0) > run.nowMs) return true;
+    if (relation === "child" && (await run.isChildKept?.(transaction, dependant))) return true;
+    const { keepSinceMs } = run;
+    return isDependantNeeded(transaction, dependant, { removed: nothingRemoved, keepSinceMs });
+  });
+  if (!deleted.ok && isCommitFailure(deleted.error)) return err(deleted.error);
+  if (relation !== "attachment" || (deleted.ok && deleted.value)) return ok(null);
+  return runTransaction<null, never>(run.store, async (transaction) => {
+    if (!(await isBack(transaction, subject)))
+      forgetFormerAccessory(transaction, dependant, parent);
+    return ok(null);
+  });
+}
+
+/** Returns true if the deleted manifest was pushed again; a push in progress conflicts with the lock. */
+async function isBack(transaction: Transaction, of: ManifestOf): Promise<boolean> {
+  const key = manifestKey(of.repository, of.digest);
+  if ((await transaction.get(key)) !== null) return true;
+  await transaction.lock([key]);
+  return false;
+}
+
+function isCommitFailure(failure: { readonly code: string }): failure is CommitFailure {
+  return failure.code === "contended" || failure.code === "undetermined";
+}

@@ -1,0 +1,192 @@
+// Which manifests are deleted together with another one. These functions only read;
+// artifact-removal.store.ts applies the same rules again in the transaction of each deletion.
+
+import type { Range, Reader, Store } from "@sampan/kv/txn";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
+import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import { formerAccessoriesRange } from "../../../content/gc/gc-keys.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
+import {
+  keyAfter,
+  manifestKey,
+  manifestTagsRange,
+  outlineKey,
+  readFeatureKey,
+  readKey,
+  referrersRange,
+} from "../../../meta/keys.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { hasParent, type ManifestSet, manifestName } from "../../gc/untagged.store.ts";
+
+/**
+ * How a manifest depends on the deleted one: it is an entry of that index, has it as `subject`, or has or
+ * once had one of its accessory tags.
+ */
+export type Relation = "child" | "referrer" | "attachment";
+
+export interface Dependant extends ManifestOf {
+  readonly relation: Relation;
+}
+
+const keysPage = 256;
+
+/** Runs each read on a reader of the caller's choice, so a long walk need not hold one snapshot. */
+export type Read = <T>(body: (reader: Reader) => Promise<T>) => Promise<T>;
+
+/** Takes a new snapshot for each read. */
+export function readerOf(store: Store): Read {
+  return (body) => withSnapshot(store, body);
+}
+
+async function* keysIn(read: Read, all: Range): AsyncGenerator<Uint8Array> {
+  for (let start = all.start; ; ) {
+    const range = { start, end: all.end };
+    const page = await read((reader) => reader.scan(range, { limit: keysPage, keysOnly: true }));
+    for (const { key } of page) yield key;
+    const last = page.at(-1);
+    if (last === undefined || page.length < keysPage) return;
+    start = keyAfter(last.key);
+  }
+}
+
+/** Yields every dependant, except for those that still have their accessory tag (`accessoryTagsOf`). */
+export async function* dependantsOf(
+  read: Read,
+  { repository, digest }: ManifestOf,
+  children: readonly Digest[],
+): AsyncGenerator<Dependant> {
+  for await (const key of keysIn(read, formerAccessoriesRange(repository, digest))) {
+    yield { repository, digest: secondDigest(readFeatureKey(key)), relation: "attachment" };
+  }
+  for await (const referrer of referrersOf(read, { repository, digest })) {
+    yield { repository, digest: referrer, relation: "referrer" };
+  }
+  for (const child of children) yield { repository, digest: child, relation: "child" };
+}
+
+export async function* referrersOf(read: Read, subject: ManifestOf): AsyncGenerator<Digest> {
+  const range = referrersRange(subject.repository, subject.digest, null);
+  for await (const key of keysIn(read, range)) yield secondDigest(readKey(key));
+}
+
+function secondDigest(segments: ReturnType<typeof readKey>): Digest {
+  segments.text();
+  segments.digest();
+  return segments.digest();
+}
+
+export async function hasAccessories(reader: Reader, of: ManifestOf): Promise<boolean> {
+  const first = { limit: 1, keysOnly: true };
+  const found = await Promise.all([
+    accessoryTagsOf(reader, of),
+    reader.scan(formerAccessoriesRange(of.repository, of.digest), first),
+    reader.scan(referrersRange(of.repository, of.digest, null), first),
+  ]);
+  return found.some((entries) => entries.length > 0);
+}
+
+/** Manifests and tags that are treated as already deleted. */
+export interface Removed {
+  readonly manifests: ManifestSet;
+  readonly tags: Pick<ReadonlySet<Tag>, "has">;
+}
+
+export const nothingRemoved: Removed = { manifests: new Set(), tags: new Set() };
+
+/**
+ * Returns true if something other than the deleted manifest needs the dependant: an index, a subject that
+ * exists, or a tag. A referrer's own tags do not count, as in Harbor. With `keepSinceMs`, neither a child
+ * that was pushed since then nor anything with a tag is deleted.
+ */
+export async function isDependantNeeded(
+  reader: Reader,
+  dependant: Dependant,
+  { removed, keepSinceMs }: { readonly removed: Removed; readonly keepSinceMs: number | null },
+): Promise<boolean> {
+  const { repository, digest, relation } = dependant;
+  if (await hasParent(reader, dependant, removed.manifests)) return true;
+  const outline = await reader.get(outlineKey(digest));
+  const subject = outline === null ? null : decodeOutline(outline).subject;
+  if (subject !== null && (await exists(reader, repository, subject, removed))) return true;
+  if (relation === "child" && keepSinceMs !== null) {
+    const pushedMs = await lastPushMs(reader, dependant);
+    if (pushedMs !== null && pushedMs >= keepSinceMs) return true;
+  }
+  if (relation === "referrer" && keepSinceMs === null) return false;
+  for await (const tag of tagsOf(reader, dependant)) if (!removed.tags.has(tag)) return true;
+  return false;
+}
+
+async function exists(
+  reader: Reader,
+  repository: RepositoryName,
+  digest: Digest,
+  removed: Removed,
+): Promise<boolean> {
+  if (removed.manifests.has(manifestName({ repository, digest }))) return false;
+  return (await reader.get(manifestKey(repository, digest))) !== null;
+}
+
+export async function* tagsOf(
+  reader: Reader,
+  { repository, digest }: ManifestOf,
+): AsyncGenerator<Tag> {
+  for await (const key of keysIn((body) => body(reader), manifestTagsRange(repository, digest))) {
+    const segments = readKey(key);
+    segments.text();
+    segments.digest();
+    yield segments.text() as Tag;
+  }
+}
+
+export interface DeletionPlan {
+  /** The root and all manifests that are deleted with it. */
+  readonly manifests: readonly ManifestOf[];
+  /** The tags that are deleted, without those of the root. */
+  readonly tags: ReadonlySet<Tag>;
+}
+
+/** A caller's own reason to keep a child of a deleted index. */
+export type IsChildKept = (reader: Reader, child: ManifestOf) => Promise<boolean>;
+
+/** Returns what deleting `root` would delete, if the manifests of `gone` were deleted before. */
+export async function planDeletion(
+  reader: Reader,
+  root: ManifestOf,
+  options: {
+    readonly gone: ManifestSet;
+    readonly keepSinceMs: number | null;
+    readonly isChildKept?: IsChildKept | undefined;
+  },
+): Promise<DeletionPlan> {
+  const { gone, keepSinceMs, isChildKept } = options;
+  const { repository } = root;
+  const planned = new Map([[manifestName(root), root]]);
+  const tags = new Set<Tag>();
+  const removed = {
+    manifests: { has: (name: string) => planned.has(name) || gone.has(name) },
+    tags,
+  };
+  const consider = async (dependant: Dependant): Promise<void> => {
+    if (!(await exists(reader, repository, dependant.digest, removed))) return;
+    if (await isDependantNeeded(reader, dependant, { removed, keepSinceMs })) return;
+    if (dependant.relation === "child" && (await isChildKept?.(reader, dependant))) return;
+    planned.set(manifestName(dependant), dependant);
+    for await (const tag of tagsOf(reader, dependant)) tags.add(tag);
+  };
+  // The iterator of a map also visits the entries that are added meanwhile.
+  for (const manifest of planned.values()) {
+    const attached = await accessoryTagsOf(reader, manifest);
+    for (const { tag } of attached) tags.add(tag);
+    for (const { digest } of attached)
+      await consider({ repository, digest, relation: "attachment" });
+    const outline = await reader.get(outlineKey(manifest.digest));
+    const children = outline === null ? [] : decodeOutline(outline).children;
+    for await (const dependant of dependantsOf((body) => body(reader), manifest, children)) {
+      await consider(dependant);
+    }
+  }
+  return { manifests: [...planned.values()], tags };
+}

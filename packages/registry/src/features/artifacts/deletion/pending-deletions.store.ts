@@ -1,0 +1,66 @@
+// Deletions that are not finished: the manifest is gone, but its accessories and children may not be.
+// The transaction that deletes the manifest writes the record, so it survives a crash.
+//
+//   pending deletion   version ‖ startTs:u64 ‖ nowMs:varint ‖ 0 | 1 keepSinceMs:varint ‖ actor:text ‖
+//                      count:varint ‖ child:digest*
+
+import type { Reader, Timestamp, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { pendingDeletionKey, pendingDeletionsRange } from "../../../content/gc/gc-keys.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { readFeatureKey } from "../../../meta/keys.ts";
+import { RecordReader, RecordWriter } from "../../../meta/record-bytes.ts";
+
+const pendingVersion = 1;
+
+export interface PendingDeletion extends ManifestOf {
+  /** Distinguishes this deletion from a later one of the same manifest. */
+  readonly startTs: Timestamp;
+  readonly actor: string;
+  readonly nowMs: number;
+  /** See `ArtifactDeletion`. */
+  readonly keepSinceMs: number | null;
+  readonly children: readonly Digest[];
+}
+
+export function putPendingDeletion(transaction: Transaction, pending: PendingDeletion): void {
+  const writer = new RecordWriter(pendingVersion);
+  writer.u64(pending.startTs);
+  writer.varint(Math.floor(pending.nowMs));
+  writer.u8(pending.keepSinceMs === null ? 0 : 1);
+  if (pending.keepSinceMs !== null) writer.varint(Math.max(0, Math.floor(pending.keepSinceMs)));
+  writer.text(pending.actor);
+  writer.varint(pending.children.length);
+  for (const child of pending.children) writer.digest(child);
+  transaction.put(pendingDeletionKey(pending.repository, pending.digest), writer.finish());
+}
+
+export async function findPendingDeletion(
+  reader: Reader,
+  of: ManifestOf,
+): Promise<PendingDeletion | null> {
+  const value = await reader.get(pendingDeletionKey(of.repository, of.digest));
+  return value === null ? null : decodePending(of, value);
+}
+
+export async function listPendingDeletions(
+  reader: Reader,
+  limit: number,
+): Promise<PendingDeletion[]> {
+  const entries = await reader.scan(pendingDeletionsRange(), { limit });
+  return entries.map(({ key, value }) => {
+    const segments = readFeatureKey(key);
+    const repository = segments.text() as RepositoryName;
+    return decodePending({ repository, digest: segments.digest() }, value);
+  });
+}
+
+function decodePending({ repository, digest }: ManifestOf, value: Uint8Array): PendingDeletion {
+  const reader = new RecordReader(value, pendingVersion);
+  const startTs = reader.u64();
+  const nowMs = reader.varint();
+  const keepSinceMs = reader.u8() === 0 ? null : reader.varint();
+  const actor = reader.text();
+  const children = Array.from({ length: reader.varint() }, () => reader.digest());
+  return { repository, digest, startTs, actor, nowMs, keepSinceMs, children };
+}

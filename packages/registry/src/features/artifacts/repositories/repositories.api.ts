@@ -1,0 +1,189 @@
+// The repository routes. Lists cover one project, or all projects that the caller may see.
+
+import type { Snapshot } from "@sampan/kv/txn";
+import type { XStatic } from "typebox/schema";
+import { actorOf, type Identity } from "../../../auth/auth.ts";
+import { isAdmin } from "../../../auth/permissions.ts";
+import type { Repository } from "../../../content/repositories/repositories.ts";
+import { commitFailed, failed, tagImmutable } from "../../../management/failure.ts";
+import { jsonList, jsonTexts } from "../../../management/json-list.ts";
+import { listed } from "../../../management/listing.ts";
+import { numberOf } from "../../../management/number.ts";
+import { type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
+import { projectIn, projectParams, read, reply } from "../../../management/route.ts";
+import { isoTime } from "../../../management/time.ts";
+import type { ApiRepository, ApiRepositoryUpdate } from "../../../schema/index.ts";
+import { arrayOf, repositorySchema, repositoryUpdateSchema } from "../../../schema/index.ts";
+import { seenProjects } from "../../projects/projects.api.ts";
+import type { Project } from "../../projects/projects.store.ts";
+import { startRepositoryDeletion } from "../../projects/repository-deletions.job.ts";
+import type { RepositoryParams } from "../path-params.api.ts";
+import {
+  repositoriesPath,
+  repositoryParams,
+  repositoryPath,
+  resolveRepository,
+} from "../path-params.api.ts";
+import { readDescriptions, setDescription } from "./repository-descriptions.store.ts";
+import { projectIdsOf, repositoriesOf, withCounts } from "./repository-listing.api.ts";
+
+const listQuery = {
+  type: "object",
+  required: ["page", "page_size"],
+  properties: pageQuery,
+} as const;
+
+export const repositoryRoutes: readonly Route[] = [
+  {
+    operation: "listRepositories",
+    method: "GET",
+    path: repositoriesPath,
+    access: { project: "repository:list" },
+    schema: { params: projectParams, query: listQuery, reply: arrayOf(repositorySchema) },
+    handle: list,
+  },
+  {
+    operation: "listAllRepositories",
+    method: "GET",
+    path: "/api/v2.0/repositories",
+    access: "anyone",
+    schema: { query: listQuery, reply: arrayOf(repositorySchema) },
+    handle: listAll,
+  },
+  {
+    operation: "getRepository",
+    method: "GET",
+    path: repositoryPath,
+    access: { project: "repository:read" },
+    schema: { params: repositoryParams, reply: repositorySchema },
+    handle: get,
+  },
+  {
+    operation: "updateRepository",
+    method: "PUT",
+    path: repositoryPath,
+    access: { project: "repository:update" },
+    schema: { params: repositoryParams, body: repositoryUpdateSchema },
+    handle: update,
+  },
+  {
+    operation: "deleteRepository",
+    method: "DELETE",
+    path: repositoryPath,
+    access: { project: "repository:delete" },
+    schema: { params: repositoryParams },
+    handle: remove,
+  },
+];
+
+async function list(
+  context: Context,
+  request: ApiRequest<XStatic<typeof projectParams>, PageQuery>,
+): Promise<ApiReply> {
+  return read(context, (reader) => answer(reader, [projectIn(request)], request));
+}
+
+async function listAll(
+  context: Context,
+  request: ApiRequest<unknown, PageQuery>,
+): Promise<ApiReply> {
+  return read(context, async (reader) => {
+    const projects = await projectsSeen(reader, request.identity);
+    return answer(reader, projects, request);
+  });
+}
+
+/** Returns the projects that the caller may see, or null if the caller may see all. */
+export async function projectsSeen(
+  reader: Snapshot,
+  identity: Identity,
+): Promise<readonly Project[] | null> {
+  return isAdmin(identity) ? null : await seenProjects(reader, identity);
+}
+
+async function answer(
+  reader: Snapshot,
+  projects: readonly Project[] | null,
+  request: ApiRequest<unknown, PageQuery>,
+): Promise<ApiReply> {
+  const { url, query } = request;
+  const page = await listed(repositoriesOf(reader, projects), query);
+  if (!page.ok) return page.error;
+  const { items, total } = page.value;
+  const body = await jsonList(request, items, async (batch) =>
+    jsonTexts(await apiRepositories(reader, batch)),
+  );
+  return pagedReply(url, query, { total, body });
+}
+
+async function apiRepositories(
+  reader: Snapshot,
+  repositories: readonly Repository[],
+): Promise<ApiRepository[]> {
+  const names = repositories.map(({ name }) => name);
+  const [counted, projectIds, descriptions] = await Promise.all([
+    withCounts(reader, repositories, new Set(["pull_count", "artifact_count", "update_time"])),
+    projectIdsOf(reader, repositories),
+    readDescriptions(reader, names),
+  ]);
+  return counted.map(({ name, createdMs, updatedMs, artifactCount, pullCount }, index) => {
+    const description = descriptions[index] ?? "";
+    return {
+      id: numberOf(name),
+      project_id: projectIds[index] ?? 0,
+      name,
+      ...(description === "" ? {} : { description }),
+      artifact_count: artifactCount,
+      pull_count: pullCount,
+      creation_time: isoTime(createdMs),
+      update_time: isoTime(updatedMs),
+    };
+  });
+}
+
+async function get(context: Context, request: ApiRequest<RepositoryParams>): Promise<ApiReply> {
+  return read(context, async (reader) => {
+    const resolved = await resolveRepository(reader, request);
+    if (!resolved.ok) return resolved.error;
+    const [shown = null] = await apiRepositories(reader, [resolved.value.repository]);
+    return reply(200, shown);
+  });
+}
+
+async function update(
+  context: Context,
+  request: ApiRequest<RepositoryParams, unknown, ApiRepositoryUpdate>,
+): Promise<ApiReply> {
+  const resolved = await read(context, (reader) => resolveRepository(reader, request));
+  if (!resolved.ok) return resolved.error;
+  const { name } = resolved.value.repository;
+  const changed = await setDescription(context.store, {
+    repository: name,
+    text: request.body.description ?? "",
+    actor: actorOf(request.identity),
+    nowMs: context.env.clock.now(),
+  });
+  if (changed.ok) return reply(200, null);
+  if (changed.error.code !== "repository-unknown") return commitFailed(changed.error);
+  return failed("not-found", `repository ${name} not found`);
+}
+
+async function remove(context: Context, request: ApiRequest<RepositoryParams>): Promise<ApiReply> {
+  const resolved = await read(context, (reader) => resolveRepository(reader, request));
+  if (!resolved.ok) return resolved.error;
+  const deleted = await startRepositoryDeletion(context.env, context.store, {
+    repository: resolved.value.repository.name,
+    actor: actorOf(request.identity),
+    nowMs: context.env.clock.now(),
+  });
+  if (deleted.ok) return reply(200, null);
+  switch (deleted.error.code) {
+    case "repository-unknown":
+      return failed("not-found", `repository ${resolved.value.repository.name} not found`);
+    case "tag-immutable":
+      return tagImmutable(deleted.error.tag, "deleted");
+    default:
+      return commitFailed(deleted.error);
+  }
+}

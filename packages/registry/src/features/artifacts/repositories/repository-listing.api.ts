@@ -1,0 +1,116 @@
+// The sort and filter fields of repositories.
+
+import type { Snapshot } from "@sampan/kv/txn";
+import { countPushes } from "../../../content/manifests/push-times.ts";
+import { listRepositories, pageRepositories, type Repository } from "../../../content/repositories/repositories.ts";
+import { type ProjectName, projectOf } from "../../../core/project-name.ts";
+import { type Listing, scanPages } from "../../../management/listing.ts";
+import { numberOf } from "../../../management/number.ts";
+import { findProjects, type Project } from "../../projects/projects.store.ts";
+import { readPullCounts } from "../../pulls/pulls.store.ts";
+import { readDescriptions } from "./repository-descriptions.store.ts";
+
+/** The optional properties are read only if they are needed. */
+export interface ListedRepository extends Repository {
+  readonly pullCount?: number;
+  readonly artifactCount?: number;
+  readonly updatedMs?: number;
+}
+
+/** A description may have 64 KiB, and each count of artifacts is a read of its own. */
+const batchItems = 100;
+
+/** If `projects` is null, lists the repositories of all projects. */
+export function repositoriesOf(
+  reader: Snapshot,
+  projects: readonly Project[] | null,
+): Listing<ListedRepository> {
+  const names = projects?.map(({ name }) => name) ?? null;
+  const sorts = {
+    name: ({ name }: ListedRepository) => name,
+    creation_time: ({ createdMs }: ListedRepository) => createdMs,
+    update_time: ({ updatedMs }: ListedRepository) => updatedMs ?? 0,
+    pull_count: ({ pullCount }: ListedRepository) => pullCount ?? 0,
+    artifact_count: ({ artifactCount }: ListedRepository) => artifactCount ?? 0,
+  };
+  const listing: Listing<ListedRepository> = {
+    order: "name",
+    searched: "name",
+    isLowerCase: true,
+    // Harbor's IDs increase over time; ours are hashes.
+    sorts: { ...sorts, repository_id: sorts.creation_time },
+    fields: [
+      ...Object.keys(sorts).filter((field) => field !== "name"),
+      "repository_id",
+      "project_id",
+      "description",
+    ],
+    filtered: async (repositories, conditions) => {
+      const needs = (name: string) => conditions.some(({ field }) => field === name);
+      const needed = (field: string) => (needs(field) ? repositories.map(({ name }) => name) : []);
+      const descriptions = await readDescriptions(reader, needed("description"));
+      const ids = await projectIdsOf(reader, needs("project_id") ? repositories : []);
+      return repositories.map((repository, index) => ({
+        ...Object.fromEntries(Object.entries(sorts).map(([key, of]) => [key, of(repository)])),
+        repository_id: numberOf(repository.name),
+        project_id: ids[index] ?? null,
+        description: descriptions[index] ?? null,
+      }));
+    },
+    page: async (page) => {
+      const found = await pageRepositories(reader, { projects: names, ...page });
+      return { items: found.repositories, total: found.total };
+    },
+    async *scan({ part, fields }) {
+      for await (const found of part === null ? scanAll(reader, names) : scanPages(listing, part)) {
+        for (let start = 0; start < found.length; start += batchItems) {
+          yield await withCounts(reader, found.slice(start, start + batchItems), fields);
+        }
+      }
+    },
+  };
+  return listing;
+}
+
+async function* scanAll(
+  reader: Snapshot,
+  projects: readonly ProjectName[] | null,
+): AsyncGenerator<readonly Repository[]> {
+  for (const project of projects ?? [null]) {
+    for (let after: string | null = null; ; ) {
+      const page = await listRepositories(reader, { project, after, limit: batchItems });
+      yield page.repositories;
+      if (!page.more) break;
+      after = page.repositories.at(-1)?.name ?? null;
+    }
+  }
+}
+
+/** Adds the counts and times that `fields` names. */
+export async function withCounts(
+  reader: Snapshot,
+  repositories: readonly Repository[],
+  fields: ReadonlySet<string>,
+): Promise<readonly Required<ListedRepository>[]> {
+  const names = repositories.map(({ name }) => name);
+  const pulls = fields.has("pull_count") ? await readPullCounts(reader, names) : [];
+  const needsPushes = fields.has("update_time") || fields.has("artifact_count");
+  const pushes = await Promise.all(needsPushes ? names.map((it) => countPushes(reader, it)) : []);
+  return repositories.map((repository, index) => ({
+    ...repository,
+    pullCount: pulls[index] ?? 0,
+    artifactCount: pushes[index]?.count ?? 0,
+    updatedMs: Math.max(repository.createdMs, pushes[index]?.newestMs ?? 0),
+  }));
+}
+
+/** Returns the ID of each repository's project, or 0 if there is none. */
+export async function projectIdsOf(
+  reader: Snapshot,
+  repositories: readonly Repository[],
+): Promise<number[]> {
+  const names = repositories.map(({ name }) => projectOf(name));
+  const projects = await findProjects(reader, [...new Set(names.filter((name) => name !== null))]);
+  const ids = new Map<ProjectName | null, number>(projects.map(({ name, id }) => [name, id]));
+  return names.map((name) => ids.get(name) ?? 0);
+}

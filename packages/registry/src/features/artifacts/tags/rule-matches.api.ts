@@ -1,0 +1,68 @@
+// Counts the tags that a rule's patterns match, so that its author sees what the rule applies to.
+
+import { countMatches, findRuleProblem, type RuleSelectors } from "../../../content/tags/rule-matches.ts";
+import type { Selector } from "../../../core/doublestar.ts";
+import { patternProblem } from "../../../core/pattern-check.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
+import { projectParams, read, reply } from "../../../management/route.ts";
+import {
+  type ApiRuleMatches,
+  type ApiRuleMatchesQuery,
+  ruleMatchesQuerySchema,
+  ruleMatchesSchema,
+} from "../../../schema/index.ts";
+
+const schema = { query: ruleMatchesQuerySchema, reply: ruleMatchesSchema };
+
+export const ruleMatchesRoutes: readonly Route[] = [
+  {
+    operation: "sampanCountRuleMatches",
+    method: "GET",
+    path: "/api/v2.0/projects/:project/rule-matches",
+    // Every role that may write a rule has this permission, and no guest has.
+    access: { project: "tag-retention:read" },
+    schema: { params: projectParams, ...schema },
+    handle: count,
+  },
+  {
+    operation: "sampanCountReplicationMatches",
+    method: "GET",
+    path: "/api/v2.0/replication/rule-matches",
+    access: { system: "replication-policy:create" },
+    schema,
+    handle: count,
+  },
+];
+
+async function count(
+  context: Context,
+  { project, query }: ApiRequest<unknown, ApiRuleMatchesQuery>,
+): Promise<ApiReply> {
+  const rule = {
+    repositories: selectorsOf(query.repositories, query.except_repositories),
+    tags: selectorsOf(query.tags, query.except_tags),
+  };
+  const name = project?.name ?? null;
+  return read(context, async (reader) => {
+    const { tags, repositories, isComplete } = await countMatches(reader, name, rule);
+    const problem = name === null ? pushProblem(rule) : await findRuleProblem(reader, name, rule);
+    const body: ApiRuleMatches = { tags, repositories, complete: isComplete };
+    return reply(200, problem === null ? body : { ...body, problem });
+  });
+}
+
+function selectorsOf(matching = "", except = ""): Selector[] {
+  const selectors = [
+    { pattern: matching, excludes: false },
+    { pattern: except, excludes: true },
+  ];
+  return selectors.filter(({ pattern }) => pattern !== "");
+}
+
+function pushProblem({ repositories, tags }: RuleSelectors): string | null {
+  const problems = [
+    ...repositories.map(({ pattern }) => patternProblem(pattern, { kind: "full-name" })),
+    ...tags.map(({ pattern }) => patternProblem(pattern, { kind: "tag" })),
+  ];
+  return problems.find((problem) => problem !== null) ?? null;
+}

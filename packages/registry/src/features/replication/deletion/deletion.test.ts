@@ -1,0 +1,124 @@
+// What a replicated deletion removes, at a Sampan and at another product.
+
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import type { Digest } from "@sampan/oci/model";
+import { copiesRange, policyKey } from "../keys.store.ts";
+import { deletePage, putRecord } from "../records.store.ts";
+import { caughtUp, openPeer, openPlainPeer, openSite, runPolicy, until } from "../testing/sites.ts";
+
+const app = "library/app";
+const signatureTag = ({ digest }: { digest: Digest }) => `${digest.replace(":", "-")}.att`;
+
+for (const [product, open] of [
+  ["Sampan", openPeer],
+  ["another product", openPlainPeer],
+] as const) {
+  async function openSites(t: TestContext) {
+    const [a, b] = await Promise.all([openSite(t), open(t)]);
+    /** Returns those of the references that the destination has. */
+    const left = async (references: readonly string[]) => {
+      const digests = await Promise.all(references.map((each) => b.digestOf(app, each)));
+      return references.filter((_, index) => digests[index] !== null);
+    };
+    return { a, b, left };
+  }
+
+  test(`${product}: an image goes with its accessories, unless a tag there needs it`, async (t) => {
+    const { a, b, left } = await openSites(t);
+    const pushSigned = async (tag: string) => {
+      const child = await a.push(app, tag);
+      const index = await a.pushIndex(`${app}:${tag}`, [child]);
+      const referrer = await a.push(app, `referrer of ${tag}`, { subject: child });
+      const nested = await a.push(app, `nested of ${tag}`, { subject: referrer });
+      const tagged = await a.push(`${app}:${signatureTag(index)}`, `attestation of ${tag}`);
+      const digests = [index, child, referrer, nested, tagged].map(({ digest }) => digest);
+      return { index, child, referrer, parts: [...digests, signatureTag(index)] };
+    };
+    const [gone, kept, revoked] = [
+      await pushSigned("gone"),
+      await pushSigned("kept"),
+      await pushSigned("revoked"),
+    ];
+    const { id } = await a.link(b);
+    await caughtUp(a, id);
+    await b.pushIndex(`${app}:prod`, [kept.child]);
+    for (const { digest } of [gone.index, kept.index, revoked.referrer])
+      await a.remove(app, digest);
+    await caughtUp(a, id);
+    assert.deepEqual(await left(["gone", "kept", ...gone.parts, revoked.referrer.digest]), []);
+    assert.deepEqual(await left(["prod", ...kept.parts]), ["prod", ...kept.parts]);
+  });
+
+  test(`${product}: an image that is deleted and pushed again keeps its accessories`, async (t) => {
+    const { a, b, left } = await openSites(t);
+    const image = await a.push(`${app}:v1`, "image");
+    const referrer = await a.push(app, "referrer", { subject: image });
+    await a.push(`${app}:${signatureTag(image)}`, "attestation");
+    const { id } = await a.link(b);
+    await caughtUp(a, id);
+    await b.push(`${app}:prod`, "image");
+    await a.api("PUT", "/jobservice/queues/REPLICATION", { action: "pause" });
+    await a.remove(app, image.digest);
+    const deletedMs = Date.now();
+    await until(async () => Date.now() > deletedMs);
+    await a.push(`${app}:v2`, "image");
+    await a.api("PUT", "/jobservice/queues/REPLICATION", { action: "resume" });
+    await caughtUp(a, id);
+    const kept = ["prod", "v2", referrer.digest, signatureTag(image)];
+    assert.deepEqual(await left(["v1", ...kept]), kept);
+  });
+
+  test(`${product}: what was there before stays, and so does a replaced tag`, async (t) => {
+    const { a, b, left } = await openSites(t);
+    const untagged = await b.push(app, "untagged");
+    const before = await b.push(`${app}:before`, "before");
+    await until(async () => Date.now() > (await b.pushTimeOf(app, "before")));
+    await a.push(`${app}:before`, "before");
+    await a.push(`${app}:mine`, "untagged");
+    const replaced = await a.push(`${app}:replaced`, "original");
+    const { id } = await a.link(b);
+    await caughtUp(a, id);
+    await runPolicy(a, id);
+    await b.push(`${app}:replaced`, "hotfix");
+    for (const { digest } of [untagged, before, replaced]) await a.remove(app, digest);
+    await caughtUp(a, id);
+    const all = [untagged.digest, "before", "replaced", "mine", replaced.digest];
+    assert.deepEqual(await left(all), all.slice(0, 3));
+  });
+
+  test(`${product}: an older copy of a tag goes, but not one that was never copied`, async (t) => {
+    const { a, b, left } = await openSites(t);
+    await b.push(`${app}:theirs`, "theirs");
+    await b.push(`${app}:forced`, "older");
+    await a.push(`${app}:moved`, "first");
+    await a.push(`${app}:forced`, "ours");
+    const { id } = await a.link(b);
+    await caughtUp(a, id);
+    await b.push(`${app}:forced`, "newer");
+    await runPolicy(a, id);
+    await a.api("PUT", "/jobservice/queues/REPLICATION", { action: "pause" });
+    for (const tag of ["moved", "theirs"]) await a.push(`${app}:${tag}`, "second");
+    for (const tag of ["moved", "theirs", "forced"]) await a.remove(app, tag);
+    await a.api("PUT", "/jobservice/queues/REPLICATION", { action: "resume" });
+    await caughtUp(a, id);
+    assert.deepEqual(await left(["moved", "theirs", "forced"]), ["theirs"]);
+  });
+
+  test(`${product}: a copy made by 0.2.0 goes if it still has the deleted digest`, async (t) => {
+    const { a, b, left } = await openSites(t);
+    const images = [await a.push(`${app}:v1`, "one"), await a.push(`${app}:v2`, "two")];
+    const policy = await a.link(b);
+    await caughtUp(a, policy.id);
+    await a.first.stop();
+    await a.store.transact(async (transaction) => {
+      await deletePage(transaction, copiesRange(policy.id));
+      putRecord(transaction, policyKey(policy.id), { ...policy, hasCopyRecords: undefined });
+    });
+    await b.push(`${app}:v2`, "hotfix");
+    for (const { digest } of images) await a.remove(app, digest);
+    a.startProcess("first");
+    await caughtUp(a, policy.id);
+    assert.deepEqual(await left(["v1", "v2", ...images.map(({ digest }) => digest)]), ["v2"]);
+  });
+}

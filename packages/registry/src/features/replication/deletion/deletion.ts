@@ -1,0 +1,174 @@
+// Replicates one deletion. It removes only the policy's own copies (ownership.core.ts), and nothing that an
+// image which stays at the destination still needs.
+
+import { ok } from "@sampan/env";
+import type { Digest, Tag } from "@sampan/oci/model";
+import { isSuperseded, type RemoteRepository, referrersTag } from "@sampan/oci/remote";
+import type { CopyRecords } from "./copy-records.ts";
+import { subjectOfTag } from "../policies/filters.core.ts";
+import { type DeletionItem, isDigest, referenceOf } from "../transfer/item.core.ts";
+import { type Answer, lookUp, readManifest } from "../transfer/lookups.ts";
+import { type CopyRecord, type Found, mayDelete } from "./ownership.core.ts";
+import type { Policy } from "../policies/policy.core.ts";
+import type { TagSurvey } from "./tag-survey.ts";
+
+export interface Deletion {
+  readonly policy: Policy;
+  readonly source: RemoteRepository;
+  readonly target: RemoteRepository;
+  readonly records: CopyRecords;
+  readonly survey: TagSurvey;
+  readonly signal: AbortSignal;
+}
+
+/** Accessories of accessories are deleted down to this depth. */
+const depthMax = 4;
+
+/** Returns what happened, for the task's log. */
+export async function replicateDeletion(
+  deletion: Deletion,
+  item: DeletionItem,
+  depth = 0,
+): Answer<string> {
+  const { policy, source, target, records, signal } = deletion;
+  const { reference } = item;
+  const current = await lookUp(source, reference, signal);
+  if (!current.ok) return current;
+  if (current.value !== null) return ok("skipped: it exists again at the source");
+  const [head, record] = await Promise.all([
+    lookUp(target, reference, signal),
+    records.find(reference),
+  ]);
+  if (!head.ok) return head;
+  const found = head.value;
+  if (found === null) return await finishMissing(deletion, item, { record, depth });
+  if (item.sharedDigests.includes(found.digest)) {
+    return ok("skipped: another source repository with this destination still has it");
+  }
+  // An accessory that is deleted with its subject has no event that names its digest.
+  const deleted = depth === 0 ? item : { ...item, digest: found.digest };
+  if (!mayDelete(policy, record, { item: deleted, found })) {
+    const spared = await spareTag(deletion, item, found);
+    return spared.ok ? ok("skipped: the policy did not write it at the destination") : spared;
+  }
+  const need = await findNeed(deletion, item, found);
+  if (!need.ok) return need;
+  if (need.value !== null) return ok(`skipped: ${need.value}`);
+  const isForced = record?.isForced === true && found.tagOrigin !== "local";
+  const tagVersion = Math.max(item.version, isForced ? (found.tagVersion ?? 0) + 1 : 0);
+  const removed = await target.deleteManifest(referenceOf(reference), signal, { tagVersion });
+  if (!removed.ok && isSuperseded(removed.error)) {
+    const cause = isDigest(reference) ? "a tag or an index that references it" : "a newer tag";
+    return ok(`skipped: the destination has ${cause}`);
+  }
+  if (!removed.ok && removed.error.code !== "not-found") return removed;
+  if (isDigest(reference) && !isSampan(found)) {
+    const cleaned = await deleteAccessories(deletion, item, depth);
+    if (!cleaned.ok) return cleaned;
+  }
+  if (record !== null) await records.save(reference, null);
+  return ok("deleted");
+}
+
+/** Sampan refuses to delete a referenced manifest, and deletes accessories with their subject. */
+const isSampan = (found: Found): boolean => found.pushedMs !== undefined;
+
+async function finishMissing(
+  deletion: Deletion,
+  item: DeletionItem,
+  { record, depth }: { readonly record: CopyRecord | null; readonly depth: number },
+): Answer<string> {
+  const { target, records, signal } = deletion;
+  const { reference, version: tagVersion } = item;
+  if (isDigest(reference) && record !== null) {
+    // An earlier attempt may have deleted the manifest and then failed.
+    const cleaned = await deleteAccessories(deletion, item, depth);
+    if (!cleaned.ok) return cleaned;
+  } else if (!isDigest(reference) && depth === 0 && item.sharedDigests.length === 0) {
+    // A Sampan stores the tombstone. Other registries reject the request in various ways.
+    const noted = await target.deleteManifest(referenceOf(reference), signal, { tagVersion });
+    if (!noted.ok && noted.error.code === "too-many-requests") return noted;
+  }
+  if (record !== null) await records.save(reference, null);
+  return ok("skipped: the destination does not have it");
+}
+
+/**
+ * Raises a Sampan's own tag to the version of the deletion. Otherwise the tombstone here would refuse that
+ * tag for ever, and two sites that replicate to each other would differ.
+ */
+async function spareTag(
+  { target, records, signal }: Deletion,
+  { reference, version }: DeletionItem,
+  { digest, tagVersion, tagOrigin, pushedMs }: Found,
+): Answer<unknown> {
+  if (tagVersion === undefined || tagVersion >= version) return ok(null);
+  const record = await records.find(reference);
+  if (tagOrigin !== "local" && !(record?.isForeign && record.digest === digest)) return ok(null);
+  const content = await target.getManifest(referenceOf(digest), signal);
+  if (!content.ok) return content;
+  await records.save(reference, { digest, isForeign: true, sparedVersion: version });
+  const options = { tagVersion: version, pushedMs };
+  const put = await target.putManifest(referenceOf(reference), content.value, signal, options);
+  return !put.ok && isSuperseded(put.error) ? ok(null) : put;
+}
+
+/** Returns why the reference has to stay at the destination, or null. */
+async function findNeed(
+  deletion: Deletion,
+  item: DeletionItem,
+  found: Found,
+): Answer<string | null> {
+  const { source, target, survey, signal } = deletion;
+  const { reference } = item;
+  let subject = subjectOfTag(reference);
+  if (isDigest(reference)) {
+    const manifest = await readManifest(target, reference, signal);
+    if (!manifest.ok) return manifest;
+    subject = manifest.value?.subject?.digest ?? null;
+    if (item.when === "accessory" && subject === null) return ok("the tag filter excludes it");
+  }
+  const there = subject === null ? ok(null) : await lookUp(target, subject, signal);
+  if (!there.ok) return there;
+  if (subject !== null && subject !== found.digest && there.value !== null) {
+    // The accessory was deleted on purpose only if the source has had its subject ever since.
+    const here = await lookUp(source, subject, signal);
+    if (!here.ok) return here;
+    const listsReferrers = reference === referrersTag(subject) && found.tagVersion === undefined;
+    if (here.value === null || (here.value.pushedMs ?? 0) > item.deletedMs || listsReferrers) {
+      return ok(`it belongs to ${subject}, which the destination retains`);
+    }
+  }
+  if (!isDigest(reference) || isSampan(found)) return ok(null);
+  const ignored = subject === null ? null : referrersTag(subject);
+  const tag = await survey.findTagOf(target, { digest: reference, ignored }, signal);
+  if (!tag.ok) return tag;
+  return ok(tag.value === null ? null : `the destination's tag ${tag.value} references it`);
+}
+
+/** Deletes the policy's copies of the accessories of a manifest that the destination no longer has. */
+async function deleteAccessories(
+  deletion: Deletion,
+  subject: DeletionItem,
+  depth: number,
+): Answer<null> {
+  if (depth === depthMax) return ok(null);
+  const { target, signal } = deletion;
+  const digest = subject.reference as Digest;
+  const remove = (reference: string) =>
+    replicateDeletion(deletion, { ...subject, reference, when: "same" }, depth + 1);
+  const referrers = await target.listReferrers(digest, { signal });
+  if (!referrers.ok) return referrers;
+  const references: string[] = referrers.value.descriptors.map((each) => each.digest);
+  for (const suffix of [".sig", ".att", ".sbom", ""]) {
+    const tag = `${referrersTag(digest)}${suffix}` as Tag;
+    const found = await lookUp(target, tag, signal);
+    if (!found.ok) return found;
+    if (found.value !== null) references.push(tag, found.value.digest);
+  }
+  for (const reference of references) {
+    const removed = await remove(reference);
+    if (!removed.ok) return removed;
+  }
+  return ok(null);
+}

@@ -1,0 +1,72 @@
+// Decides whether a tag or manifest at the destination is the policy's own copy, which it may delete.
+
+import type { Digest } from "@sampan/oci/model";
+import type { DeletionItem } from "../transfer/item.core.ts";
+import type { Policy } from "../policies/policy.core.ts";
+
+/** What a push policy knows about one tag or digest at its destination. */
+export interface CopyRecord {
+  readonly digest: Digest;
+  /** The policy's earlier copy. The record is written first, so a failed push leaves that one. */
+  readonly previous?: Digest;
+  /** The policy pushed it without a version, so the destination gave it a higher one. */
+  readonly isForced?: boolean;
+  /** A user of a Sampan destination wrote it. A new version or time would otherwise hide that. */
+  readonly isForeign?: boolean;
+  /** The version that the policy gave to a foreign tag to spare it from a deletion. */
+  readonly sparedVersion?: number;
+}
+
+/** The state of a reference. Only a Sampan reports the optional fields. */
+export interface Found {
+  readonly digest: Digest;
+  readonly tagVersion?: number;
+  readonly tagOrigin?: "local" | "replicated";
+  readonly pushedMs?: number;
+}
+
+type Owner = Pick<Policy, "hasCopyRecords">;
+
+export function isOwnCopy(record: CopyRecord | null, digest: Digest): boolean {
+  return !record?.isForeign && (record?.digest === digest || record?.previous === digest);
+}
+
+/**
+ * Returns the record to store for a reference that has the same digest on both sides without a push by the
+ * policy, or null if there is nothing to store.
+ */
+export function recordOfPresent(
+  policy: Owner,
+  record: CopyRecord | null,
+  { source, found }: { readonly source: Found; readonly found: Found },
+): CopyRecord | null {
+  const { digest, tagVersion, pushedMs } = found;
+  if (record?.digest === digest) {
+    // A spared tag that has come back to the source is shared by both sites.
+    const isBack = tagVersion !== undefined && record.sparedVersion === source.tagVersion;
+    return record.isForeign && isBack ? { digest } : null;
+  }
+  const isSameWrite =
+    tagVersion === undefined
+      ? pushedMs !== undefined && pushedMs === source.pushedMs
+      : tagVersion === source.tagVersion;
+  if (isSameWrite) return { digest };
+  if (found.tagOrigin === "local") return { digest, isForeign: true };
+  if (policy.hasCopyRecords !== true) return { digest };
+  return pushedMs !== undefined && tagVersion === undefined ? { digest, isForeign: true } : null;
+}
+
+export function mayDelete(
+  policy: Owner,
+  record: CopyRecord | null,
+  { item, found }: { readonly item: DeletionItem; readonly found: Found },
+): boolean {
+  if (isOwnCopy(record, found.digest)) return true;
+  if (record?.isForeign && record.digest === found.digest) return false;
+  const isSame = found.digest === item.digest;
+  if (found.tagVersion === undefined) return isSame && policy.hasCopyRecords !== true;
+  // Between Sampan registries the deleted tag may have come from the destination, or have reached it by
+  // way of a third site. The destination refuses the deletion if its tag is newer.
+  if (found.tagOrigin === "local") return found.tagVersion === item.version - 1;
+  return isSame || item.when === "always";
+}

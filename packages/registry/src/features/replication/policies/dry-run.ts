@@ -1,0 +1,104 @@
+// Lists what a manual execution would copy. It compares digests, so it does not report an accessory
+// that is missing from an image that the destination already has.
+
+import { err, ok } from "@sampan/env";
+import type { Digest } from "@sampan/oci/model";
+import { classifyError, type RemoteRepository } from "@sampan/oci/remote";
+import type { RegistryConnection } from "../../registries/connection.ts";
+import { forEachAtOnce } from "../transfer/concurrency.ts";
+import { destinationOf } from "./filters.core.ts";
+import { type CopyItem, referenceOf } from "../transfer/item.core.ts";
+import type { DryRun, DryRunItem, Outcome } from "../replication.ts";
+import type { Attempted, Sides } from "../transfer/sides.ts";
+import { isImageManifest, preferringLocal } from "../transfer/sources.ts";
+
+const referencesMax = 10_000;
+const requestsAtOnce = 16;
+
+export async function dryRun(sides: Sides, signal: AbortSignal): Outcome<DryRun> {
+  try {
+    const result = await sides.connected((remote) => compareAll(sides, remote, signal));
+    return result.ok ? result : err({ code: "registry-failed", message: result.error.message });
+  } catch (error) {
+    return err({ code: "registry-failed", message: classifyError(error).message });
+  }
+}
+
+async function compareAll(
+  sides: Sides,
+  remote: RegistryConnection,
+  signal: AbortSignal,
+): Attempted<DryRun> {
+  const repositories = await sides.listRepositories(signal);
+  if (!repositories.ok) return repositories;
+  const selected: CopyItem[] = [];
+  for (const repository of repositories.value) {
+    if (selected.length > referencesMax) break;
+    const items = await sides.listItems(repository, signal);
+    if (!items.ok) return items;
+    const sorted = items.value.sort((a, b) => (a.reference < b.reference ? -1 : 1));
+    selected.push(...sorted.slice(0, referencesMax + 1));
+  }
+  const compared = selected.slice(0, referencesMax);
+  const results = new Map<CopyItem, DryRunItem | null>();
+  await forEachAtOnce(compared, requestsAtOnce, async (item) => {
+    if (!(await isSelected(item, { sides, remote, signal }))) return;
+    results.set(item, await compare(item, { sides, remote, signal }));
+  });
+  const items = compared.flatMap((item) => results.get(item) ?? []);
+  const isTruncated = selected.length > referencesMax;
+  return ok({ items, upToDate: results.size - items.length, isTruncated });
+}
+
+interface Comparing {
+  readonly sides: Sides;
+  readonly remote: RegistryConnection;
+  readonly signal: AbortSignal;
+}
+
+/** Applies the resource filter to an item of a remote source, whose list does not show the type. */
+async function isSelected(item: CopyItem, { sides, remote, signal }: Comparing): Promise<boolean> {
+  const destination = destinationOf(sides.policy, item.repository);
+  if (!sides.filters.imagesOnly || item.isImage !== null || !destination.ok) return true;
+  const local = sides.destination(remote, destination.value);
+  const source = preferringLocal(sides.source(remote, item.repository), local);
+  const found = await source.getManifest(referenceOf(item.reference), signal);
+  return !found.ok || isImageManifest(found.value);
+}
+
+/** Returns null if the destination has the reference. */
+async function compare(item: CopyItem, at: Comparing): Promise<DryRunItem | null> {
+  const { sides, remote, signal } = at;
+  const { repository, reference } = item;
+  const destination = destinationOf(sides.policy, repository);
+  const source =
+    item.digest === null
+      ? await digestAt(sides.source(remote, repository), reference, signal)
+      : ok(item.digest);
+  const result = (action: DryRunItem["action"], message = ""): DryRunItem => ({
+    sourceRepository: repository,
+    destinationRepository: destination.ok ? destination.value : "",
+    reference,
+    digest: source.ok ? source.value : "",
+    action,
+    message,
+  });
+  if (!destination.ok) return result("error", destination.error);
+  if (!source.ok) return result("error", source.error.message);
+  const found = await digestAt(sides.destination(remote, destination.value), reference, signal);
+  if (found.ok && found.value === source.value) return null;
+  if (found.ok) return result(sides.policy.override ? "overwrite" : "conflict");
+  return found.error.code === "not-found" ? result("copy") : result("error", found.error.message);
+}
+
+async function digestAt(
+  repository: RemoteRepository,
+  reference: string,
+  signal: AbortSignal,
+): Attempted<Digest> {
+  const head = await repository.headManifest(referenceOf(reference), signal);
+  if (!head.ok) return head;
+  if (head.value.digest !== null) return ok(head.value.digest);
+  const manifest = await repository.getManifest(referenceOf(reference), signal);
+  return manifest.ok ? ok(manifest.value.digest) : manifest;
+}

@@ -1,0 +1,101 @@
+// Which artifacts a policy selects, and what their repositories are called at the destination.
+
+import type { Result } from "@sampan/env";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { parseRepositoryName } from "@sampan/oci/model";
+import { selects } from "../../../core/doublestar.ts";
+import { patternProblem } from "../../../core/pattern-check.ts";
+import type { PolicyFields, PolicyFilter } from "./policy.core.ts";
+
+/** An artifact is selected if it passes all filters. An empty filter passes everything. */
+export interface Filters {
+  /** A pattern that covers all selected repositories, for listing; empty for all. */
+  readonly namePattern: string;
+  readonly hasLabels: boolean;
+  readonly imagesOnly: boolean;
+  repository(name: string): boolean;
+  /** An untagged artifact has the empty tag. */
+  tag(tag: string): boolean;
+  labels(names: readonly string[]): boolean;
+}
+
+export function compileFilters(filters: readonly PolicyFilter[]): Filters {
+  const given = filters.filter(({ value }) => value.length > 0);
+  const names = given.filter((filter) => filter.type === "name");
+  const labels = given.filter((filter) => filter.type === "label");
+  const nameTests = names.map(({ value }) => selects({ pattern: value, excludes: false }));
+  const tagTests = given
+    .filter((filter) => filter.type === "tag")
+    .map(({ value, decoration }) =>
+      selects({ pattern: value, excludes: decoration === "excludes" }),
+    );
+  return {
+    namePattern: names[0]?.value ?? "",
+    hasLabels: labels.length > 0,
+    imagesOnly: given.some(({ type, value }) => type === "resource" && value === "image"),
+    repository: (name) => nameTests.every((test) => test(name)),
+    tag: (tag) => tagTests.every((test) => test(tag)),
+    labels: (present) =>
+      labels.every(({ value, decoration }) => {
+        const hasAll = value.every((label) => present.includes(label));
+        return hasAll !== (decoration === "excludes");
+      }),
+  };
+}
+
+/**
+ * Returns the problem of the first wrong pattern, or null. `host` is that of the source. A policy
+ * with such a pattern must not run: an exclusion that excludes nothing copies and deletes too much.
+ */
+export function filtersProblem(
+  { direction, filters }: Pick<PolicyFields, "direction" | "filters">,
+  host?: string,
+): string | null {
+  const names = { kind: direction === "push" ? "full-name" : "repository", host } as const;
+  for (const { type, value } of filters) {
+    if ((type !== "name" && type !== "tag") || value === "") continue;
+    const problem = patternProblem(value, type === "tag" ? { kind: "tag" } : names);
+    if (problem !== null) return `invalid ${type} filter: ${problem}`;
+  }
+  return null;
+}
+
+/** Returns why a stored policy must not list, copy or delete anything, or null. */
+export function whyStopped(policy: Pick<PolicyFields, "direction" | "filters">): string | null {
+  const problem = filtersProblem(policy);
+  return problem === null ? null : `the policy is stopped until it is corrected: ${problem}`;
+}
+
+const imageConfigTypes: readonly string[] = [
+  "application/vnd.oci.image.config.v1+json",
+  "application/vnd.docker.container.image.v1+json",
+];
+
+/** `artifactType` is the manifest's artifact type or config media type; null for a plain index. */
+export function isImageType(artifactType: string | null): boolean {
+  return artifactType === null || imageConfigTypes.includes(artifactType);
+}
+
+/** Returns the subject that a tag of cosign or of the referrers tag schema names, or null. */
+export function subjectOfTag(tag: string): Digest | null {
+  const hex = /^sha256-([0-9a-f]{64})(?:\.(?:sig|att|sbom))?$/.exec(tag)?.[1];
+  return hex === undefined ? null : (`sha256:${hex}` as Digest);
+}
+
+/** With the namespace `n`, `a/b/app` becomes `n/a/b/app` (count 0), `n/b/app` (1) or `n/app` (-1). */
+export function destinationOf(
+  policy: Pick<PolicyFields, "destNamespace" | "destNamespaceReplaceCount">,
+  source: RepositoryName,
+): Result<RepositoryName, string> {
+  const { destNamespace, destNamespaceReplaceCount: count } = policy;
+  if (destNamespace === "") return { ok: true, value: source };
+  const components = source.split("/");
+  if (count >= components.length) {
+    const error = `cannot replace ${count} path components of ${source}: the name is too short`;
+    return { ok: false, error };
+  }
+  const name = [destNamespace, ...components.slice(count < 0 ? -1 : count)].join("/");
+  const parsed = parseRepositoryName(name);
+  if (parsed.ok) return parsed;
+  return { ok: false, error: `the destination ${name} is not a valid repository name` };
+}

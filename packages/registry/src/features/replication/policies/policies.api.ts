@@ -1,0 +1,280 @@
+// The routes of replication policies: Harbor's five, and Sampan's status and dry run.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { XStatic } from "typebox/schema";
+import { parseProjectName } from "../../../core/project-name.ts";
+import { failed } from "../../../management/failure.ts";
+import {
+  comparatorOf,
+  containsIgnoringCase,
+  type Filtered,
+  matcherOf,
+  parseFilter,
+} from "../../../management/filter.ts";
+import { pagedReply, pageOf, pageQuery } from "../../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
+import { read, reply } from "../../../management/route.ts";
+import { requestActor } from "../../../management/system-job.ts";
+import {
+  type ApiReplicationPolicy,
+  type ApiReplicationPolicyRequest,
+  arrayOf,
+  replicationIdSchema as idSchema,
+  replicationDryRunSchema,
+  replicationPolicyRequestSchema,
+  replicationPolicySchema,
+  replicationStatusSchema,
+} from "../../../schema/index.ts";
+import { findProject } from "../../projects/projects.store.ts";
+import { findRemoteRegistry } from "../../registries/remote-registries.store.ts";
+import type { Policy, PolicyFields } from "./policy.core.ts";
+import { parsePolicyRequest } from "./policy-request.api.ts";
+import type { Replication } from "../replication.ts";
+import { apiDryRun, apiPolicy, apiStatus, replicationFailed } from "../replies.api.ts";
+
+const base = "/api/v2.0/replication/policies";
+const one = `${base}/:policy`;
+
+const params = { type: "object", required: ["policy"], properties: { policy: idSchema } } as const;
+type Params = XStatic<typeof params>;
+
+const listQuery = {
+  type: "object",
+  required: ["page", "page_size"],
+  properties: { ...pageQuery, name: { type: "string", maxLength: 255 } },
+} as const;
+
+const statusQuery = {
+  type: "object",
+  required: ["page", "page_size"],
+  properties: {
+    page: pageQuery.page,
+    page_size: pageQuery.page_size,
+    sort: pageQuery.sort,
+    name: listQuery.properties.name,
+    policy_id: idSchema,
+  },
+} as const;
+
+export const policyRoutes: readonly Route<Replication>[] = [
+  {
+    operation: "listReplicationPolicies",
+    method: "GET",
+    path: base,
+    access: { system: "replication-policy:list" },
+    schema: { query: listQuery, reply: arrayOf(replicationPolicySchema) },
+    handle: listPolicies,
+  },
+  {
+    operation: "createReplicationPolicy",
+    method: "POST",
+    path: base,
+    access: { system: "replication-policy:create" },
+    schema: { body: replicationPolicyRequestSchema },
+    handle: createPolicy,
+  },
+  {
+    operation: "getReplicationPolicy",
+    method: "GET",
+    path: one,
+    access: { system: "replication-policy:read" },
+    schema: { params, reply: replicationPolicySchema },
+    handle: getPolicy,
+  },
+  {
+    operation: "updateReplicationPolicy",
+    method: "PUT",
+    path: one,
+    access: { system: "replication-policy:update" },
+    schema: { params, body: replicationPolicyRequestSchema },
+    handle: updatePolicy,
+  },
+  {
+    operation: "deleteReplicationPolicy",
+    method: "DELETE",
+    path: one,
+    access: { system: "replication-policy:delete" },
+    schema: { params },
+    handle: deletePolicy,
+  },
+  {
+    operation: "sampanDryRunReplication",
+    method: "POST",
+    path: `${one}/dry-run`,
+    access: { system: "replication:create" },
+    evenReadOnly: true,
+    schema: { params, reply: replicationDryRunSchema },
+    handle: dryRun,
+  },
+  {
+    operation: "sampanListReplicationStatus",
+    method: "GET",
+    path: "/api/v2.0/replication/status",
+    access: { system: "replication:list" },
+    schema: { query: statusQuery, reply: arrayOf(replicationStatusSchema) },
+    handle: listStatus,
+  },
+];
+
+const sortFields = {
+  id: (policy: Policy) => policy.id,
+  name: (policy: Policy) => policy.name,
+  creation_time: (policy: Policy) => policy.createdMs,
+  update_time: (policy: Policy) => policy.updatedMs,
+};
+
+const filterFields = [
+  ...Object.keys(sortFields),
+  "description",
+  "creator",
+  "enabled",
+  "src_registry_id",
+  "dest_registry_id",
+  "dest_namespace",
+];
+
+function filteredOf(policy: Policy): Filtered {
+  const { id, name, description, creator, enabled, direction, registryId } = policy;
+  return {
+    id,
+    name,
+    description,
+    creator,
+    enabled,
+    src_registry_id: direction === "pull" ? registryId : 0,
+    dest_registry_id: direction === "push" ? registryId : 0,
+    dest_namespace: policy.destNamespace,
+    creation_time: policy.createdMs,
+    update_time: policy.updatedMs,
+  };
+}
+
+async function listPolicies(
+  context: Context,
+  request: ApiRequest<unknown, XStatic<typeof listQuery>>,
+  replication: Replication,
+): Promise<ApiReply> {
+  const { query } = request;
+  const filter = parseFilter(query.q, filterFields);
+  if (!filter.ok) return failed("bad-request", filter.error);
+  const isMatch = matcherOf(filter.value);
+  const found = (await replication.listPolicies())
+    .filter(({ name }) => containsIgnoringCase(name, query.name ?? ""))
+    .filter((policy) => isMatch(filteredOf(policy)))
+    .sort(comparatorOf(query.sort, sortFields, "id"));
+  const body = await Promise.all(
+    pageOf(found, query).map((policy) => describe(context, request, policy)),
+  );
+  return pagedReply(request.url, query, { total: found.length, body });
+}
+
+async function describe(
+  context: Context,
+  { headers }: ApiRequest,
+  policy: Policy,
+): Promise<ApiReplicationPolicy> {
+  const remote = await read(context, (reader) => findRemoteRegistry(reader, policy.registryId));
+  return apiPolicy(policy, remote, context.originOf(headers));
+}
+
+const policyUnknown = (id: number) => failed("not-found", `replication policy ${id} not found`);
+
+async function getPolicy(
+  context: Context,
+  request: ApiRequest<Params>,
+  replication: Replication,
+): Promise<ApiReply> {
+  const policy = await replication.findPolicy(request.params.policy);
+  if (policy === null) return policyUnknown(request.params.policy);
+  return reply(200, await describe(context, request, policy));
+}
+
+async function checkRequest(
+  context: Context,
+  { body, headers }: Pick<ApiRequest, "headers"> & { readonly body: ApiReplicationPolicyRequest },
+  before: Policy | null,
+): Promise<Result<PolicyFields, ApiReply>> {
+  const sourceId = body.src_registry?.id;
+  const source = sourceId ? await read(context, (at) => findRemoteRegistry(at, sourceId)) : null;
+  const fields = parsePolicyRequest(body, before, source?.url ?? context.originOf(headers));
+  if (!fields.ok) return err(failed("bad-request", fields.error));
+  const { direction, filters, destNamespace } = fields.value;
+  if (direction === "pull" && filters.some(({ type }) => type === "label")) {
+    if (source !== null && source.type !== "harbor") {
+      const cause = `registry ${source.name} has the type ${source.type}`;
+      return err(failed("bad-request", `a label filter needs a source of type harbor; ${cause}`));
+    }
+  }
+  // The project may be newer than the policy, which can then still be disabled.
+  const isDisabling = !fields.value.enabled && before?.destNamespace === destNamespace;
+  const name = parseProjectName(destNamespace.split("/")[0] ?? "");
+  if (direction === "pull" && name !== null && !isDisabling) {
+    const project = await read(context, (reader) => findProject(reader, name));
+    if (project?.registryId !== undefined) {
+      const cause = `project ${name} is a proxy cache and accepts no pushes`;
+      return err(failed("bad-request", `${cause}; choose another destination namespace`));
+    }
+  }
+  return ok(fields.value);
+}
+
+async function createPolicy(
+  context: Context,
+  { body, headers, identity }: ApiRequest<unknown, unknown, ApiReplicationPolicyRequest>,
+  replication: Replication,
+): Promise<ApiReply> {
+  const fields = await checkRequest(context, { body, headers }, null);
+  if (!fields.ok) return fields.error;
+  const created = await replication.createPolicy(fields.value, requestActor(context, identity));
+  if (!created.ok) return replicationFailed(created.error);
+  return { status: 201, headers: { Location: `${base}/${created.value.id}` }, body: null };
+}
+
+async function updatePolicy(
+  context: Context,
+  request: ApiRequest<Params, unknown, ApiReplicationPolicyRequest>,
+  replication: Replication,
+): Promise<ApiReply> {
+  const id = request.params.policy;
+  const before = await replication.findPolicy(id);
+  if (before === null) return policyUnknown(id);
+  const fields = await checkRequest(context, request, before);
+  if (!fields.ok) return fields.error;
+  const by = requestActor(context, request.identity);
+  const updated = await replication.updatePolicy(id, fields.value, by);
+  return updated.ok ? reply(200, null) : replicationFailed(updated.error);
+}
+
+async function deletePolicy(
+  context: Context,
+  request: ApiRequest<Params>,
+  replication: Replication,
+): Promise<ApiReply> {
+  const by = requestActor(context, request.identity);
+  const deleted = await replication.deletePolicy(request.params.policy, by);
+  return deleted.ok ? reply(200, null) : replicationFailed(deleted.error);
+}
+
+async function dryRun(
+  _context: Context,
+  request: ApiRequest<Params>,
+  replication: Replication,
+): Promise<ApiReply> {
+  const result = await replication.dryRun(request.params.policy);
+  return result.ok ? reply(200, apiDryRun(result.value)) : replicationFailed(result.error);
+}
+
+async function listStatus(
+  _context: Context,
+  { query, url }: ApiRequest<unknown, XStatic<typeof statusQuery>>,
+  replication: Replication,
+): Promise<ApiReply> {
+  const policies = await replication.listPolicies();
+  const found = policies
+    .filter(({ id }) => id === (query.policy_id ?? id))
+    .filter(({ name }) => containsIgnoringCase(name, query.name ?? ""))
+    .sort(comparatorOf(query.sort, sortFields, "id"));
+  const statuses = await Promise.all(pageOf(found, query).map(({ id }) => replication.status(id)));
+  const body = statuses.filter((status) => status !== null).map(apiStatus);
+  return pagedReply(url, query, { total: found.length, body });
+}

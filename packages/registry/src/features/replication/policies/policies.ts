@@ -1,0 +1,154 @@
+// Creates, changes and deletes policies. A policy's schedule or event cursor is written in the same
+// transaction as the policy.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Store, Transaction } from "@sampan/kv/txn";
+import { createCursor, deleteCursor } from "../../../events/cursors.ts";
+import { createOutbox } from "../../../events/outbox.ts";
+import type { Actor } from "../../../jobs/actor.ts";
+import { checkCron, deleteSchedule, writeSchedule } from "../../../jobs/schedules.ts";
+import { runTransaction } from "../../../meta/outcome.ts";
+import { lineUpForNumber, nextNumber } from "../../../meta/settings.ts";
+import { holdRemoteRegistry } from "../../registries/remote-registries.store.ts";
+import { queueComparison, signalWork } from "../workers/changes.store.ts";
+import { listExecutions } from "../executions/executions.store.ts";
+import { policyKey } from "../keys.store.ts";
+import { cursorName, findPolicy, listPolicies } from "./policies.store.ts";
+import { followsEvents, type Policy, type PolicyFields } from "./policy.core.ts";
+import { putRecord } from "../records.store.ts";
+import type { Outcome, ReplicationFailure } from "../replication.ts";
+
+/** Harbor's name for the job type and the vendor of its schedules. */
+export const replicationJob = "REPLICATION";
+const policySequence = "replication-policy-id";
+const policiesMax = 1_000;
+
+export function unknownPolicy(id: number): Result<never, ReplicationFailure> {
+  return err({ code: "policy-unknown", message: `replication policy ${id} not found` });
+}
+
+export function createPolicy(store: Store, fields: PolicyFields, by: Actor): Outcome<Policy> {
+  return runTransaction<Policy, ReplicationFailure>(store, async (transaction, attempt) => {
+    await lineUpForNumber(transaction, policySequence, attempt);
+    const others = await listPolicies(transaction);
+    const own = others.find(({ changeTs }) => attempt.isOurs(BigInt(changeTs)));
+    if (own !== undefined) return ok(own);
+    if (others.length >= policiesMax) {
+      const message = `there can be at most ${policiesMax} replication policies`;
+      return err({ code: "policy-invalid", message });
+    }
+    const failure = await check(transaction, fields, { others, nowMs: by.nowMs });
+    if (failure !== null) return err(failure);
+    const policy: Policy = {
+      ...fields,
+      id: await nextNumber(transaction, policySequence),
+      creator: by.actor,
+      createdMs: by.nowMs,
+      updatedMs: by.nowMs,
+      changeTs: String(transaction.startTs),
+      hasCopyRecords: true,
+    };
+    await save(transaction, policy);
+    addEvent(transaction, by, { operation: "create", name: policy.name });
+    return ok(policy);
+  });
+}
+
+export function updatePolicy(
+  store: Store,
+  { id, fields }: { readonly id: number; readonly fields: PolicyFields },
+  by: Actor,
+): Outcome<Policy> {
+  return runTransaction<Policy, ReplicationFailure>(store, async (transaction, attempt) => {
+    const all = await listPolicies(transaction);
+    const found = all.find((policy) => policy.id === id);
+    if (found === undefined) return unknownPolicy(id);
+    if (attempt.isOurs(BigInt(found.changeTs))) return ok(found);
+    const others = all.filter((policy) => policy !== found);
+    const failure = await check(transaction, fields, { others, nowMs: by.nowMs });
+    if (failure !== null) return err(failure);
+    // Taking a number makes this conflict with any other transaction that claims the same name.
+    if (fields.name !== found.name) await nextNumber(transaction, policySequence);
+    const changeTs = String(transaction.startTs);
+    const hasCopyRecords = found.hasCopyRecords === true || fields.registryId !== found.registryId;
+    const policy: Policy = { ...found, ...fields, updatedMs: by.nowMs, changeTs, hasCopyRecords };
+    await save(transaction, policy);
+    signalWork(transaction, id);
+    addEvent(transaction, by, { operation: "update", name: policy.name });
+    return ok(policy);
+  });
+}
+
+/** The policy's worker deletes its queue and history afterwards. */
+export function deletePolicy(store: Store, id: number, by: Actor): Outcome<null> {
+  return runTransaction<null, ReplicationFailure>(store, async (transaction, attempt) => {
+    const policy = await findPolicy(transaction, id);
+    if (policy === null) return attempt.mayBeDone ? ok(null) : unknownPolicy(id);
+    const open = await listExecutions(transaction, id, { index: "open" });
+    if (policy.enabled && open.some(({ isStopping }) => !isStopping)) {
+      const message =
+        `replication policy "${policy.name}" has executions in progress; ` +
+        "stop them or disable the policy first";
+      return err({ code: "policy-busy", message });
+    }
+    transaction.delete(policyKey(id));
+    deleteCursor(transaction, cursorName(id));
+    await deleteSchedule(transaction, { type: replicationJob, id });
+    signalWork(transaction, id);
+    addEvent(transaction, by, { operation: "delete", name: policy.name });
+    return ok(null);
+  });
+}
+
+async function check(
+  transaction: Transaction,
+  { name, trigger, direction, registryId }: PolicyFields,
+  { others, nowMs }: { readonly others: readonly Policy[]; readonly nowMs: number },
+): Promise<ReplicationFailure | null> {
+  if (trigger.type === "event_based" && direction === "pull") {
+    const message = "a pull policy cannot be event-based; use a manual or scheduled trigger";
+    return { code: "policy-invalid", message };
+  }
+  const cron = trigger.type === "scheduled" ? checkCron(trigger.cron, nowMs) : null;
+  if (cron?.ok === false) return { code: "policy-invalid", message: cron.error.message };
+  if (others.some((other) => other.name === name)) {
+    return { code: "policy-exists", message: `replication policy "${name}" already exists` };
+  }
+  if ((await holdRemoteRegistry(transaction, registryId)) === null) {
+    return { code: "registry-unknown", message: `registry ${registryId} not found` };
+  }
+  return null;
+}
+
+async function save(transaction: Transaction, policy: Policy): Promise<void> {
+  const { id, trigger, updatedMs: nowMs } = policy;
+  putRecord(transaction, policyKey(id), policy);
+  if (followsEvents(policy)) {
+    await createCursor(transaction, cursorName(id));
+    await queueComparison(transaction, id, { nowMs, withDeletions: false });
+  } else {
+    deleteCursor(transaction, cursorName(id));
+  }
+  const vendor = { type: replicationJob, id };
+  if (policy.enabled && trigger.type === "scheduled") {
+    await writeSchedule(transaction, {
+      vendor,
+      type: "Custom",
+      cron: trigger.cron,
+      kind: replicationJob,
+      parameters: { policyId: id },
+      nowMs,
+    });
+  } else {
+    await deleteSchedule(transaction, vendor);
+  }
+}
+
+function addEvent(
+  transaction: Transaction,
+  { actor, nowMs }: Actor,
+  what: { readonly operation: "create" | "update" | "delete"; readonly name: string },
+): void {
+  const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
+  outbox.add({ type: "managed", resource: "replication-policy", ...what, project: null });
+}

@@ -1,0 +1,159 @@
+// Validates the body that creates or replaces a policy. A field that would have no effect is an
+// error. The checks that need stored data, and the cron expression, are left to replication.ts.
+
+import { isDeepStrictEqual } from "node:util";
+import { err, ok, type Result } from "@sampan/env";
+import { parseRepositoryName } from "@sampan/oci/model";
+import type { ApiReplicationPolicyRequest } from "../../../schema/index.ts";
+import { filtersProblem } from "./filters.core.ts";
+import type { PolicyFields, PolicyFilter, PolicyTrigger } from "./policy.core.ts";
+
+type Request = ApiReplicationPolicyRequest;
+type FilterRequest = NonNullable<Request["filters"]>[number];
+
+const labelsMax = 32;
+const labelCharsMax = 128;
+
+/** `before` is the policy that the request replaces, or null. The error is a message. */
+export function parsePolicyRequest(
+  request: Request,
+  before: PolicyFields | null,
+  sourceUrl: string,
+): Result<PolicyFields, string> {
+  const name = request.name?.trim() ?? "";
+  if (name === "") return err("name must not be empty");
+  if (/\p{Cc}/u.test(name)) return err("name must not contain control characters");
+
+  const sourceId = request.src_registry?.id ?? 0;
+  const destinationId = request.dest_registry?.id ?? 0;
+  if ((sourceId === 0) === (destinationId === 0)) {
+    return err(
+      "set exactly one of src_registry.id (to pull) and dest_registry.id (to push); " +
+        "the other side is this registry",
+    );
+  }
+
+  const destNamespace = request.dest_namespace ?? "";
+  if (destNamespace !== "" && !parseRepositoryName(destNamespace).ok) {
+    return err(
+      `invalid destination namespace ${JSON.stringify(destNamespace)}: expected a project or ` +
+        "a path in lowercase, such as mirror or mirror/eu",
+    );
+  }
+
+  const filters: PolicyFilter[] = [];
+  for (const given of request.filters ?? []) {
+    const filter = parseFilter(given);
+    if (!filter.ok) return filter;
+    if (filter.value !== null) filters.push(filter.value);
+  }
+
+  const direction = sourceId === 0 ? "push" : "pull";
+  const enabled = request.enabled ?? false;
+  // A stored policy with a wrong pattern can still be disabled.
+  if (enabled || !isDeepStrictEqual(before?.filters, filters)) {
+    const problem = filtersProblem({ direction, filters }, hostOf(sourceUrl));
+    if (problem !== null) return err(problem);
+  }
+
+  const trigger = parseTrigger(request.trigger);
+  if (!trigger.ok) return trigger;
+  const deletion = parseDeletion(request, before);
+  if (!deletion.ok) return deletion;
+  const isEventBased = trigger.value.type === "event_based";
+  if (deletion.value && !isEventBased) {
+    return err("only an event-based policy replicates deletions; turn deletion off");
+  }
+  const singleActiveReplication = request.single_active_replication ?? false;
+  if (singleActiveReplication && isEventBased) {
+    return err("single active replication is not allowed for an event-based policy");
+  }
+
+  return ok({
+    name,
+    description: request.description ?? "",
+    direction,
+    registryId: sourceId === 0 ? destinationId : sourceId,
+    destNamespace,
+    destNamespaceReplaceCount: request.dest_namespace_replace_count ?? -1,
+    filters,
+    trigger: trigger.value,
+    deletion: deletion.value,
+    override: request.override ?? false,
+    enabled,
+    // Harbor's clients send -1 for no limit, and Harbor returns it as 0.
+    speed: Math.max(request.speed ?? 0, 0),
+    copyByChunk: request.copy_by_chunk ?? false,
+    singleActiveReplication,
+  });
+}
+
+/** Returns the host as an image reference has it. */
+function hostOf(url: string): string | undefined {
+  const host = URL.canParse(url) ? new URL(url).host : undefined;
+  // Without a dot or a port, the first part of a reference is not a host.
+  if (host === undefined || !/[.:]/.test(host)) return undefined;
+  return /(?:^|\.)docker\.(?:io|com)$/.test(host) ? "docker.io" : host;
+}
+
+/** The flag has two names. A client that reads a policy and sends it back may change only one. */
+function parseDeletion(request: Request, before: PolicyFields | null): Result<boolean, string> {
+  const older = request.deletion ?? request.replicate_deletion ?? false;
+  const newer = request.replicate_deletion ?? older;
+  if (older === newer) return ok(newer);
+  if (before !== null) return ok(!before.deletion);
+  return err("deletion and replicate_deletion are the same setting and must not differ");
+}
+
+function parseTrigger(trigger: Request["trigger"]): Result<PolicyTrigger, string> {
+  const type = trigger?.type || "manual";
+  const cron = trigger?.trigger_settings?.cron?.trim() ?? "";
+  if (type === "scheduled") {
+    return cron === ""
+      ? err("a scheduled trigger needs trigger_settings.cron")
+      : ok({ type, cron });
+  }
+  if (type !== "manual" && type !== "event_based") {
+    return err(`invalid trigger type "${type}": expected manual, scheduled or event_based`);
+  }
+  return cron === "" ? ok({ type }) : err(`the trigger type ${type} takes no cron expression`);
+}
+
+/** Returns null for an empty pattern or list of labels, which selects everything, as in Harbor. */
+function parseFilter(filter: FilterRequest): Result<PolicyFilter | null, string> {
+  const { type, value } = filter;
+  const decoration = filter.decoration || "matches";
+  if (decoration !== "matches" && decoration !== "excludes") {
+    return err(`invalid filter decoration "${decoration}": expected matches or excludes`);
+  }
+  if (decoration === "excludes" && (type === "name" || type === "resource")) {
+    return err(`a ${type} filter cannot exclude; only tag and label filters can`);
+  }
+  switch (type) {
+    case "name":
+    case "tag":
+      if (typeof value !== "string") return err(`the value of a ${type} filter must be a string`);
+      if (value === "") return ok(null);
+      return ok(type === "tag" ? { type, value, decoration } : { type, value });
+    case "label":
+      if (!isLabelList(value)) {
+        return err(
+          `the value of a label filter must be a list of at most ${labelsMax} names, ` +
+            `each of 1 to ${labelCharsMax} characters`,
+        );
+      }
+      return ok(value.length === 0 ? null : { type, value, decoration });
+    case "resource":
+      if (value === "image" || value === "artifact") return ok({ type, value });
+      return err("the value of a resource filter must be image or artifact");
+    default:
+      return err(`invalid filter type "${type ?? ""}": expected name, tag, label or resource`);
+  }
+}
+
+function isLabelList(value: unknown): value is string[] {
+  if (!Array.isArray(value) || value.length > labelsMax) return false;
+  return value.every(
+    (name) => typeof name === "string" && name !== "" && name.length <= labelCharsMax,
+  );
+}

@@ -1,0 +1,155 @@
+// How far a policy is behind, for the API and the metrics.
+
+import { type Env, errorMessage } from "@sampan/env";
+import type { Reader, Store } from "@sampan/kv/txn";
+import { findCursor, readLag } from "../../../events/cursors.ts";
+import { readEvents } from "../../../events/log.ts";
+import { isStoreFailure } from "../../../meta/outcome.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { type Change, findComparison } from "../workers/changes.store.ts";
+import { wantsEvent } from "../workers/consumer.ts";
+import { listExecutions } from "../executions/executions.store.ts";
+import { compileFilters } from "./filters.core.ts";
+import { changesRange } from "../keys.store.ts";
+import { findLease } from "../workers/lease.ts";
+import { cursorName, listPolicies } from "./policies.store.ts";
+import { followsEvents, type Policy } from "./policy.core.ts";
+import { isQueuePaused } from "../workers/queue.ts";
+import { scanRecords } from "../records.store.ts";
+import type { FailingReference, PolicyStatus } from "../replication.ts";
+
+const failuresShownMax = 20;
+const unreadEventsMax = 100;
+const metricsMs = 5_000;
+
+export async function readStatus(
+  reader: Reader,
+  policy: Policy,
+  nowMs: number,
+): Promise<PolicyStatus> {
+  const { id } = policy;
+  const comparison = await findComparison(reader, id);
+  const unread = await readUnread(reader, policy);
+  let sinceMs = Math.min(comparison?.sinceMs ?? nowMs, unread.firstMs ?? nowMs);
+  let pending = 0;
+  let failing = 0;
+  const failures: FailingReference[] = [];
+  for (const queue of ["pending", "failing"] as const) {
+    for await (const change of scanRecords<Change>(reader, changesRange(id, queue))) {
+      const { repository, reference, failure } = change;
+      if (change.isImplied && failure === null) continue;
+      pending += 1;
+      sinceMs = Math.min(sinceMs, change.sinceMs);
+      if (failure === null) continue;
+      failing += 1;
+      if (failing <= failuresShownMax) failures.push({ repository, reference, ...failure });
+    }
+  }
+  const [lastExecution = null] = await listExecutions(reader, id, { index: "all", limit: 1 });
+  return {
+    policy,
+    pending,
+    failing,
+    failures,
+    lagMs: nowMs - sinceMs,
+    unreadEvents: unread.count,
+    isComparing: comparison !== null,
+    isPaused: await isQueuePaused(reader),
+    error: (await findLease(reader, id))?.error ?? "",
+    lastExecution,
+  };
+}
+
+/**
+ * Counts the events that concern the policy and are not queued yet, and returns the time of the
+ * first. Events after the first `unreadEventsMax` are counted without being read.
+ */
+async function readUnread(
+  reader: Reader,
+  policy: Policy,
+): Promise<{ readonly count: number; readonly firstMs: number | null }> {
+  const after = await findCursor(reader, cursorName(policy.id));
+  if (after === null) return { count: 0, firstMs: null };
+  const filters = compileFilters(policy.filters);
+  const { events } = await readEvents(reader, { after, limit: unreadEventsMax });
+  const wanted = events.filter((event) => wantsEvent({ policy, filters }, event));
+  const unexamined = ((await readLag(reader, cursorName(policy.id))) ?? 0) - events.length;
+  return { count: wanted.length + unexamined, firstMs: wanted[0]?.occurredMs ?? null };
+}
+
+/** Returns true if the policy's cursor has not passed all of the events up to `untilMs`. */
+export async function hasUnreadEvents(
+  reader: Reader,
+  policy: Policy,
+  untilMs: number,
+): Promise<boolean> {
+  const { count, firstMs } = await readUnread(reader, policy);
+  return count > 0 && (firstMs ?? 0) <= untilMs;
+}
+
+/** Publishes the lag of the event-based policies. Every process reports the same values. */
+export function createLagMetrics(
+  env: Env,
+  store: Store,
+): { run(signal: AbortSignal): Promise<void> } {
+  const gauge = (name: string, help: string, read: (status: PolicyStatus) => number) => ({
+    gauge: env.metrics.gauge(name, { help, labels: ["policy"] }),
+    read,
+  });
+  const gauges = [
+    gauge(
+      "sampan_replication_lag_seconds",
+      "Age of the oldest change that is not replicated.",
+      ({ lagMs }) => lagMs / 1_000,
+    ),
+    gauge(
+      "sampan_replication_pending",
+      "Tags and untagged artifacts that wait for replication, including the failing ones.",
+      ({ pending }) => pending,
+    ),
+    gauge(
+      "sampan_replication_failing",
+      "Tags and untagged artifacts whose replication has failed or was stopped.",
+      ({ failing }) => failing,
+    ),
+    gauge(
+      "sampan_replication_unread_events",
+      "Events for the policy that it has not read yet.",
+      ({ unreadEvents }) => unreadEvents,
+    ),
+  ];
+  let published: readonly string[] = [];
+
+  async function publish(reader: Reader): Promise<void> {
+    const policies = (await listPolicies(reader)).filter(followsEvents);
+    const names = policies.map(({ name }) => name);
+    for (const policy of published.filter((name) => !names.includes(name))) {
+      for (const { gauge } of gauges) gauge.set(0, { policy });
+    }
+    published = names;
+    for (const policy of policies) {
+      const status = await readStatus(reader, policy, env.clock.now());
+      for (const { gauge, read } of gauges) gauge.set(read(status), { policy: policy.name });
+    }
+  }
+
+  return {
+    async run(signal) {
+      while (!signal.aborted) {
+        const startMs = env.clock.monotonic();
+        try {
+          await withSnapshot(store, publish);
+        } catch (error) {
+          if (!isStoreFailure(error)) throw error;
+          env.log.warn("cannot read the replication lag", { error: errorMessage(error) });
+        }
+        // Counting a long queue takes at most a tenth of the time.
+        const waitMs = Math.min(
+          60_000,
+          Math.max(metricsMs, 10 * (env.clock.monotonic() - startMs)),
+        );
+        await env.clock.sleep(waitMs, signal).catch(() => {});
+      }
+    },
+  };
+}

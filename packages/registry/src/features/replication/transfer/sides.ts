@@ -1,0 +1,185 @@
+// The source and the destination of a policy. One of them is this registry and the other is remote.
+
+import { type Env, err, ok, type Result } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import { type Digest, type RepositoryName, tagVersionAheadMsMax } from "@sampan/oci/model";
+import type { CopyFailure, RemoteRepository } from "@sampan/oci/remote";
+import type { OpenLocalRepository } from "../../../content/repositories/local-repository.ts";
+import { projectOf } from "../../../core/project-name.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { readConfiguration } from "../../configuration/configuration.store.ts";
+import { createProject, findProject } from "../../projects/projects.store.ts";
+import { proxyNamesOf } from "../../proxy-cache/names.core.ts";
+import type { Connect, RegistryConnection } from "../../registries/connection.ts";
+import { compileFilters, type Filters, subjectOfTag, whyStopped } from "../policies/filters.core.ts";
+import { type CopyItem, compareTags, isDigest } from "./item.core.ts";
+import { listLocalItems, listLocalRepositories } from "./local-source.store.ts";
+import type { Policy } from "../policies/policy.core.ts";
+
+export interface ReplicationDeps {
+  readonly store: Store;
+  readonly connect: Connect;
+  readonly localRepository: OpenLocalRepository;
+}
+
+/** A registry's rejection is a value. An unreachable registry causes an IoError. */
+export type Attempted<Value> = Promise<Result<Value, CopyFailure>>;
+
+/** The name under which pulled artifacts appear in the audit log. */
+const actor = "replication";
+
+export class Sides {
+  readonly policy: Policy;
+  readonly filters: Filters;
+  /** Set if a stored filter is wrong. Nothing is then listed, copied or deleted. */
+  readonly refusal: CopyFailure | null;
+  readonly #env: Env;
+  readonly #deps: ReplicationDeps;
+
+  constructor(env: Env, deps: ReplicationDeps, policy: Policy) {
+    this.#env = env;
+    this.#deps = deps;
+    this.policy = policy;
+    this.filters = compileFilters(policy.filters);
+    const message = whyStopped(policy);
+    this.refusal = message === null ? null : { code: "refused", status: 400, message };
+  }
+
+  /** Connects again for each use, so that a changed address or password applies at once. */
+  async connected<Value>(use: (remote: RegistryConnection) => Attempted<Value>): Attempted<Value> {
+    if (this.refusal !== null) return err(this.refusal);
+    const remote = await this.#deps.connect(this.policy.registryId);
+    if (!remote.ok) return err({ code: "unauthorized", message: remote.error.message });
+    try {
+      return await use(remote.value);
+    } finally {
+      remote.value.close();
+    }
+  }
+
+  source(remote: RegistryConnection, name: RepositoryName): RemoteRepository {
+    return this.#isPush ? this.#deps.localRepository(name, actor) : remote.repository(name);
+  }
+
+  destination(remote: RegistryConnection, name: RepositoryName): RemoteRepository {
+    return this.#isPush ? remote.repository(name) : this.#deps.localRepository(name, actor);
+  }
+
+  /** Passes the upstream repository if the local one belongs to a proxy cache project, or else null. */
+  async withUpstream<Value>(
+    name: RepositoryName,
+    use: (upstream: RemoteRepository | null) => Attempted<Value>,
+  ): Attempted<Value> {
+    const project = projectOf(name);
+    const found =
+      project && (await withSnapshot(this.#deps.store, (at) => findProject(at, project)));
+    const registryId = found?.registryId;
+    const upstream = registryId === undefined ? null : await this.#deps.connect(registryId);
+    if (!upstream?.ok) return await use(null);
+    try {
+      const names = proxyNamesOf(name, upstream.value.registry.type);
+      return await use(names && upstream.value.repository(names.remote));
+    } finally {
+      upstream.value.close();
+    }
+  }
+
+  get #isPush(): boolean {
+    return this.policy.direction === "push";
+  }
+
+  /** Creates the destination's project if it is missing. A new local project is private. */
+  async prepare(
+    remote: RegistryConnection,
+    name: RepositoryName,
+    signal: AbortSignal,
+  ): Attempted<null> {
+    if (this.#isPush) return await remote.prepareRepository(name, signal);
+    const { store } = this.#deps;
+    const project = projectOf(name);
+    if (project === null) {
+      const message = `${name} has no project; set the policy's destination namespace`;
+      return err({ code: "refused", message });
+    }
+    if (await withSnapshot(store, (reader) => findProject(reader, project))) return ok(null);
+    if ((await withSnapshot(store, readConfiguration)).read_only) {
+      const message = `cannot create project ${project}: the registry is in read-only mode`;
+      return err({ code: "denied", message });
+    }
+    const nowMs = this.#env.clock.now();
+    const creation = { name: project, public: false, actor: this.policy.creator, nowMs };
+    const created = await createProject(store, creation);
+    if (created.ok || created.error.code === "project-exists") return ok(null);
+    const message = `cannot create project ${project}: the metadata store is busy`;
+    return err({ code: "refused", status: 409, message });
+  }
+
+  async listRepositories(signal: AbortSignal): Attempted<RepositoryName[]> {
+    if (this.refusal !== null) return err(this.refusal);
+    const { filters } = this;
+    if (this.#isPush) {
+      return ok(await withSnapshot(this.#deps.store, (at) => listLocalRepositories(at, filters)));
+    }
+    return await this.connected(async (remote) => {
+      const names = await remote.listRepositories(filters.namePattern, signal);
+      // The first pattern is already applied, and Docker Hub's short names would not match it again.
+      const rest = this.policy.filters.filter(({ value }) => value !== filters.namePattern);
+      return names.ok ? ok(names.value.filter(compileFilters(rest).repository)) : names;
+    });
+  }
+
+  /** `warn` is called if the list of a remote repository may be incomplete. */
+  async listItems(
+    repository: RepositoryName,
+    signal: AbortSignal,
+    warn: (message: string) => void = () => {},
+  ): Attempted<CopyItem[]> {
+    if (!this.#isPush) {
+      return await this.connected((remote) =>
+        this.#listRemoteItems(remote, repository, { signal, warn }),
+      );
+    }
+    const items: CopyItem[] = [];
+    let after: Digest | null = null;
+    do {
+      signal.throwIfAborted();
+      const from: Parameters<typeof listLocalItems>[2] = { repository, after };
+      const page = await withSnapshot(this.#deps.store, (reader) =>
+        listLocalItems(reader, this.filters, from),
+      );
+      for (const item of page.items) items.push(item);
+      after = page.next;
+    } while (after !== null);
+    return ok(items);
+  }
+
+  async #listRemoteItems(
+    remote: RegistryConnection,
+    repository: RepositoryName,
+    { signal, warn }: { readonly signal: AbortSignal; warn(message: string): void },
+  ): Attempted<CopyItem[]> {
+    const { filters } = this;
+    const options = { withLabels: filters.hasLabels, selects: filters.tag, warn };
+    const listed = await remote.listArtifacts(repository, signal, options);
+    if (!listed.ok) return listed;
+    const references = listed.value.map(({ reference }) => reference);
+    const accessoryTags = new Set(references.filter((tag) => /^sha\d+-/.test(tag)));
+    const latestMs = this.#env.clock.now() + tagVersionAheadMsMax;
+    const items = listed.value
+      .filter(({ reference }) => filters.tag(isDigest(reference) ? "" : reference))
+      .filter(({ labels }) => filters.labels(labels))
+      .map(
+        ({ reference, digest, pushedMs }): CopyItem => ({
+          operation: "copy",
+          repository,
+          reference,
+          digest,
+          root: subjectOfTag(reference) ?? digest,
+          pushedMs: pushedMs !== null && pushedMs <= latestMs ? pushedMs : null,
+          isImage: null,
+          accessoryTags,
+        }),
+      );
+    return ok(items.sort((a, b) => compareTags(a.reference, b.reference)));
+  }
+}

@@ -1,0 +1,411 @@
+// Makes one reference at the destination match the source, by a copy or a deletion. The rules for
+// tag versions are in @sampan/oci, remote/tag-versions.ts.
+
+import { type Env, err, ok } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import { type Digest, formatReference, type RepositoryName, verifyDigest } from "@sampan/oci/model";
+import type {
+  BandwidthLimiter,
+  CopyReport,
+  RemoteRepository,
+  UploadSessionStore,
+} from "@sampan/oci/remote";
+import { copyArtifact, createBandwidthLimiter, createMountCache } from "@sampan/oci/remote";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import type { RegistryConnection } from "../../registries/connection.ts";
+import { Semaphores } from "./concurrency.ts";
+import { CopyRecords } from "../deletion/copy-records.ts";
+import { replicateDeletion } from "../deletion/deletion.ts";
+import { destinationOf } from "../policies/filters.core.ts";
+import {
+  type CopyItem,
+  type DeletionItem,
+  type Item,
+  isDigest,
+  nameOf,
+  referenceOf,
+} from "./item.core.ts";
+import { uploadKey } from "../keys.store.ts";
+import type { PolicyLease } from "../workers/lease.ts";
+import { lookUp } from "./lookups.ts";
+import type { Found } from "../deletion/ownership.core.ts";
+import { PushOrder } from "./push-order.ts";
+import { isQueuePaused } from "../workers/queue.ts";
+import { findRecord, putRecord } from "../records.store.ts";
+import type { Attempted, Sides } from "./sides.ts";
+import { preferringLocal, selecting, withKnownReferrers, withUpstream } from "./sources.ts";
+import { TagSurvey } from "../deletion/tag-survey.ts";
+
+export interface TransferRequest {
+  readonly destination: RepositoryName;
+  /** If true, a newer tag or deletion at the destination counts like any other, as in Harbor. */
+  readonly overridesNewer: boolean;
+  readonly signal: AbortSignal;
+}
+
+export interface Transferred {
+  /** What happened, for the task's log. */
+  readonly summary: string;
+  /** The digest that the reference had at the source, or null if nothing was copied. */
+  readonly digest: Digest | null;
+  readonly bytes: number;
+}
+
+interface TransferDeps {
+  readonly store: Store;
+  readonly sides: Sides;
+  readonly lease: PolicyLease;
+  /** The IDs of the remote registries that were last seen to store push times. */
+  readonly storingPushTimes: Set<number>;
+}
+
+type Copied = Pick<CopyReport, "outcome" | "digest" | "blobs" | "bytes">;
+
+/** One attempt to transfer an item. */
+interface Transfer extends TransferRequest {
+  readonly remote: RegistryConnection;
+  /**
+   * Waits without any lock until the queue is running and `isReady` returns true. Returns false if there
+   * was no need to wait.
+   */
+  wait(isReady: () => boolean): Promise<boolean>;
+}
+
+/** The references of one policy that are transferred at once. */
+export const transfersAtOnce = 16;
+const blobsAtOnce = 3;
+/** Harbor's chunk size. */
+const chunkBytes = 10 * 1024 * 1024;
+const preparedMax = 10_000;
+const pausedPollMs = 500;
+/** Keeps the arrival times of two artifacts apart at a destination that counts milliseconds. */
+const arrivalGapMs = 2;
+
+const done = (summary: string) => ok<Transferred>({ summary, digest: null, bytes: 0 });
+
+export class Transfers {
+  readonly #env: Env;
+  readonly #deps: TransferDeps;
+  readonly #limiter: BandwidthLimiter | null;
+  readonly #mounts = createMountCache();
+  readonly #locks = new Semaphores(1);
+  readonly #slots = new Semaphores(transfersAtOnce);
+  readonly #prepared = new Set<RepositoryName>();
+  readonly #order = new PushOrder();
+  readonly #manifestReads = new Semaphores(1);
+  readonly #withoutReferrersApi = new WeakSet<ReadonlySet<string>>();
+  /** By the signal of a run, and then by repository. */
+  readonly #surveys = new WeakMap<AbortSignal, Map<RepositoryName, TagSurvey>>();
+  #hasProbed = false;
+
+  constructor(env: Env, deps: TransferDeps) {
+    this.#env = env;
+    this.#deps = deps;
+    const { speed } = deps.sides.policy;
+    this.#limiter = speed > 0 ? createBandwidthLimiter(env, speed * 1024) : null;
+  }
+
+  /**
+   * Call it with the items of a run, in the order in which they will start. Returns the function to call
+   * when the run has ended.
+   */
+  announce(items: readonly Item[]): () => void {
+    this.#order.add(
+      items.flatMap((item) => {
+        const destination = destinationOf(this.#deps.sides.policy, item.repository);
+        const isArtifact = item.operation === "copy" && item.root === item.digest;
+        return isArtifact && destination.ok ? [{ item, destination: destination.value }] : [];
+      }),
+    );
+    return () => {
+      for (const item of items) this.finish(item);
+    };
+  }
+
+  /** Call it after the last attempt, so that newer artifacts can follow. */
+  finish(item: Item): void {
+    this.#order.finish(item);
+  }
+
+  /**
+   * Transfers of one reference run one after the other. So do those of one image, because each of
+   * them also writes the image's accessory tags.
+   */
+  async run(item: Item, request: TransferRequest): Attempted<Transferred> {
+    const { store, sides } = this.#deps;
+    const { destination, signal } = request;
+    const name = nameOf({ repository: destination, reference: item.reference });
+    const root = (item.operation === "copy" ? item.root : item.digest) ?? item.reference;
+    const held: (() => void)[] = [];
+    const unlock = () => {
+      for (const release of held.splice(0).reverse()) release();
+    };
+    const lock = async () => {
+      held.push(await this.#locks.acquire(name, signal));
+      held.push(await this.#locks.acquire(`${destination} ${root}`, signal));
+      held.push(await this.#slots.acquire("", signal));
+    };
+    const wait: Transfer["wait"] = async (isReady) => {
+      for (let hasWaited = false; ; hasWaited = true) {
+        const isPaused = await withSnapshot(store, isQueuePaused);
+        if (!isPaused && isReady()) return hasWaited;
+        unlock();
+        if (isPaused) await this.#env.clock.sleep(pausedPollMs, signal);
+        while (!isReady()) await this.#order.awaitProgress(item, signal);
+        await lock();
+      }
+    };
+    try {
+      await lock();
+      await wait(() => true);
+      return await sides.connected((remote) =>
+        item.operation === "copy"
+          ? this.#copy(item, { ...request, remote, wait })
+          : this.#delete(item, { ...request, remote, wait }),
+      );
+    } finally {
+      unlock();
+    }
+  }
+
+  async #copy(item: CopyItem, transfer: Transfer): Attempted<Transferred> {
+    const { sides } = this.#deps;
+    const { remote, destination, signal } = transfer;
+    if (!this.#prepared.has(destination)) {
+      const prepared = await sides.prepare(remote, destination, signal);
+      if (!prepared.ok) return prepared;
+      if (this.#prepared.size >= preparedMax) this.#prepared.clear();
+      this.#prepared.add(destination);
+    }
+    const copied = await (sides.policy.direction === "push"
+      ? this.#push(item, transfer)
+      : this.#pull(item, transfer));
+    if (copied.ok) {
+      const { digest, bytes } = copied.value;
+      return ok({ summary: summaryOf(copied.value, sides.policy.override), digest, bytes });
+    }
+    const { code, side } = copied.error;
+    if (code === "not-found" && side === "source") {
+      return done("skipped: the source no longer has it, or the filters do not select it");
+    }
+    // The project may have been deleted since it was prepared.
+    this.#prepared.delete(destination);
+    return copied;
+  }
+
+  #push(item: CopyItem, transfer: Transfer): Attempted<Copied> {
+    const { sides } = this.#deps;
+    const { remote, destination, signal } = transfer;
+    const read = new Map<string, Found>();
+    const plain = remote.repository(destination);
+    const target = this.#recordsOf(destination).recording(
+      this.#inOrder(plain, item, transfer),
+      read,
+    );
+    const source = sides.source(remote, item.repository);
+    return sides.withUpstream(item.repository, async (upstream) => {
+      if (upstream === null) return await this.#send(item, transfer, { source, target, read });
+      // An index that has already arrived must not cost the upstream's pull limit again.
+      const found = await lookUp(plain, item.reference, signal);
+      const hasArrived = found.ok && found.value !== null && found.value.digest === item.digest;
+      const from = hasArrived
+        ? { source, sparse: true }
+        : { source: withUpstream(source, upstream, item) };
+      return await this.#send(item, transfer, { ...from, target, read });
+    });
+  }
+
+  async #pull(item: CopyItem, transfer: Transfer): Attempted<Copied> {
+    const { sides } = this.#deps;
+    const { remote, destination, signal } = transfer;
+    const local = sides.destination(remote, destination);
+    // One copy at a time fetches manifests. Otherwise a pull limit could end in the middle of every
+    // index, and no run would make progress. Harbor and Sampan have no such limit.
+    const releases: (() => void)[] = [];
+    const onPlanned = () => releases.pop()?.();
+    const beforeGet = async () => {
+      if (releases.length > 0 || remote.registry.type === "harbor") return;
+      releases.push(await this.#manifestReads.acquire("", signal));
+    };
+    let source = preferringLocal(remote.repository(item.repository), local, beforeGet);
+    if (item.accessoryTags !== null) {
+      source = withKnownReferrers(source, item.accessoryTags, this.#withoutReferrersApi);
+    }
+    if (!sides.policy.override && !isDigest(item.reference)) {
+      const head = await source.headManifest(referenceOf(item.reference), signal);
+      const found = await lookUp(local, item.reference, signal);
+      const digest = head.ok ? head.value.digest : null;
+      if (digest !== null && found.ok && (found.value?.digest ?? digest) !== digest) {
+        return ok({
+          outcome: "kept",
+          digest,
+          blobs: { copied: 0, mounted: 0, present: 0 },
+          bytes: 0,
+        });
+      }
+    }
+    const target = this.#inOrder(local, item, transfer);
+    try {
+      return await this.#send(item, transfer, { source, target, read: new Map(), onPlanned });
+    } finally {
+      onPlanned();
+    }
+  }
+
+  async #send(
+    item: CopyItem,
+    { remote, destination, overridesNewer, signal }: Transfer,
+    ends: {
+      readonly source: RemoteRepository;
+      readonly target: RemoteRepository;
+      readonly read: Map<string, Found>;
+      readonly sparse?: boolean;
+      onPlanned?(): void;
+    },
+  ): Attempted<Copied> {
+    const { policy, filters } = this.#deps.sides;
+    const { imagesOnly } = filters;
+    const isPinned = filters.hasLabels || (imagesOnly && item.isImage !== null);
+    const reference = referenceOf(item.reference);
+    const copy = (carryTagVersion: boolean) =>
+      copyArtifact(
+        {
+          repository: selecting(ends.source, item, { isPinned, imagesOnly, read: ends.read }),
+          reference,
+          platform: null,
+          referrers: true,
+          sparse: ends.sparse === true,
+          ...(item.accessoryTags === null ? {} : { tags: item.accessoryTags }),
+          signal,
+        },
+        {
+          repository: ends.target,
+          reference,
+          mountFrom: null,
+          blobsAtOnce,
+          existing: policy.override ? "replace" : "keep",
+          carryTagVersion,
+          carryPushTime: true,
+          assumeChildren: policy.direction === "push",
+          mounts: this.#mounts.forRepository(destination),
+          sessions: this.#sessions(remote, destination),
+          ...(this.#limiter === null ? {} : { limiter: this.#limiter }),
+          ...(policy.copyByChunk ? { chunkBytes } : {}),
+        },
+        { planned: () => ends.onPlanned?.(), moved() {}, finished() {} },
+      );
+    const copied = await copy(true);
+    const isForced = copied.ok && copied.value.outcome === "kept" && overridesNewer;
+    return isForced ? await copy(false) : copied;
+  }
+
+  /**
+   * Returns a target that holds back the item's own manifest, which is pushed last, while the queue is
+   * paused. If the push time cannot be stored with it, it also waits for the older artifacts.
+   */
+  #inOrder(target: RemoteRepository, item: CopyItem, transfer: Transfer): RemoteRepository {
+    const { sides, storingPushTimes } = this.#deps;
+    const { policy } = sides;
+    const { signal } = transfer;
+    const isPull = policy.direction === "pull";
+    let wasMissing = true;
+    const headManifest: RemoteRepository["headManifest"] = async (reference, abort) => {
+      const head = await target.headManifest(reference, abort);
+      if (!head.ok || isPull) return head;
+      this.#hasProbed = true;
+      if (head.value.pushedMs === undefined) storingPushTimes.delete(policy.registryId);
+      else storingPushTimes.add(policy.registryId);
+      return head;
+    };
+    return {
+      ...target,
+      async headManifest(reference, abort) {
+        const head = await headManifest(reference, abort);
+        if (formatReference(reference) === item.reference) wasMissing = !head.ok;
+        return head;
+      },
+      putManifest: async (reference, content, abort, options) => {
+        const put = () => target.putManifest(reference, content, abort, options);
+        if (formatReference(reference) !== item.reference) return await put();
+        const storesTime = () =>
+          options?.pushedMs !== undefined && (isPull || storingPushTimes.has(policy.registryId));
+        const hasWaited = await transfer.wait(() => storesTime() || this.#order.isNext(item));
+        if (hasWaited && reference.type === "tag") {
+          // Another run or a user may have written the tag in the meantime.
+          const source = sides.source(transfer.remote, item.repository);
+          const current = await lookUp(source, item.reference, signal);
+          if (!current.ok) return current;
+          const hasMoved =
+            current.value === null || !verifyDigest(current.value.digest, content.bytes);
+          const mustBeFree = !policy.override && wasMissing;
+          if (hasMoved || (mustBeFree && (await target.headManifest(reference, signal)).ok)) {
+            const message = `${nameOf(item)} changed while it was being copied`;
+            return err({ code: "refused", status: 409, errors: [], message, retryAfterMs: null });
+          }
+        }
+        const pushed = await put();
+        if (pushed.ok && !isPull && !this.#hasProbed) await headManifest(reference, signal);
+        if (!storesTime()) await this.#env.clock.sleep(arrivalGapMs, signal);
+        return pushed;
+      },
+    };
+  }
+
+  async #delete(
+    item: DeletionItem,
+    { remote, destination, signal }: Transfer,
+  ): Attempted<Transferred> {
+    const { sides } = this.#deps;
+    const surveys = this.#surveys.get(signal) ?? new Map<RepositoryName, TagSurvey>();
+    const survey = surveys.get(destination) ?? new TagSurvey(this.#env.clock);
+    this.#surveys.set(signal, surveys.set(destination, survey));
+    const deletion = {
+      policy: sides.policy,
+      source: sides.source(remote, item.repository),
+      target: sides.destination(remote, destination),
+      records: this.#recordsOf(destination),
+      survey,
+      signal,
+    };
+    const deleted = await replicateDeletion(deletion, item);
+    return deleted.ok ? done(deleted.value) : deleted;
+  }
+
+  #recordsOf(destination: RepositoryName): CopyRecords {
+    const { store, lease, sides } = this.#deps;
+    return new CopyRecords({ store, lease, policy: sides.policy }, destination);
+  }
+
+  #sessions(remote: RegistryConnection, destination: RepositoryName): UploadSessionStore {
+    const { store, sides, lease } = this.#deps;
+    const keyOf = (digest: Digest) => uploadKey(sides.policy.id, destination, digest);
+    const registry = `${sides.policy.direction} ${remote.registry.url}`;
+    return {
+      async load(digest) {
+        const found = await withSnapshot(store, (reader) =>
+          findRecord<{ registry: string; location: string }>(reader, keyOf(digest)),
+        );
+        return found?.registry === registry ? found.location : null;
+      },
+      save: (digest, location) =>
+        lease.write((transaction) => putRecord(transaction, keyOf(digest), { registry, location })),
+      remove: (digest) => lease.write((transaction) => transaction.delete(keyOf(digest))),
+    };
+  }
+}
+
+function summaryOf({ outcome, digest, blobs, bytes }: Copied, overrides: boolean): string {
+  switch (outcome) {
+    case "copied":
+      return (
+        `copied ${digest} (${bytes} bytes; ` +
+        `blobs: ${blobs.copied} sent, ${blobs.mounted} mounted, ${blobs.present} present)`
+      );
+    case "present":
+      return `skipped: the destination already has ${digest}`;
+    case "kept":
+      return overrides
+        ? "skipped: the destination has a newer tag"
+        : "skipped: the destination has another digest, and the policy does not override";
+  }
+}

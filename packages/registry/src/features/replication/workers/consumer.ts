@@ -1,0 +1,118 @@
+// Turns events into queued changes, in the transaction that moves the policy's cursor.
+
+import type { Env } from "@sampan/env";
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { listTagsOf } from "../../../content/tags/tags.ts";
+import type { EventConsumer, EventConsumerGroup } from "../../../events/consumer.ts";
+import type { LogEvent } from "../../../events/event.ts";
+import { proxyCacheActor } from "../../proxy-cache/names.core.ts";
+import { type NewChange, queueChanges, queueComparison } from "./changes.store.ts";
+import { compileFilters, type Filters, subjectOfTag } from "../policies/filters.core.ts";
+import { cursorName, listPolicies } from "../policies/policies.store.ts";
+import { followsEvents, type Policy } from "../policies/policy.core.ts";
+
+/** A label on an artifact with more tags than this causes a full comparison. */
+const labelledTagsMax = 100;
+
+export function createPolicyConsumers(env: Env, onQueued: () => void): EventConsumerGroup {
+  return {
+    async list(reader) {
+      const policies = (await listPolicies(reader)).filter(followsEvents);
+      return policies.map((policy) => consumerOf(env, policy, onQueued));
+    },
+  };
+}
+
+function consumerOf(env: Env, policy: Policy, onQueued: () => void): EventConsumer {
+  const filters = compileFilters(policy.filters);
+  const compare = (transaction: Transaction, withDeletions: boolean) =>
+    queueComparison(transaction, policy.id, { nowMs: env.clock.now(), withDeletions });
+  return {
+    name: cursorName(policy.id),
+    wants: (event) => wantsEvent({ policy, filters }, event),
+    async handle(transaction, events) {
+      const changes: NewChange[] = [];
+      for (const event of events) {
+        const found = await changesOf(transaction, event);
+        if (found === "too-many") await compare(transaction, false);
+        else changes.push(...found.filter(({ reference }) => maySelect(filters, reference)));
+      }
+      await queueChanges(transaction, policy.id, changes);
+    },
+    resynchronise: (transaction) => compare(transaction, policy.deletion),
+    onCommitted: onQueued,
+  };
+}
+
+export function wantsEvent(
+  { policy, filters }: { readonly policy: Policy; readonly filters: Filters },
+  event: LogEvent,
+): boolean {
+  if (event.type === "artifact.pushed" || event.type === "tag.version-raised") {
+    return filters.repository(event.repository);
+  }
+  if (event.type === "artifact.deleted" || event.type === "tag.deleted") {
+    // An eviction only makes room in a cache. The destination may have the only other copy.
+    if (event.actor === proxyCacheActor) return false;
+    return policy.deletion && filters.repository(event.repository);
+  }
+  const labelled = filters.hasLabels ? labelledArtifact(event) : null;
+  return labelled !== null && filters.repository(labelled.repository);
+}
+
+/** An accessory is selected with its subject, so the worker has to decide. */
+function maySelect(filters: Filters, reference: string): boolean {
+  return reference.includes(":") || filters.tag(reference) || subjectOfTag(reference) !== null;
+}
+
+async function changesOf(reader: Reader, event: LogEvent): Promise<NewChange[] | "too-many"> {
+  const changes = (
+    repository: RepositoryName,
+    references: readonly string[],
+    details: Pick<NewChange, "deleted" | "isImplied"> = {},
+  ): NewChange[] =>
+    references.map((reference) => ({
+      repository,
+      reference,
+      changedMs: event.occurredMs,
+      ...details,
+    }));
+  switch (event.type) {
+    case "artifact.pushed":
+      return [
+        ...changes(event.repository, event.tags),
+        ...changes(event.repository, [event.digest], { isImplied: event.tags.length > 0 }),
+      ];
+    case "tag.version-raised":
+      return changes(event.repository, [event.tag]);
+    case "tag.deleted":
+      return changes(event.repository, [event.tag], {
+        deleted: { digest: event.digest, tags: [] },
+      });
+    case "artifact.deleted": {
+      const { repository, digest, tags } = event;
+      return [
+        ...changes(repository, tags, { deleted: { digest, tags: [] } }),
+        ...changes(repository, [digest], { deleted: { digest, tags } }),
+      ];
+    }
+    default: {
+      const labelled = labelledArtifact(event);
+      if (labelled === null) return [];
+      const { repository, digest } = labelled;
+      const tags = await listTagsOf(reader, repository, { digest, limit: labelledTagsMax + 1 });
+      return tags.length > labelledTagsMax ? "too-many" : changes(repository, [...tags, digest]);
+    }
+  }
+}
+
+/** The event of a label that was added or removed is named `LABEL on REPOSITORY@DIGEST`. */
+export function labelledArtifact(
+  event: LogEvent,
+): { readonly repository: RepositoryName; readonly digest: Digest } | null {
+  if (event.type !== "managed" || event.resource !== "artifact-label") return null;
+  const [repository, digest] = event.name.slice(event.name.lastIndexOf(" ") + 1).split("@");
+  if (repository === undefined || digest === undefined) return null;
+  return { repository: repository as RepositoryName, digest: digest as Digest };
+}

@@ -1,0 +1,47 @@
+// The job queue REPLICATION. Only schedules are jobs, but pausing or stopping the queue also applies to the
+// copies and deletions of every policy, as it does in Harbor.
+
+import { ok, type Result } from "@sampan/env";
+import type { Reader, Store } from "@sampan/kv/txn";
+import type { Actor } from "../../../jobs/actor.ts";
+import { isPaused } from "../../../jobs/queues.ts";
+import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { signalWork } from "./changes.store.ts";
+import { listExecutions, putExecution } from "../executions/executions.store.ts";
+import { queueStopKey } from "../keys.store.ts";
+import { replicationJob } from "../policies/policies.ts";
+import { findPolicy, listPolicies } from "../policies/policies.store.ts";
+import { followsEvents } from "../policies/policy.core.ts";
+import { putRecord } from "../records.store.ts";
+
+/** Makes the policy's worker stop the changes that were queued until then, and delete this record. */
+export interface QueueStop {
+  readonly atMs: number;
+}
+
+export function isQueuePaused(reader: Reader): Promise<boolean> {
+  return isPaused(reader, replicationJob);
+}
+
+/** Stops every execution in progress and every queued change. */
+export async function stopQueue(
+  store: Store,
+  { nowMs }: Actor,
+): Promise<Result<null, CommitFailure>> {
+  for (const { id } of await withSnapshot(store, listPolicies)) {
+    const stopped = await runTransaction<null, never>(store, async (transaction) => {
+      const policy = await findPolicy(transaction, id);
+      if (policy === null) return ok(null);
+      for (const execution of await listExecutions(transaction, id, { index: "open" })) {
+        putExecution(transaction, { ...execution, isStopping: true });
+      }
+      const stop: QueueStop = { atMs: nowMs };
+      if (followsEvents(policy)) putRecord(transaction, queueStopKey(id), stop);
+      signalWork(transaction, id);
+      return ok(null);
+    });
+    if (!stopped.ok) return stopped;
+  }
+  return ok(null);
+}

@@ -1,0 +1,164 @@
+// Finds the policies that have work, takes their leases and runs their workers. Every process runs
+// this loop. While no policy has work, it reads one empty range per poll and writes nothing.
+
+import { AssertionError, type Env, errorMessage, withAnySignal } from "@sampan/env";
+import { judgeLease, type LeaseWatch } from "../../../jobs/jobs.core.ts";
+import { isStoreFailure } from "../../../meta/outcome.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import type { Activity } from "./changes.store.ts";
+import { Alarm } from "../transfer/concurrency.ts";
+import { purgePolicy } from "../executions/history.ts";
+import { activitiesRange, activityKey } from "../keys.store.ts";
+import { findLease, type PolicyLease, takeLease } from "./lease.ts";
+import { findPolicy } from "../policies/policies.store.ts";
+import type { Policy } from "../policies/policy.core.ts";
+import { listRecords } from "../records.store.ts";
+import { Retries } from "../transfer/retries.ts";
+import { type ReplicationDeps, Sides } from "../transfer/sides.ts";
+import type { PolicyContext } from "../executions/tasks.ts";
+import { Transfers } from "../transfer/transfer.ts";
+import { PolicyWorker } from "./worker.job.ts";
+
+/** The process that queues work is woken at once, so this poll is for retries and takeovers. */
+const pollMs = 2_000;
+
+export class Supervisor {
+  readonly #env: Env;
+  readonly #deps: ReplicationDeps;
+  readonly #owner: string;
+  readonly #alarm: Alarm;
+  readonly #counters: PolicyContext["counters"];
+  readonly #workers = new Map<number, { readonly alarm: Alarm; readonly ended: Promise<void> }>();
+  readonly #storingPushTimes = new Set<number>();
+  /** The leases of other processes, by policy. */
+  #watches = new Map<number, LeaseWatch>();
+  #failure: { readonly error: unknown } | null = null;
+
+  /** `owner` must be stable across restarts and unique among running processes. */
+  constructor(env: Env, deps: ReplicationDeps, owner: string) {
+    this.#env = env;
+    this.#deps = deps;
+    this.#owner = owner;
+    this.#alarm = new Alarm(env.clock);
+    this.#counters = {
+      references: env.metrics.counter("sampan_replication_references_total", {
+        help: "Tags and untagged artifacts that this process has tried to replicate, by outcome.",
+        labels: ["policy", "outcome"],
+      }),
+      bytes: env.metrics.counter("sampan_replication_bytes_total", {
+        help: "Bytes of the blobs that this process has replicated.",
+        labels: ["policy"],
+      }),
+    };
+  }
+
+  /** Call it after work has been queued. */
+  readonly wake = (): void => {
+    this.#alarm.ring();
+    for (const { alarm } of this.#workers.values()) alarm.ring();
+  };
+
+  async run(signal: AbortSignal): Promise<void> {
+    signal.addEventListener("abort", this.wake, { once: true });
+    while (!signal.aborted) {
+      try {
+        await this.#poll(signal);
+      } catch (error) {
+        if (!isStoreFailure(error)) throw error;
+        this.#env.log.warn("cannot read the replication queue", { error: errorMessage(error) });
+      }
+      await this.#alarm.sleep(pollMs);
+      if (this.#failure !== null) throw this.#failure.error;
+    }
+    await Promise.all([...this.#workers.values()].map(({ ended }) => ended));
+  }
+
+  async #poll(signal: AbortSignal): Promise<void> {
+    const { store } = this.#deps;
+    const { clock } = this.#env;
+    const all = await withSnapshot(store, (at) => listRecords<Activity>(at, activitiesRange()));
+    const watches = new Map<number, LeaseWatch>();
+    for (const { policyId, dueMs } of all) {
+      if (dueMs > clock.now() || this.#workers.has(policyId) || signal.aborted) continue;
+      const seen = await withSnapshot(store, (reader) => findLease(reader, policyId));
+      if (seen !== null) {
+        const observation = { lease: seen, nowMs: clock.monotonic() };
+        const verdict = judgeLease(this.#owner, observation, this.#watches.get(policyId) ?? null);
+        if (verdict.type === "alive") {
+          watches.set(policyId, verdict.watch);
+          continue;
+        }
+      }
+      const lease = await takeLease(this.#env, { store, policyId }, { owner: this.#owner, seen });
+      if (lease !== null) this.#follow(policyId, lease, signal);
+    }
+    this.#watches = watches;
+  }
+
+  #follow(policyId: number, lease: PolicyLease, closing: AbortSignal): void {
+    const alarm = new Alarm(this.#env.clock);
+    const ended = withAnySignal([closing, lease.signal], (signal) =>
+      this.#work({ policyId, lease, alarm }, signal),
+    )
+      .then(
+        // Work that was queued during the release has rung only the worker's alarm.
+        () => true,
+        async (error: unknown) => {
+          if (error instanceof AssertionError) this.#failure = { error };
+          else if (!closing.aborted) {
+            const fields = { policy: policyId, error: errorMessage(error) };
+            this.#env.log.warn("a replication was interrupted and will continue", fields);
+          }
+          // Nothing is running any more, so another process need not wait for the lease to expire.
+          await lease.release(async () => true).catch(() => {});
+          return false;
+        },
+      )
+      .then((isIdle) => {
+        lease.end();
+        this.#workers.delete(policyId);
+        if (isIdle) this.#alarm.ring();
+      });
+    this.#workers.set(policyId, { alarm, ended });
+  }
+
+  /** Starts a new worker whenever the policy changes. Resolves after the lease is released. */
+  async #work(
+    held: { readonly policyId: number; readonly lease: PolicyLease; readonly alarm: Alarm },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { policyId, lease, alarm } = held;
+    const { store } = this.#deps;
+    for (;;) {
+      const policy = await withSnapshot(store, (reader) => findPolicy(reader, policyId));
+      if (policy === null) break;
+      const worker = new PolicyWorker(this.#contextOf(policy, lease), alarm);
+      if ((await worker.run(signal)) === "idle") return;
+    }
+    await purgePolicy({ store, lease }, policyId);
+    await lease.release(async (transaction) => {
+      transaction.delete(activityKey(policyId));
+      return true;
+    });
+  }
+
+  #contextOf(policy: Policy, lease: PolicyLease): PolicyContext {
+    const env = this.#env;
+    const sides = new Sides(env, this.#deps, policy);
+    lease.error = "";
+    const retries = new Retries(env, sides, (error) => {
+      if (error !== "" && lease.error === "") {
+        env.log.warn("replication is waiting for a registry", { policy: policy.name, error });
+      }
+      lease.error = error;
+      lease.write(() => {}).catch(() => {});
+    });
+    const transfers = new Transfers(env, {
+      store: this.#deps.store,
+      sides,
+      lease,
+      storingPushTimes: this.#storingPushTimes,
+    });
+    return { ...this.#deps, env, sides, lease, retries, transfers, counters: this.#counters };
+  }
+}

@@ -1,0 +1,176 @@
+// Matches inventories against the stored advisories. Images share most of their packages, so the
+// findings of each package version are cached until the feed's revision changes.
+
+import type { Reader } from "@sampan/kv/txn";
+import type { Advisory } from "@sampan/scanner/advisories";
+import {
+  type Finding,
+  type InstalledPackage,
+  type Inventory,
+  ScanError,
+} from "@sampan/scanner/model";
+import { LRUCache } from "lru-cache";
+import type { Advisories } from "../../advisories/advisories.job.ts";
+import {
+  type FeedCoverage,
+  readAdvisories,
+  readCoverage,
+  readFeedRevision,
+} from "../../advisories/advisories.store.ts";
+import { findingsMax } from "../scan.core.ts";
+
+type Library = typeof import("@sampan/scanner/advisories");
+
+export interface Matched {
+  readonly findings: readonly Finding[];
+  readonly notCovered: readonly string[];
+  /** The lookup keys of the packages that were matched, and of those that have findings. */
+  readonly keys: readonly string[];
+  readonly vulnerableKeys: readonly string[];
+}
+
+/** The advisories as one reader sees them. */
+export interface FeedView {
+  readonly revision: number;
+  /**
+   * With `only`, a package is skipped unless that accepts one of its lookup keys. Throws
+   * `ScanError` if the image has too many findings.
+   */
+  match(inventory: Inventory, only?: (lookupKey: string) => boolean): Promise<Matched>;
+}
+
+export type Matcher = (reader: Reader) => Promise<FeedView>;
+
+/** The cache's size, in findings plus packages. Each takes some hundred bytes. */
+const cachedItemsMax = 60_000;
+/** The advisories of this many packages are in memory at once. */
+const packagesPerRead = 256;
+
+interface Generation {
+  readonly revision: number;
+  readonly coverage: FeedCoverage;
+  readonly findings: LRUCache<string, readonly Finding[]>;
+}
+
+type Explainer = Pick<Advisories, "whyNotLoaded"> | null;
+
+export function createMatcher(advisories: Explainer): Matcher {
+  let library: Promise<Library> | undefined;
+  let newest: Generation | undefined;
+  return async (reader) => {
+    library ??= import("@sampan/scanner/advisories");
+    const loaded = await library;
+    const revision = await readFeedRevision(reader);
+    const generation =
+      newest?.revision === revision ? newest : await generationOf(reader, revision);
+    if (revision > (newest?.revision ?? -1)) newest = generation;
+    const source = { library: loaded, reader, generation, advisories };
+    return { revision, match: (inventory, only) => match(source, inventory, only) };
+  };
+}
+
+async function generationOf(reader: Reader, revision: number): Promise<Generation> {
+  const findings = new LRUCache<string, readonly Finding[]>({
+    maxSize: cachedItemsMax,
+    sizeCalculation: (list) => list.length + 1,
+  });
+  return { revision, coverage: await readCoverage(reader), findings };
+}
+
+interface Candidate {
+  readonly installed: InstalledPackage;
+  readonly keys: readonly string[];
+  /** Everything that the findings depend on. */
+  readonly identity: string;
+}
+
+interface Source {
+  readonly library: Library;
+  readonly reader: Reader;
+  readonly generation: Generation;
+  readonly advisories: Explainer;
+}
+
+async function match(
+  source: Source,
+  inventory: Inventory,
+  only?: (lookupKey: string) => boolean,
+): Promise<Matched> {
+  const { library, reader, generation } = source;
+  const { distribution } = inventory;
+  const { releases } = generation.coverage;
+  const findings: Finding[] = [];
+  const allKeys: string[] = [];
+  const vulnerableKeys: string[] = [];
+  const add = ({ installed, keys }: Candidate, found: readonly Finding[]): void => {
+    if (findings.length + found.length > findingsMax) {
+      throw new ScanError(`the image has more than ${findingsMax} findings`);
+    }
+    if (found.length > 0) vulnerableKeys.push(...keys);
+    // The cached finding has the path and layer of another image's package.
+    for (const finding of found) findings.push({ ...finding, package: installed });
+  };
+
+  const uncached: Candidate[] = [];
+  for (const installed of inventory.packages) {
+    const keys = library.lookupKeysOf(installed, distribution);
+    if (only !== undefined && !keys.some(only)) continue;
+    allKeys.push(...keys);
+    const { name, version, sourceVersion = "", architecture = "", module = "" } = installed;
+    const identity = [name, version, sourceVersion, architecture, module, ...keys].join("\0");
+    const candidate = { installed, keys, identity };
+    const cached = generation.findings.get(identity);
+    if (cached !== undefined) add(candidate, cached);
+    else if (keys.some((key) => releases.has(library.releaseOfKey(key)))) uncached.push(candidate);
+  }
+
+  for (let start = 0; start < uncached.length; start += packagesPerRead) {
+    const batch = uncached.slice(start, start + packagesPerRead);
+    const byKey = await readAdvisories(
+      reader,
+      batch.flatMap(({ keys }) => keys),
+    );
+    for (const candidate of batch) {
+      const advisories = joinAdvisories(candidate.keys.flatMap((key) => byKey.get(key) ?? []));
+      const found = library.matchPackage(candidate.installed, distribution, advisories);
+      generation.findings.set(candidate.identity, found);
+      add(candidate, found);
+    }
+  }
+  const notCovered = findGaps(source, inventory);
+  return { findings, notCovered, keys: allKeys, vulnerableKeys };
+}
+
+/** An advisory is read once per lookup key, each time with only the entries of that key. */
+function joinAdvisories(parts: readonly Advisory[]): Advisory[] {
+  const byId = new Map<string, Advisory>();
+  for (const part of parts) {
+    const earlier = byId.get(part.id)?.affected;
+    byId.set(part.id, earlier ? { ...part, affected: [...earlier, ...part.affected] } : part);
+  }
+  return [...byId.values()];
+}
+
+/** Returns a reason for each kind of package that the feed has no advisories for. */
+function findGaps({ library, generation, advisories }: Source, inventory: Inventory): string[] {
+  const { coverage } = generation;
+  const { distribution, packages } = inventory;
+  const reasons: string[] = [];
+  const seen = new Set<InstalledPackage["type"]>();
+  const system = (distribution?.name || distribution?.id || "unknown distribution").slice(0, 100);
+  for (const installed of packages) {
+    if (seen.has(installed.type)) continue;
+    seen.add(installed.type);
+    const releases = library.lookupKeysOf(installed, distribution).map(library.releaseOfKey);
+    if (releases.some((release) => coverage.releases.has(release))) continue;
+    const what = library.isSystemPackage(installed.type) ? system : releases[0];
+    const [ecosystem] = releases.map(library.ecosystemOfRelease);
+    const isLoaded = ecosystem === undefined || coverage.ecosystems.has(ecosystem);
+    const why = isLoaded ? undefined : advisories?.whyNotLoaded(ecosystem);
+    reasons.push(`${what} is not covered: ${why ?? "the advisory feed has no records for it"}`);
+  }
+  if (distribution !== null && ![...seen].some(library.isSystemPackage)) {
+    reasons.push(`${system} is not covered: the image has no package database`);
+  }
+  return [...new Set(reasons)].sort();
+}

@@ -1,0 +1,127 @@
+import assert from "node:assert/strict";
+import type { Store } from "@sampan/kv/txn";
+import { npmLayer, type TestAdvisory } from "@sampan/scanner/testing";
+import type { Pushed } from "../../../management/testing/content.ts";
+import { app } from "../../../management/testing/content.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { readFeedRevision } from "../../advisories/advisories.store.ts";
+import { createArtifactContent } from "../../artifacts/artifact-content.store.ts";
+import { createInventories } from "./inventories.ts";
+import { readMatchedRevision, registerSummary } from "./matched-revision.store.ts";
+import { createMatcher } from "./matcher.ts";
+import { rematch } from "./rematch.job.ts";
+import { createReports } from "../reports/reports.ts";
+import { scanKey } from "../records/scan-keys.store.ts";
+import { findScanRecord, putScanRecord } from "../records/scan-records.store.ts";
+import { check, waitFor } from "../testing/scan-world.ts";
+
+const advisory = (number: number, name: string): TestAdvisory => ({
+  id: `CVE-2024-000${number}`,
+  ecosystem: "npm",
+  name,
+  severity: "HIGH",
+});
+
+check("a feed change updates the affected summaries without reading a layer", async (world) => {
+  const { env, store } = world;
+  const recordOf = ({ digest }: Pushed) =>
+    withSnapshot(store, (reader) => findScanRecord(reader, { repository: app, digest }));
+  const rematched = () =>
+    waitFor(env, () =>
+      withSnapshot(
+        store,
+        async (it) => (await readMatchedRevision(it)).revision === (await readFeedRevision(it)),
+      ),
+    );
+  const totals = async (...all: Pushed[]) =>
+    (await Promise.all(all.map(world.overview))).map((overview) => overview?.summary?.total);
+
+  await world.publish("npm", [advisory(1, "ws"), advisory(2, "minimist")]);
+  const lodash = npmLayer("lodash", "1.0.0");
+  const ws = npmLayer("ws", "1.0.0");
+  const minimist = npmLayer("minimist", "1.0.0");
+  const affected = await world.image([lodash, ws]);
+  const other = await world.image([minimist]);
+  const index = await world.index([affected, other]);
+  await world.scan(index);
+  await world.settle(index, ({ summary }) => summary?.total === 2);
+  const before = { affected: await recordOf(affected), other: await recordOf(other) };
+
+  await world.publish("npm", [advisory(1, "ws"), advisory(2, "minimist"), advisory(3, "lodash")]);
+  assert.equal((await world.report(affected))?.vulnerabilities.length, 2);
+  await rematched();
+  assert.deepEqual(await totals(affected, other, index), [2, 1, 3]);
+  assert.deepEqual(await recordOf(other), before.other);
+
+  // A scan that matched before the change commits after the re-match has passed its record.
+  const late = before.affected;
+  assert.ok(late?.type === "image" && late.result !== null);
+  const revision = late.result.feedRevision ?? 0;
+  await store.transact(async (transaction) => {
+    putScanRecord(transaction, { repository: app, digest: affected.digest }, late);
+    await registerSummary(transaction, revision);
+  });
+  await rematched();
+  assert.deepEqual(await totals(affected, index), [2, 3]);
+
+  // The finding of the first re-match must survive one that concerns another package.
+  await world.publish("npm", [advisory(2, "minimist"), advisory(3, "lodash")]);
+  await rematched();
+  assert.deepEqual(await totals(affected, other, index), [1, 1, 2]);
+  assert.deepEqual([lodash, ws, minimist].map(world.reads), [1, 1, 1]);
+});
+
+check("an outdated scan that commits during a re-match loses no finding", async (world) => {
+  const { env, store, blobs } = world;
+  const publish = (revision: number, ...names: string[]) =>
+    world.publish("npm", [advisory(revision, "ws"), ...names.map((name) => advisory(0, name))]);
+  await publish(1);
+  const pushed = await world.image([npmLayer("lodash", "1.0.0"), npmLayer("ws", "1.0.0")]);
+  await world.scan(pushed);
+  const image = { repository: app, digest: pushed.digest };
+
+  await world.restart(async () => {
+    const keys = [scanKey("record", image), scanKey("layers", image)];
+    const outdated = await withSnapshot(store, async (reader) => ({
+      values: await reader.getMany(keys),
+      revision: await readFeedRevision(reader),
+    }));
+    const commitOutdated = () =>
+      store.transact(async (transaction) => {
+        for (const [index, key] of keys.entries()) {
+          transaction.put(key, outdated.values[index] ?? assert.fail());
+        }
+        await registerSummary(transaction, outdated.revision);
+      });
+
+    const content = createArtifactContent(env, { blobs });
+    const inventories = createInventories(env, { store, blobs, content });
+    const matcher = createMatcher(null);
+    const reports = createReports({ content, inventories, matcher });
+    const run = (on: Store) =>
+      rematch({ env, store: on, inventories, matcher, reports }, new AbortController().signal);
+
+    await publish(2, "lodash");
+    await run(store);
+    // The outdated scan commits before each of the re-match's snapshots and transactions in turn.
+    for (let turn = 1, steps = 1; turn <= steps; turn += 1) {
+      steps = 0;
+      const interrupted = new Proxy(store, {
+        get:
+          (target, name) =>
+          async (...args: unknown[]) => {
+            steps += 1;
+            if (steps === turn) await commitOutdated();
+            return Reflect.get(target, name).apply(target, args);
+          },
+      });
+      await publish(1 + 2 * turn, "lodash");
+      await run(interrupted);
+      await run(store);
+      await publish(2 + 2 * turn, "lodash");
+      await run(store);
+      const record = await withSnapshot(store, (reader) => findScanRecord(reader, image));
+      assert.equal(record?.type === "image" && record.result?.summary.total, 2, `turn ${turn}`);
+    }
+  });
+});

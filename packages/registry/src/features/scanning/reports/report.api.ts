@@ -1,0 +1,133 @@
+// The vulnerabilities addition of an artifact, in Harbor's report format.
+
+import type { Digest } from "@sampan/oci/model";
+import { severityRank } from "@sampan/scanner/model";
+import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
+import { projectIn, read, reply } from "../../../management/route.ts";
+import { isoTime } from "../../../management/time.ts";
+import { type ApiReport, type ApiReportItem, reportsSchema } from "../../../schema/index.ts";
+import type { ArtifactParams } from "../../artifacts/path-params.api.ts";
+import { artifactAt, artifactParams, artifactPath } from "../../artifacts/path-params.api.ts";
+import { markFindings } from "../../vulnerability-policy/exemptions.store.ts";
+import type { Exemption } from "../../vulnerability-policy/policy.core.ts";
+import { findingKey, worseOf } from "./index-scan.core.ts";
+import { type ReportedFinding, severityOf, summarize } from "../scan.core.ts";
+import { apiCoverage, reportTypeOf } from "./scan-overview.api.ts";
+import type { Reports } from "../scan-services.ts";
+
+export const reportRoutes: readonly Route<Reports>[] = [
+  {
+    operation: "getVulnerabilitiesAddition",
+    method: "GET",
+    path: `${artifactPath}/additions/vulnerabilities`,
+    access: { project: "artifact-addition:read" },
+    schema: { params: artifactParams, reply: reportsSchema },
+    handle: getReport,
+  },
+];
+
+/** An estimate of a finding's JSON besides its description. */
+const itemBytes = 600;
+
+/** Returns an empty object if there is no report, as Harbor does. */
+async function getReport(
+  context: Context,
+  request: ApiRequest<ArtifactParams>,
+  reports: Reports,
+): Promise<ApiReply> {
+  return read(context, async (reader) => {
+    const source = await artifactAt(reader, request);
+    if (!source.ok) return source.error;
+    const { repository, digest } = source.value;
+    const type = reportTypeOf(request.headers);
+    const [scan = null] = await reports.scans(reader, repository, [digest]);
+    if (type === null || scan === null || scan.result === null) return reply(200, {});
+    const items = new Map<string | ReportedFinding, Item>();
+    const notCovered = new Set<string>();
+    const warnings = new Set<string>();
+    const images = scan.children ?? [digest];
+    let bytes = 0;
+    for (const image of images) {
+      const report = await reports.report(reader, { repository, digest: image });
+      if (report === null) return reply(200, {});
+      const marked = await markFindings(reader, report.findings, {
+        project: projectIn(request),
+        image: { repository, digest: image },
+        nowMs: context.env.clock.now(),
+      });
+      for (const finding of marked) {
+        // One image lists a package at each of its paths; several images are merged.
+        const key = images.length === 1 ? finding : findingKey(finding);
+        const item = items.get(key) ?? { finding, images: new Set(), exemption: finding.exemption };
+        // A merged finding is exempt only if it is exempt in every image.
+        if (finding.exemption === null) item.exemption = null;
+        bytes += items.has(key) ? image.length : itemBytes + finding.summary.length;
+        item.finding = worseOf(item.finding, finding);
+        item.images.add(image);
+        items.set(key, item);
+      }
+      for (const reason of report.notCovered) notCovered.add(reason);
+      for (const warning of report.inventory?.warnings ?? []) warnings.add(warning);
+      request.reserve(bytes);
+    }
+    const sorted = [...items.values()].sort((a, b) => compareFindings(a.finding, b.finding));
+    const findings = sorted.map(({ finding }) => finding);
+    const body: ApiReport = {
+      generated_at: isoTime(scan.result.generatedMs),
+      scanner: scan.result.scanner,
+      severity: severityOf(summarize(findings, [...notCovered])),
+      vulnerabilities: sorted.map(apiItem),
+      coverage: apiCoverage([...notCovered]),
+      warnings: [...warnings],
+    };
+    return reply(200, { [type]: body });
+  });
+}
+
+interface Item {
+  finding: ReportedFinding;
+  exemption: Exemption | null;
+  readonly images: Set<Digest>;
+}
+
+function compareFindings(a: ReportedFinding, b: ReportedFinding): number {
+  return (
+    severityRank(b.severity) - severityRank(a.severity) ||
+    (b.cvss?.score ?? 0) - (a.cvss?.score ?? 0) ||
+    (findingKey(a) < findingKey(b) ? -1 : 1)
+  );
+}
+
+function apiItem({ finding, exemption, images }: Item): ApiReportItem {
+  const { cvss, publishedMs } = finding;
+  const { name, version, layer, type, path } = finding.package;
+  // Only a version 2 vector has the metric `Au`.
+  const v2 = cvss?.vector.includes("Au:") ? cvss : null;
+  const v3 = v2 === null ? cvss : null;
+  return {
+    id: finding.id,
+    package: name,
+    version,
+    fix_version: finding.fixedVersion ?? "",
+    severity: finding.severity,
+    description: finding.summary,
+    links: [...finding.links],
+    artifact_digests: [...images],
+    preferred_cvss: {
+      score_v3: v3?.score ?? null,
+      score_v2: v2?.score ?? null,
+      vector_v3: v3?.vector ?? "",
+      vector_v2: v2?.vector ?? "",
+    },
+    cwe_ids: [...finding.cweIds],
+    aliases: [...finding.aliases],
+    ...(layer ? { layer } : {}),
+    ...(type ? { package_type: type } : {}),
+    ...(path ? { package_path: path } : {}),
+    ...(publishedMs === null ? {} : { published_time: isoTime(publishedMs) }),
+    ...(exemption === null ? {} : { exemption: exemption.type }),
+    ...(exemption && "justification" in exemption
+      ? { justification: exemption.justification }
+      : {}),
+  };
+}

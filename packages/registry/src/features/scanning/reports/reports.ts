@@ -1,0 +1,84 @@
+// Implements `Reports`. The built-in scanner's findings are derived from the image's inventory and
+// the current advisories on each request; only those of an external scanner are stored.
+
+import type { Reader } from "@sampan/kv/txn";
+import { LRUCache } from "lru-cache";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { readFeedRevision } from "../../advisories/advisories.store.ts";
+import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
+import { decodeCompressed } from "../records/compressed.store.ts";
+import type { Inventories } from "../matching/inventories.ts";
+import type { Matcher } from "../matching/matcher.ts";
+import { findRunnableImages } from "../scans/runnable-images.store.ts";
+import { manifestOfScanKey, scanKey, scanRange } from "../records/scan-keys.store.ts";
+import { decodeLayerList, decodeScanRecord, findScanRecord } from "../records/scan-records.store.ts";
+import type { ExternalReport, Report, Reports } from "../scan-services.ts";
+import { readScans, scanOf, withTaskStatus } from "../scans/scan-status.ts";
+
+export interface ReportsDeps {
+  readonly content: ArtifactContent;
+  readonly inventories: Inventories;
+  readonly matcher: Matcher;
+}
+
+/** The cache's size, in findings plus packages. Each takes some hundred bytes. */
+const cachedItemsMax = 100_000;
+/** An external finding has its own copy of its description and links. */
+const externalFindingItems = 5;
+
+export function createReports({ content, inventories, matcher }: ReportsDeps): Reports {
+  const cache = new LRUCache<string, Report>({
+    maxSize: cachedItemsMax,
+    sizeCalculation: ({ findings, inventory }) =>
+      5 +
+      (inventory === null
+        ? findings.length * externalFindingItems
+        : findings.length + inventory.packages.length),
+  });
+
+  async function readExternal(reader: Reader, image: ManifestOf): Promise<Report | null> {
+    const value = await reader.get(scanKey("findings", image));
+    if (value === null) return null;
+    const { findings } = decodeCompressed<Pick<ExternalReport, "findings">>(value).fields;
+    return { findings, inventory: null, notCovered: [] };
+  }
+
+  async function derive(reader: Reader, image: ManifestOf): Promise<Report | null> {
+    const value = await reader.get(scanKey("layers", image));
+    if (value === null) return null;
+    const { layers, skipped } = decodeLayerList(value);
+    const inventory = await inventories.merge(reader, layers);
+    const { findings, notCovered } = await (await matcher(reader)).match(inventory);
+    return { findings, inventory, notCovered: [...notCovered, ...skipped] };
+  }
+
+  return {
+    scans: readScans,
+    images: (reader, manifest) => findRunnableImages(reader, content, manifest),
+    async report(reader, image) {
+      const record = await findScanRecord(reader, image);
+      if (record?.type !== "image" || record.result === null) return null;
+      const { feedRevision, generatedMs } = record.result;
+      const revision = feedRevision === null ? null : await readFeedRevision(reader);
+      const scan = `${record.task}/${record.status}/${generatedMs}`;
+      const key = `${image.repository}@${image.digest}/${scan}/${revision}`;
+      const cached = cache.get(key);
+      if (cached !== undefined) return cached;
+      const report = await (revision === null ? readExternal : derive)(reader, image);
+      if (report !== null) cache.set(key, report);
+      return report;
+    },
+    async page(reader, { project, after, limit }) {
+      const entries = await reader.scan(scanRange("record", after, project), { limit });
+      const stored = entries.map(({ value }) => decodeScanRecord(value));
+      const records = await withTaskStatus(reader, stored);
+      const manifests = entries.map(({ key }) => manifestOfScanKey(key));
+      const images = manifests.flatMap((manifest, index) => {
+        const record = records[index];
+        if (record?.type !== "image" || record.result === null) return [];
+        return [{ ...manifest, scan: { ...scanOf(record), result: record.result } }];
+      });
+      return { images, next: manifests[limit - 1] ?? null };
+    },
+  };
+}

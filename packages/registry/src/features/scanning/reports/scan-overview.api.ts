@@ -1,0 +1,44 @@
+// Renders scans as the `scan_overview` of artifacts.
+
+import type { IncomingHttpHeaders } from "node:http";
+import { isoTime } from "../../../management/time.ts";
+import type { ApiReport, ApiScanSummary } from "../../../schema/index.ts";
+import { reportMediaTypes } from "../../../schema/index.ts";
+import { isInProgress, type Scan, severityOf } from "../scan.core.ts";
+
+/**
+ * Returns the first supported type in Harbor's `X-Accept-Vulnerabilities` header, or null if there
+ * is none. Both types have the same content here.
+ */
+export function reportTypeOf(headers: IncomingHttpHeaders): string | null {
+  const accepted = String(headers["x-accept-vulnerabilities"] ?? "").trim();
+  if (accepted === "") return reportMediaTypes[0];
+  const types = accepted.split(",").map((type) => type.trim());
+  return types.find((type) => reportMediaTypes.some((known) => known === type)) ?? null;
+}
+
+export function apiCoverage(notCovered: readonly string[]): ApiReport["coverage"] {
+  return { covered: notCovered.length === 0, reasons: [...notCovered] };
+}
+
+export function apiScanSummary(scan: Scan): ApiScanSummary {
+  const { reportId, status, message, startMs, endMs, result } = scan;
+  const state: ApiScanSummary = {
+    report_id: reportId,
+    scan_status: status,
+    ...(message === "" ? {} : { error: message }),
+    start_time: isoTime(startMs),
+    ...(endMs === null ? {} : { end_time: isoTime(endMs) }),
+    duration: endMs === null ? 0 : Math.max(0, Math.round((endMs - startMs) / 1_000)),
+    complete_percent: isInProgress(status) ? 0 : 100,
+  };
+  if (result === null) return state;
+  const { total, fixable, counts, notCovered } = result.summary;
+  return {
+    ...state,
+    severity: severityOf(result.summary),
+    summary: { total, fixable, summary: counts },
+    coverage: apiCoverage(notCovered),
+    scanner: result.scanner,
+  };
+}

@@ -1,0 +1,40 @@
+// The event that ends a vulnerability scan or the generation of an SBOM.
+
+import type { Transaction } from "@sampan/kv/txn";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { createOutbox } from "../../../events/outbox.ts";
+import type { ImageRecord as SbomRecord } from "../../sbom/sbom.core.ts";
+import { severityOf } from "../scan.core.ts";
+import type { ImageRecord } from "../records/scan-records.store.ts";
+
+/** Call it in the transaction that stores the record. It does nothing for an unfinished one. */
+export function emitScanFinished(
+  transaction: Transaction,
+  { repository, digest }: ManifestOf,
+  record: ImageRecord | SbomRecord,
+): void {
+  const { status, reportId, startMs, endMs, operator = "system" } = record;
+  if (status === "Pending" || status === "Running") return;
+  createOutbox(transaction, { actor: operator, occurredMs: endMs ?? startMs }).add({
+    type: "scan.finished",
+    repository,
+    digest,
+    scanType: "result" in record ? "vulnerability" : "sbom",
+    status,
+    reportId,
+    startMs,
+    // After a failure the record still holds the result of an earlier scan.
+    report: status === "Success" ? reportOf(record) : {},
+  });
+}
+
+function reportOf(record: ImageRecord | SbomRecord): object {
+  if ("documents" in record) {
+    const scanner = { name: "Sampan", vendor: "Sampan", version: record.documents?.version };
+    return { sbom_digest: record.documents?.spdx, scanner };
+  }
+  if (record.result === null) return {};
+  const { summary, scanner } = record.result;
+  const { total, fixable, counts } = summary;
+  return { severity: severityOf(summary), summary: { total, fixable, summary: counts }, scanner };
+}

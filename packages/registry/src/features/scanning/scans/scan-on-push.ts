@@ -1,0 +1,49 @@
+// Scans what is pushed or copied into a project that has `auto_scan`. An image that already has a
+// result is not scanned again when it gets another tag.
+
+import type { Reader } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import { projectOf } from "../../../core/project-name.ts";
+import type { EventConsumer } from "../../../events/consumer.ts";
+import { findProject } from "../../projects/projects.store.ts";
+import { indexesOf } from "../../vulnerability-policy/exemptions.store.ts";
+import { type QueueDeps, queueScan } from "./scan-queue.ts";
+import type { ImageRecord } from "../records/scan-records.store.ts";
+import { isUnfinished } from "./scan-status.ts";
+
+/** The summaries of further indexes that list a pushed image are updated by their next scan. */
+const indexesMax = 8;
+
+export function createScanOnPush(deps: QueueDeps): EventConsumer {
+  return {
+    name: "scan-on-push",
+    wants: (event) => event.type === "artifact.pushed",
+    async handle(transaction, events) {
+      const enabled = new Map<RepositoryName, boolean>();
+      for (const event of events) {
+        if (event.type !== "artifact.pushed") continue;
+        const { repository, digest } = event;
+        const isEnabled = enabled.get(repository) ?? (await scansOnPush(transaction, repository));
+        enabled.set(repository, isEnabled);
+        if (!isEnabled) continue;
+        // A refusal needs no report: the artifact is no image, or was deleted since.
+        const request = { repository, digest, trigger: "EVENT", operator: event.actor } as const;
+        await queueScan(deps, transaction, request, isScanned);
+        // In a proxy cache project an index arrives before its images, and its summary must cover them.
+        for (const index of (await indexesOf(transaction, request)).slice(0, indexesMax)) {
+          await queueScan(deps, transaction, { ...request, digest: index }, isScanned);
+        }
+      }
+    },
+  };
+}
+
+function isScanned(record: ImageRecord | null): boolean {
+  return record?.status === "Success" || isUnfinished(record);
+}
+
+async function scansOnPush(reader: Reader, repository: RepositoryName): Promise<boolean> {
+  const name = projectOf(repository);
+  const project = name === null ? null : await findProject(reader, name);
+  return project?.metadata["auto_scan"] === "true";
+}

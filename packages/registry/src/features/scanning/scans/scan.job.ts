@@ -1,0 +1,174 @@
+// The job that scans one image. Each layer's index is committed as soon as it exists, so a run that
+// follows a kill reads only the remaining layers. Every write checks that the record still belongs
+// to this request, so a run that was stopped or superseded changes nothing.
+
+import { errorMessage, IoError, ok } from "@sampan/env";
+import type { Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { ScanError } from "@sampan/scanner/model";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { statManifest } from "../../../content/manifests/manifests.ts";
+import { projectOf } from "../../../core/project-name.ts";
+import type { JobContext, JobKind } from "../../../jobs/job-kind.ts";
+import { runTransaction } from "../../../meta/outcome.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import type { Advisories } from "../../advisories/advisories.job.ts";
+import { encodeCompressed } from "../records/compressed.store.ts";
+import { emitScanFinished } from "./finished-event.store.ts";
+import { findAncestors, mergeIndexSummaries } from "../reports/index-summaries.ts";
+import { encodeKeyHashes } from "../matching/key-hashes.core.ts";
+import { registerSummary } from "../matching/matched-revision.store.ts";
+import type { RematchDeps } from "../matching/rematch.job.ts";
+import { isInProgress, type ScannerInfo, type ScanResult, summarize } from "../scan.core.ts";
+import { matchedRevisionKey, scanKey } from "../records/scan-keys.store.ts";
+import { imageScan } from "./scan-queue.ts";
+import {
+  findScanRecord,
+  type ImageRecord,
+  putLayerList,
+  putScanRecord,
+} from "../records/scan-records.store.ts";
+import type { SelectScanner } from "../scan-services.ts";
+
+export interface ScanJobDeps extends RematchDeps {
+  readonly builtIn: ScannerInfo;
+  readonly selectScanner: SelectScanner;
+  readonly advisories: Pick<Advisories, "ensureLoaded" | "optIn"> | null;
+}
+
+const messageCharsMax = 1_000;
+
+export function createScanJob(deps: ScanJobDeps): JobKind {
+  return {
+    name: imageScan,
+    runsMax: 4,
+    // A failed scan is not retried: its usual cause is the image, and the user is waiting for it.
+    triesMax: 1,
+    kept: 1,
+    async run(context, parameters, signal) {
+      const manifest = {
+        repository: parameters["repository"] as RepositoryName,
+        digest: parameters["digest"] as Digest,
+      };
+      await scanImage(deps, { manifest, reportId: parameters["report_id"], context, signal });
+      // The manifest itself may be an index, or an earlier run may have been killed at this point.
+      const ancestors = await withSnapshot(deps.store, (it) => findAncestors(it, manifest));
+      await mergeIndexSummaries(deps.store, deps.reports, [manifest, ...ancestors]);
+    },
+  };
+}
+
+interface Run {
+  readonly manifest: ManifestOf;
+  readonly reportId: unknown;
+  readonly context: JobContext;
+  readonly signal: AbortSignal;
+}
+
+interface Scanned {
+  readonly result: ScanResult;
+  /** Stores what the report is read from. */
+  write(transaction: Transaction): Promise<void>;
+}
+
+async function scanImage(deps: ScanJobDeps, run: Run): Promise<void> {
+  const { clock } = deps.env;
+  const { context, signal } = run;
+  if (!(await updateRecord(deps, run, { status: "Running" }))) return;
+  try {
+    const { result, write } = await scanWithProjectScanner(deps, run);
+    const change = { status: "Success", endMs: clock.now(), result } as const;
+    if (!(await updateRecord(deps, run, change, write))) return;
+    const { total, fixable, notCovered } = result.summary;
+    for (const reason of notCovered) context.log.warn(`not covered: ${reason}`);
+    context.log.info(`found ${total} vulnerabilities, ${fixable} of them fixable`);
+  } catch (error) {
+    // After an abort the task is either stopped or run again, and the record follows the task.
+    if (!signal.aborted) {
+      const message = errorMessage(error).slice(0, messageCharsMax);
+      await updateRecord(deps, run, { status: "Error", message, endMs: clock.now() });
+    }
+    throw error;
+  }
+}
+
+/** Returns false, and writes nothing, if the run's request is no longer in progress. */
+async function updateRecord(
+  { store }: ScanJobDeps,
+  { manifest, reportId }: Run,
+  change: Partial<ImageRecord>,
+  write?: Scanned["write"],
+): Promise<boolean> {
+  const updated = await runTransaction<boolean, never>(store, async (transaction, attempt) => {
+    if (attempt.isRetry && write) await transaction.lock([matchedRevisionKey()], { hot: true });
+    const record = await findScanRecord(transaction, manifest);
+    if (record?.type !== "image" || record.reportId !== reportId) return ok(false);
+    if (!isInProgress(record.status))
+      return ok(attempt.mayBeDone && record.status === change.status);
+    putScanRecord(transaction, manifest, { ...record, ...change });
+    emitScanFinished(transaction, manifest, { ...record, ...change });
+    await write?.(transaction);
+    return ok(true);
+  });
+  if (updated.ok) return updated.value;
+  throw new IoError("io", `cannot store the state of the scan: ${updated.error.code}`);
+}
+
+async function scanWithProjectScanner(deps: ScanJobDeps, run: Run): Promise<Scanned> {
+  const { manifest, context, signal } = run;
+  const { repository, digest } = manifest;
+  const project = projectOf(repository);
+  const { stat, selected } = await withSnapshot(deps.store, async (reader) => ({
+    stat: await statManifest(reader, repository, { type: "digest", digest }),
+    selected: project === null ? null : await deps.selectScanner(reader, project),
+  }));
+  if (stat === null || selected === null) throw new ScanError("the artifact has been deleted");
+  if (!selected.ok) throw new ScanError(selected.error);
+  context.log.info(`scanning ${repository}@${digest}`);
+  if (selected.value === null) return scanWithBuiltIn(deps, run);
+
+  const image = { ...manifest, mediaType: stat.mediaType };
+  const { scanner, findings } = await selected.value.scan(image, context, signal);
+  const value = await encodeCompressed({ findings }, "the scanner's report");
+  const summary = summarize(findings, []);
+  return {
+    result: { scanner, summary, feedRevision: null, generatedMs: deps.env.clock.now() },
+    async write(transaction) {
+      transaction.put(scanKey("findings", manifest), value);
+      transaction.delete(scanKey("layers", manifest));
+    },
+  };
+}
+
+async function scanWithBuiltIn(deps: ScanJobDeps, run: Run): Promise<Scanned> {
+  const { env, store, inventories, advisories } = deps;
+  const { manifest, signal } = run;
+  const { log } = run.context;
+  const { layers, skipped } = await inventories.index(manifest, (line) => log.info(line), signal);
+  const inventory = await withSnapshot(store, (reader) => inventories.merge(reader, layers));
+  for (const warning of inventory.warnings) log.warn(warning);
+  const system = inventory.distribution?.name ?? "none";
+  log.info(`found ${inventory.packages.length} packages; distribution: ${system}`);
+  const { ecosystemsOf } = await import("@sampan/scanner/advisories");
+  await advisories?.ensureLoaded(ecosystemsOf(inventory, advisories.optIn), signal);
+  const { revision, matched } = await withSnapshot(store, async (reader) => {
+    const feed = await deps.matcher(reader);
+    return { revision: feed.revision, matched: await feed.match(inventory) };
+  });
+  const summary = summarize(matched.findings, [...matched.notCovered, ...skipped]);
+  const keyHashes = encodeKeyHashes(matched.keys);
+  const vulnerableHashes = encodeKeyHashes(matched.vulnerableKeys);
+  return {
+    result: {
+      scanner: deps.builtIn,
+      summary,
+      feedRevision: revision,
+      generatedMs: env.clock.now(),
+    },
+    async write(transaction) {
+      putLayerList(transaction, manifest, { layers, skipped, keyHashes, vulnerableHashes });
+      transaction.delete(scanKey("findings", manifest));
+      await registerSummary(transaction, revision);
+    },
+  };
+}

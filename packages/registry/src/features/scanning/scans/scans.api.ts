@@ -1,0 +1,131 @@
+// Harbor's operations that start and stop the scan of an artifact and return its log.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { XStatic } from "typebox/schema";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { authorize } from "../../../management/authorization.ts";
+import { commitFailed, failed } from "../../../management/failure.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
+import { projectIn, read, reply } from "../../../management/route.ts";
+import { requestActor } from "../../../management/system-job.ts";
+import { type ApiScanType, scanTypeSchema } from "../../../schema/index.ts";
+import type { ArtifactParams } from "../../artifacts/path-params.api.ts";
+import { artifactAt, artifactParams, artifactPath } from "../../artifacts/path-params.api.ts";
+import { readScanLog, stopScan } from "./scan-queue.ts";
+import type { SbomScans, ScanOutcome, Scans } from "../scan-services.ts";
+
+export interface ScanApiDeps {
+  readonly scans: Scans;
+  /** Null if the registry does not generate SBOMs. */
+  readonly sbom: SbomScans | null;
+}
+
+const optionalBody = { ...scanTypeSchema, type: ["object", "null"] } as const;
+
+const logParams = {
+  type: "object",
+  required: [...artifactParams.required, "report"],
+  properties: { ...artifactParams.properties, report: { type: "string", maxLength: 255 } },
+} as const;
+
+export const scanRoutes: readonly Route<ScanApiDeps>[] = [
+  {
+    operation: "scanArtifact",
+    method: "POST",
+    path: `${artifactPath}/scan`,
+    access: { project: "scan:create" },
+    schema: { params: artifactParams, body: optionalBody },
+    handle: start,
+  },
+  {
+    operation: "stopScanArtifact",
+    method: "POST",
+    path: `${artifactPath}/scan/stop`,
+    access: { project: "scan:stop" },
+    schema: { params: artifactParams, body: optionalBody },
+    handle: stop,
+  },
+  {
+    operation: "getReportLog",
+    method: "GET",
+    path: `${artifactPath}/scan/:report/log`,
+    access: { project: "scan:read" },
+    schema: { params: logParams },
+    handle: getLog,
+  },
+];
+
+type ScanCall = ApiRequest<ArtifactParams, unknown, ApiScanType | null | undefined>;
+
+/** Returns the artifact, and the SBOM generator if the request is for an SBOM. */
+async function resolve(
+  context: Context,
+  request: ScanCall,
+  { sbom }: ScanApiDeps,
+  action: "create" | "stop",
+): Promise<Result<{ manifest: ManifestOf; sbom: SbomScans | null }, ApiReply>> {
+  const isSbom = request.body?.scan_type === "sbom";
+  if (isSbom) {
+    const asked = { identity: request.identity, project: projectIn(request).id, isName: false };
+    const allowed = await authorize(context, { project: `sbom:${action}` }, asked);
+    if (!allowed.ok) return allowed;
+    if (sbom === null) return err(failed("bad-request", "this registry does not generate SBOMs"));
+  }
+  const source = await read(context, (reader) => artifactAt(reader, request));
+  if (!source.ok) return source;
+  const { repository, digest } = source.value;
+  return ok({ manifest: { repository, digest }, sbom: isSbom ? sbom : null });
+}
+
+async function start(context: Context, request: ScanCall, deps: ScanApiDeps): Promise<ApiReply> {
+  const resolved = await resolve(context, request, deps, "create");
+  if (!resolved.ok) return resolved.error;
+  const { manifest, sbom } = resolved.value;
+  const { actor } = requestActor(context, request.identity);
+  const scan = { ...manifest, trigger: "MANUAL" } as const;
+  const outcome = await (sbom?.start({ ...scan, actor }) ??
+    deps.scans.start({ ...scan, operator: actor }));
+  context.jobs.wake();
+  return replyTo(outcome);
+}
+
+async function stop(context: Context, request: ScanCall, deps: ScanApiDeps): Promise<ApiReply> {
+  const resolved = await resolve(context, request, deps, "stop");
+  if (!resolved.ok) return resolved.error;
+  const { manifest, sbom } = resolved.value;
+  const by = requestActor(context, request.identity);
+  if (sbom !== null) return replyTo(await sbom.stop({ ...manifest, actor: by.actor }));
+  return replyTo(await stopScan(context.store, manifest, by));
+}
+
+const refusals = {
+  "manifest-unknown": "not-found",
+  "not-scannable": "bad-request",
+  "scanner-unavailable": "precondition",
+  "in-progress": "conflict",
+  "no-scan": "bad-request",
+} as const;
+
+function replyTo(outcome: ScanOutcome): ApiReply {
+  if (outcome.ok) return reply(202, null);
+  const { error } = outcome;
+  return "message" in error ? failed(refusals[error.code], error.message) : commitFailed(error);
+}
+
+async function getLog(
+  context: Context,
+  request: ApiRequest<XStatic<typeof logParams>>,
+  { sbom }: ScanApiDeps,
+): Promise<ApiReply> {
+  const { report } = request.params;
+  return read(context, async (reader) => {
+    const source = await artifactAt(reader, request);
+    if (!source.ok) return source.error;
+    const log =
+      (await readScanLog(reader, source.value, report)) ??
+      (await sbom?.log(reader, source.value, report));
+    return typeof log === "string"
+      ? reply(200, log)
+      : failed("not-found", `report ${report} not found`);
+  });
+}
