@@ -9,8 +9,8 @@ import type { ServerClient } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
-import { scanOf, scanText, shortScanText } from "./scan-severity.ts";
-import { shortSignatureText, signatureFacts, signersText } from "./signature-text.ts";
+import { scanOf, scanText, shortScanText } from "./scanning/severity.ts";
+import { shortSignatureText, signatureFacts, signersText } from "./signing/signature-text.ts";
 
 const artifactWord = {
   "<ARTIFACT>": "PROJECT/REPOSITORY:TAG or PROJECT/REPOSITORY@DIGEST",

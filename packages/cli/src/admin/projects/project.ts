@@ -1,0 +1,248 @@
+// `sampan project`: creates, lists, shows, updates and deletes projects.
+
+import type {
+  ApiArtifact,
+  ApiImmutableRule,
+  ApiProject,
+  ApiProjectRequest,
+  ApiProjectSummary,
+  ApiRepository,
+} from "@sampan/registry/schema";
+import { CommandFailure } from "../../failure.ts";
+import { pagesOf, printList } from "../client/lists.ts";
+import { repositoryPath } from "../client/names.ts";
+import { api, conditions, fuzzy, withQuery } from "../client/paths.ts";
+import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
+import type { ServerClient } from "../client/server-client.ts";
+import { limitSize, parseLimit } from "../client/sizes.ts";
+import { wholeSeconds } from "../client/times.ts";
+import { type Noun, verb } from "../client/verb.ts";
+import { policyVerb } from "./policy.ts";
+import { type ProxyOptions, proxyFacts, proxyMetadata, proxyOptions } from "./proxy.ts";
+import { findRegistry } from "../registry.ts";
+
+const projectWord = { "<NAME>": "the project name" } as const;
+
+const create = verb<{ public?: boolean; quota?: number; proxy?: string } & ProxyOptions>({
+  name: "create",
+  words: { "<NAME>": "the project name, as in NAME/app:1.0" },
+  description: "Create a project. Only members can pull from it, unless it is public.",
+  options: [
+    { flags: "--public", means: "allow anonymous pulls" },
+    { flags: "--quota <SIZE>", means: "storage quota, such as 10GiB", parse: parseLimit },
+    { flags: "--proxy <REGISTRY>", means: "cache this registry endpoint" },
+    ...proxyOptions,
+  ],
+  quiet: "the name",
+  examples: [
+    "sampan project create team-a --quota 50GiB",
+    "sampan project create base --public --password-stdin < password.txt",
+    "sampan project create hub --proxy docker-hub --public",
+  ],
+  async run(call, name) {
+    const { server, options } = call;
+    const isPublic = options.public === true;
+    const settings = proxyMetadata(options);
+    if (options.proxy === undefined && Object.keys(settings).length > 0) {
+      throw new CommandFailure("the --proxy-* options need --proxy REGISTRY", 2);
+    }
+    const upstream = options.proxy === undefined ? null : await findRegistry(server, options.proxy);
+    const project: ApiProjectRequest = {
+      project_name: name,
+      metadata: { public: String(isPublic), ...settings },
+      ...(upstream?.id === undefined ? {} : { registry_id: upstream.id }),
+      ...(options.quota === undefined ? {} : { storage_limit: options.quota }),
+    };
+    await server.demand("POST", api`/projects`, project);
+    const kind = isPublic ? "public" : "private";
+    const action = upstream === null ? "push to" : `pull images of ${options.proxy} as`;
+    const usage = `${action} ${new URL(server.url).host}/${name}/IMAGE:TAG`;
+    const quota = options.quota === undefined ? "" : `storage quota: ${limitSize(options.quota)}\n`;
+    const text = `created ${kind} project ${name}\n${quota}${usage}`;
+    printDone(call, { text, json: { name, public: isPublic }, name });
+  },
+});
+
+const list = verb<{ match?: string }>({
+  name: "list",
+  description: "List projects. Anonymous users see only public projects.",
+  options: [{ flags: "--match <TEXT>", means: "filter by names that contain TEXT" }],
+  quiet: "the names",
+  examples: [
+    "sampan project list",
+    "sampan project list --json | jq -r '.[] | select(.repo_count == 0).name'",
+  ],
+  run: (call) =>
+    printList<ApiProject>(call, {
+      path: withQuery(api`/projects`, { q: conditions({ name: fuzzy(call.options.match) }) }),
+      plural: "projects",
+      name: ({ name }) => name,
+      columns: {
+        NAME: ({ name }) => name,
+        ACCESS: accessOf,
+        REPOSITORIES: ({ repo_count }) => repo_count,
+        CREATED: ({ creation_time }) => wholeSeconds(creation_time),
+      },
+    }),
+});
+
+const show = verb({
+  name: "show",
+  words: projectWord,
+  description: "Show a project.",
+  examples: ["sampan project show team-a"],
+  async run(call, name) {
+    const project = await readProject(call.server, name);
+    const { body } = await call.server.demand("GET", api`/projects/${name}/summary`);
+    const summary = body as ApiProjectSummary;
+    const { used, hard } = summary.quota ?? {};
+    printObject(call, {
+      title: name,
+      facts: {
+        access: accessOf(project),
+        owner: project.owner_name,
+        created: wholeSeconds(project.creation_time),
+        repositories: summary.repo_count ?? project.repo_count,
+        storage: used && `${limitSize(used.storage)}, limit: ${limitSize(hard?.storage)}`,
+        members: membersOf(summary),
+        ...proxyFacts(project, summary),
+      },
+      json: { ...project, summary },
+    });
+  },
+});
+
+const update = verb<{ public?: boolean; private?: boolean } & ProxyOptions>({
+  name: "update",
+  words: projectWord,
+  description: "Make a project public or private, or change its proxy cache settings.",
+  options: [
+    { flags: "--public", means: "allow anonymous pulls" },
+    { flags: "--private", means: "allow only members to pull" },
+    ...proxyOptions,
+  ],
+  notes: "To change the storage quota, use: sampan quota set",
+  examples: [
+    "sampan project update team-a --public",
+    "sampan project update hub --proxy-filter 'library/**'",
+  ],
+  async run(call, name) {
+    const { server, options } = call;
+    const settings = proxyMetadata(options);
+    const hasSettings = Object.keys(settings).length > 0;
+    const keepsAccess = hasSettings && !options.public && !options.private;
+    const isPublic = keepsAccess ? undefined : oneOf(options);
+    // The server ignores these settings for other projects.
+    if (hasSettings && !(await readProject(server, name)).registry_id) {
+      throw new CommandFailure(`${name} is not a proxy cache project, so nothing was changed`);
+    }
+    const metadata = isPublic === undefined ? settings : { public: String(isPublic), ...settings };
+    await server.demand("PUT", api`/projects/${name}`, { metadata });
+    const lines = [
+      ...(isPublic === undefined ? [] : [`${name} is now ${isPublic ? "public" : "private"}`]),
+      ...(hasSettings ? [`updated the proxy cache settings of ${name}`] : []),
+    ];
+    printDone(call, { text: lines.join("\n"), json: { name, public: isPublic, ...settings } });
+  },
+});
+
+const remove = verb<{ yes?: boolean }>({
+  name: "delete",
+  words: projectWord,
+  description:
+    "Delete a project and its repositories. Asks for confirmation unless the project is empty.",
+  options: [yesOption],
+  examples: ["sampan project delete team-a", "sampan project delete team-a --yes"],
+  async run(call, name) {
+    const { server } = call;
+    const { repo_count: count = 0 } = await readProject(server, name);
+    if (count > 0) {
+      const what = count === 1 ? "1 repository" : `${count} repositories`;
+      await confirm(call, `${name} has ${what}, whose images will be deleted.`);
+      await refuseImmutable(server, name);
+      await deleteRepositories(server, name);
+    }
+    await server.demand("DELETE", api`/projects/${name}`);
+    printDone(call, { text: `deleted project ${name}`, json: { name, repositories: count } });
+  },
+});
+
+/**
+ * Throws if the project has an immutable tag. Otherwise the deletion would fail halfway, after
+ * other repositories were already deleted.
+ */
+async function refuseImmutable(server: ServerClient, project: string): Promise<void> {
+  const answer = await server.ask("GET", api`/projects/${project}/immutabletagrules?page_size=100`);
+  // A robot may have permission to delete but not to read the rules.
+  const rules = answer.status === 200 ? ((answer.body ?? []) as ApiImmutableRule[]) : null;
+  const ids = rules?.filter(({ disabled }) => disabled !== true).map(({ id }) => id);
+  if (ids?.length === 0) return;
+  const options = { with_tag: true, with_immutable_status: true, with_accessory: false };
+  const path = withQuery(api`/projects/${project}/artifacts`, options);
+  for await (const page of pagesOf<ApiArtifact>(server, path)) {
+    for (const { repository_name: repository, tags } of page) {
+      const tag = tags?.find(({ immutable }) => immutable);
+      if (tag === undefined) continue;
+      const by = ids === undefined ? "" : ` by rule ${ids.join(" or ")}`;
+      throw new CommandFailure(
+        `the tag ${repository}:${tag.name} is immutable${by}, so nothing was deleted; ` +
+          `rules are deleted with: sampan tag immutable delete ${project} ${ids?.[0] ?? "RULE"}`,
+      );
+    }
+  }
+}
+
+/** Harbor's API deletes only empty projects. */
+async function deleteRepositories(server: ServerClient, project: string): Promise<void> {
+  const names: string[] = [];
+  // Collect all names first, because deleting shifts the pages.
+  for await (const page of pagesOf<ApiRepository>(server, api`/projects/${project}/repositories`)) {
+    names.push(...page.map(({ name = "" }) => name.slice(project.length + 1)));
+  }
+  for (const name of names) {
+    const answer = await server.ask("DELETE", repositoryPath({ project, repository: name }));
+    // A 404 means that another client deleted the repository first.
+    if (answer.status !== 200 && answer.status !== 404) throw server.refused(answer);
+  }
+}
+
+export const projectNoun: Noun = {
+  name: "project",
+  description:
+    "Create and manage projects. A project groups repositories and controls who can pull " +
+    "and push.",
+  verbs: [create, list, show, update, policyVerb, remove],
+};
+
+async function readProject(server: ServerClient, name: string): Promise<Partial<ApiProject>> {
+  return (await server.demand("GET", api`/projects/${name}`)).body as Partial<ApiProject>;
+}
+
+function accessOf({ metadata }: Partial<ApiProject>): string {
+  return metadata?.public === "true" ? "public" : "private";
+}
+
+function oneOf({
+  public: open,
+  private: closed,
+}: {
+  public?: boolean;
+  private?: boolean;
+}): boolean {
+  if (open !== closed) return open === true;
+  throw new CommandFailure("nothing to update: pass either --public or --private", 2);
+}
+
+function membersOf(summary: ApiProjectSummary): string {
+  const counts = [
+    [summary.project_admin_count, "admin"],
+    [summary.maintainer_count, "maintainer"],
+    [summary.developer_count, "developer"],
+    [summary.guest_count, "guest"],
+    [summary.limited_guest_count, "limited guest"],
+  ] as const;
+  return counts
+    .filter(([count = 0]) => count > 0)
+    .map(([count, role]) => `${count} ${role}${count === 1 ? "" : "s"}`)
+    .join(", ");
+}

@@ -1,0 +1,200 @@
+// The verbs of `sampan retention` that start, list and stop executions, and print their logs.
+
+import type {
+  ApiRetentionExecution,
+  ApiRetentionPolicy,
+  ApiRetentionTask,
+} from "@sampan/registry/schema";
+import { CommandFailure } from "../../failure.ts";
+import { rejectUnused } from "../../input.ts";
+import { openTable, printJson } from "../../output.ts";
+import { createdId, parseId, stateOf } from "../client/executions.ts";
+import { findIn, pagesOf, printList } from "../client/lists.ts";
+import { confirm, printDone, yesOption } from "../client/results.ts";
+import { binarySize } from "../client/sizes.ts";
+import { wholeSeconds } from "../client/times.ts";
+import { type Call, type Verb, verb } from "../client/verb.ts";
+import { counted, policyPath, projectWord, requirePolicy, ruleText } from "./policy.ts";
+import { noWaitOption, timeoutOption, type WaitOptions, waitFor } from "../scanning/wait.ts";
+
+type Execution = Partial<ApiRetentionExecution>;
+type Task = Partial<ApiRetentionTask>;
+
+const executionWords = {
+  ...projectWord,
+  "[EXECUTION]": "the ID of an execution; default: the newest",
+} as const;
+
+const executionsPath = (policy: ApiRetentionPolicy): string => `${policyPath(policy)}/executions`;
+const isRunning = ({ status }: Execution): boolean => status === "Running" || status === "Pending";
+
+export function newestExecution(call: Call, policy: ApiRetentionPolicy): Promise<Execution | null> {
+  return findIn<Execution>(call.server, executionsPath(policy), () => true);
+}
+
+/** Harbor's API has no operation that reads one execution. */
+async function findExecution(call: Call, policy: ApiRetentionPolicy, text: string | undefined) {
+  const id = text === undefined ? undefined : parseId(text, "execution ID");
+  const fits = (execution: Execution) => id === undefined || execution.id === id;
+  const found = await findIn<Execution>(call.server, executionsPath(policy), fits);
+  if (found !== null) return found;
+  throw new CommandFailure(
+    `the retention policy has no execution${id === undefined ? "s" : ` ${id}`}`,
+  );
+}
+
+function resultOf(counts: Task | Execution, isDryRun: boolean | undefined): string {
+  const { deleted_artifacts: artifacts, deleted_tags: tags = 0, freed_bytes: bytes = 0 } = counts;
+  // Harbor does not report these counts.
+  if (artifacts === undefined) return "";
+  const what = `${counted(artifacts, "artifact")} and ${counted(tags, "tag")}`;
+  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${binarySize(bytes)}`;
+}
+
+export function summaryOf(execution: Execution): string {
+  const { id, dry_run: isDryRun, status_message: message } = execution;
+  const details = [resultOf(execution, isDryRun), message].filter(Boolean).join("; ");
+  const head = `${isDryRun ? "dry run" : "execution"} ${id} ${stateOf(execution)}`;
+  return details === "" ? head : `${head}: ${details}`;
+}
+
+const run = verb<WaitOptions & { dryRun?: boolean; yes?: boolean; wait?: boolean }>({
+  name: "run",
+  words: projectWord,
+  description: "Delete what no rule retains. Waits, and exits with 1 on failure.",
+  options: [
+    { flags: "--dry-run", means: "report what would be deleted and the bytes freed" },
+    yesOption,
+    noWaitOption,
+    timeoutOption("no limit"),
+  ],
+  quiet: "the execution ID",
+  notes: "Garbage collection frees the storage after its grace period.",
+  examples: ["sampan retention run team-a --dry-run", "sampan retention run team-a --yes"],
+  async run(call, project) {
+    const { dryRun = false, yes, wait, timeout } = call.options;
+    if (wait === false) rejectUnused({ "--timeout": timeout }, "with --no-wait");
+    if (dryRun) rejectUnused({ "--yes": yes }, "with --dry-run");
+    const policy = await requirePolicy(call, project);
+    const rules = (policy.rules ?? []).filter((rule) => !rule.disabled);
+    if (rules.length === 0) {
+      throw new CommandFailure(
+        `cannot run the retention policy of ${project}: it has no enabled rule; add or enable one`,
+      );
+    }
+    if (!dryRun) {
+      const lines = [
+        `The retention rules of ${project} are:`,
+        ...rules.map((rule) => `  ${ruleText(rule)}`),
+        `All other ${policy.unit ?? "artifact"}s in these repositories will be deleted.`,
+      ];
+      await confirm(call, lines.join("\n"));
+    }
+
+    const body = { dry_run: dryRun };
+    const id = createdId(await call.server.demand("POST", executionsPath(policy), body));
+    const name = `${dryRun ? "dry run" : "execution"} ${id}`;
+    if (wait === false) return printDone(call, { text: `started ${name}`, json: { id }, name: id });
+    const ended = await waitFor<Execution>(call, {
+      name,
+      defaultTimeoutS: Number.POSITIVE_INFINITY,
+      read: () => findExecution(call, policy, String(id)),
+      progress: (now) => (isRunning(now) ? `${now.total ?? 0} evaluated` : null),
+    });
+    const { json, quiet } = call.options;
+    if (json !== true && quiet !== true) await printRepositories(call, policy, id);
+    const details = `for details, run: sampan retention logs ${project} ${id}`;
+    const hasSucceeded = ended.status === "Success";
+    const text = hasSucceeded ? `${summaryOf(ended)}\n${details}` : summaryOf(ended);
+    printDone(call, { text, json: ended, name: id });
+    if (!hasSucceeded) throw new CommandFailure(`${name} ${stateOf(ended)}; ${details}`);
+  },
+});
+
+async function printRepositories(call: Call, policy: ApiRetentionPolicy, id: number) {
+  const table = openTable(call.terminal, ["REPOSITORY", "STATE", "TOTAL", "RETAINED", "FREED"]);
+  for await (const page of pagesOf<Task>(call.server, `${executionsPath(policy)}/${id}/tasks`)) {
+    const rows = page.map((task) => [
+      task.repository ?? "",
+      stateOf(task),
+      String(task.total ?? 0),
+      String(task.retained ?? 0),
+      task.freed_bytes === undefined ? "-" : binarySize(task.freed_bytes),
+    ]);
+    if (rows.length > 0) table.add(rows);
+  }
+}
+
+const executions = verb({
+  name: "executions",
+  words: projectWord,
+  description: "List the executions and dry runs. The newest come first.",
+  quiet: "the IDs",
+  examples: ["sampan retention executions team-a"],
+  run: async (call, project) =>
+    printList<ApiRetentionExecution>(call, {
+      path: executionsPath(await requirePolicy(call, project)),
+      plural: "retention executions",
+      name: (row) => row.id,
+      columns: {
+        ID: (row) => row.id,
+        STARTED: (row) => wholeSeconds(row.start_time),
+        TRIGGER: (row) => row.trigger?.toLowerCase(),
+        STATE: stateOf,
+        RESULT: (row) => resultOf(row, row.dry_run),
+      },
+    }),
+});
+
+const logs = verb<{ repository?: string }>({
+  name: "logs",
+  words: executionWords,
+  description: "Print what an execution retained and deleted in each repository.",
+  options: [{ flags: "--repository <NAME>", means: "only this repository" }],
+  examples: ["sampan retention logs team-a", "sampan retention logs team-a 12 --repository app"],
+  async run(call, project, id?: string) {
+    const { server, terminal, options } = call;
+    const policy = await requirePolicy(call, project);
+    const execution = await findExecution(call, policy, id);
+    const base = `${executionsPath(policy)}/${execution.id}/tasks`;
+    const wanted = options.repository?.trim();
+    const tasks: Task[] = [];
+    for await (const page of pagesOf<Task>(server, base)) {
+      const names = ({ repository }: Task) => [undefined, repository, `${project}/${repository}`];
+      tasks.push(...page.filter((task) => names(task).includes(wanted)));
+    }
+    if (wanted !== undefined && tasks.length === 0) {
+      throw new CommandFailure(`execution ${execution.id} did not cover repository ${wanted}`);
+    }
+    const readLog = async (task: Task) => (await server.demand("GET", `${base}/${task.id}`)).text;
+    if (options.json === true) {
+      const logged = [];
+      for (const task of tasks) logged.push({ ...task, log: await readLog(task) });
+      return printJson(terminal, { ...execution, tasks: logged });
+    }
+    terminal.out(`${summaryOf(execution)}\n`);
+    for (const task of tasks) {
+      const log = (await readLog(task)).trimEnd();
+      terminal.out(`\n${project}/${task.repository} ${stateOf(task)}\n${log}\n`);
+    }
+  },
+});
+
+const stop = verb({
+  name: "stop",
+  words: executionWords,
+  description: "Stop a running execution. What it has deleted stays deleted.",
+  examples: ["sampan retention stop team-a"],
+  async run(call, project, text?: string) {
+    const policy = await requirePolicy(call, project);
+    const execution = await findExecution(call, policy, text);
+    const { id } = execution;
+    if (!isRunning(execution)) {
+      throw new CommandFailure(`cannot stop execution ${id}: it has already finished`);
+    }
+    await call.server.demand("PATCH", `${executionsPath(policy)}/${id}`, { action: "stop" });
+    printDone(call, { text: `stopping execution ${id}`, json: { id } });
+  },
+});
+
+export const retentionExecutionVerbs: readonly Verb[] = [run, executions, logs, stop];

@@ -1,0 +1,104 @@
+// The options that describe a retention rule.
+
+import { separatorProblem } from "@sampan/env/parse";
+import {
+  type ApiRetentionRule,
+  encodeRetentionRule,
+  type RetentionSelection,
+  type RetentionTemplate,
+} from "@sampan/registry/schema";
+import { CommandFailure } from "../../failure.ts";
+import { invalidValue } from "../../input.ts";
+import { patternOf } from "../client/patterns.ts";
+import { parseWholeUnits } from "../client/times.ts";
+import type { VerbOption } from "../client/verb.ts";
+
+export interface RuleOptions {
+  readonly lastPushed?: number;
+  readonly lastPulled?: number;
+  readonly lastActive?: number;
+  readonly pushedWithin?: number;
+  readonly pulledWithin?: number;
+  readonly always?: boolean;
+  readonly repositories?: string;
+  readonly exceptRepositories?: string;
+  readonly tags?: string;
+  readonly exceptTags?: string;
+  readonly untagged?: boolean;
+}
+
+const count = (flag: string, means: string) => ({ flags: `${flag} <N>`, means, parse: parseCount });
+const days = (flag: string, means: string) => ({
+  flags: `${flag} <DAYS>`,
+  means,
+  parse: (text: string) => parseWholeUnits(text, "d"),
+});
+const pattern = (flag: string, means: string) => ({
+  flags: `${flag} <PATTERN>`,
+  means,
+  parse: parsePattern,
+});
+
+export const ruleOptions: readonly VerbOption[] = [
+  count("--last-pushed", "retain the N most recently pushed"),
+  count("--last-pulled", "retain the N most recently pulled"),
+  count("--last-active", "retain the N most recently pushed or pulled"),
+  days("--pushed-within", "retain those pushed in this period, such as 30d"),
+  days("--pulled-within", "retain those pulled in this period"),
+  { flags: "--always", means: "retain all that match" },
+  pattern("--repositories", "repositories, without the project (default: **)"),
+  pattern("--except-repositories", "all repositories except these"),
+  pattern("--tags", "tags, such as 'v*' (default: **)"),
+  pattern("--except-tags", "all tags except these"),
+  { flags: "--untagged", means: "count and retain untagged artifacts too" },
+];
+
+function parseCount(text: string): number {
+  if (/^\s*\d{1,9}\s*$/.test(text)) return Number(text);
+  throw invalidValue(text, separatorProblem(text) ?? "is not a whole number", "a count such as 10");
+}
+
+/** An unset shell variable must not turn into a rule for every repository or tag. */
+function parsePattern(text: string): string {
+  if (text.trim() !== "") return patternOf(text);
+  throw invalidValue(text, "is empty", "a pattern such as 'v*' or '**'");
+}
+
+export function ruleOf(options: RuleOptions): ApiRetentionRule {
+  const amounts: [RetentionTemplate, number | undefined][] = [
+    ["latestPushedK", options.lastPushed],
+    ["latestPulledN", options.lastPulled],
+    ["latestActiveK", options.lastActive],
+    ["nDaysSinceLastPush", options.pushedWithin],
+    ["nDaysSinceLastPull", options.pulledWithin],
+    ["always", options.always ? 0 : undefined],
+  ];
+  const [chosen, another] = amounts.filter(([, amount]) => amount !== undefined);
+  if (chosen === undefined || another !== undefined) {
+    throw new CommandFailure(
+      "a rule needs exactly one of --last-pushed, --last-pulled, --last-active, " +
+        "--pushed-within, --pulled-within and --always",
+      2,
+    );
+  }
+  return encodeRetentionRule({
+    template: chosen[0],
+    amount: chosen[1] ?? 0,
+    repositories: selectionsOf(options.repositories, options.exceptRepositories),
+    tags: selectionsOf(options.tags, options.exceptTags),
+    untagged: options.untagged === true,
+  });
+}
+
+function selectionsOf(matching?: string, except?: string): RetentionSelection[] {
+  const matched = { pattern: matching ?? "**", excludes: false };
+  if (except === undefined) return [matched];
+  const excluded = { pattern: except, excludes: true };
+  return matching === undefined ? [excluded] : [matched, excluded];
+}
+
+export function parseUnit(text: string): "artifact" | "tag" {
+  const unit = text.trim().toLowerCase().replace(/s$/, "");
+  if (unit === "artifact" || unit === "tag") return unit;
+  throw invalidValue(text, "is not a unit", "artifacts or tags");
+}

@@ -1,0 +1,71 @@
+// Reads, saves and describes the retention policy of a project.
+
+import {
+  type ApiProject,
+  type ApiRetentionPolicy,
+  type ApiRetentionRule,
+  decodeRetentionRule,
+  emptyRetentionPolicy,
+  type RetentionRuleSettings,
+  type RetentionSelection,
+} from "@sampan/registry/schema";
+import { CommandFailure } from "../../failure.ts";
+import { api } from "../client/paths.ts";
+import type { Call } from "../client/verb.ts";
+
+export const projectWord = { "<PROJECT>": "the project" } as const;
+
+export const policyPath = ({ id = 0 }: ApiRetentionPolicy): string => api`/retentions/${id}`;
+
+/** Returns an empty policy without an id if the project has none. */
+export async function readPolicy({ server }: Call, name: string): Promise<ApiRetentionPolicy> {
+  const project = (await server.demand("GET", api`/projects/${name}`)).body as ApiProject;
+  const id = project.metadata["retention_id"];
+  if (!id) return emptyRetentionPolicy(project.project_id);
+  return (await server.demand("GET", api`/retentions/${id}`)).body as ApiRetentionPolicy;
+}
+
+export async function requirePolicy(call: Call, project: string): Promise<ApiRetentionPolicy> {
+  const policy = await readPolicy(call, project);
+  if (policy.id !== undefined) return policy;
+  throw new CommandFailure(
+    `project ${project} has no retention policy; add a rule with: ` +
+      `sampan retention add ${project} --last-pushed 10`,
+  );
+}
+
+export async function savePolicy({ server }: Call, policy: ApiRetentionPolicy): Promise<void> {
+  if (policy.id === undefined) await server.demand("POST", api`/retentions`, policy);
+  else await server.demand("PUT", policyPath(policy), policy);
+}
+
+/** Describes a rule, such as `retain the 10 most recently pushed (repositories **; tags v*)`. */
+export function ruleText(rule: ApiRetentionRule): string {
+  const settings = decodeRetentionRule(rule);
+  const repositories = selectionText(settings.repositories);
+  const tags = `${selectionText(settings.tags)}${settings.untagged ? ", and untagged" : ""}`;
+  return `retain ${retainedText(settings)} (repositories ${repositories}; tags ${tags})`;
+}
+
+function retainedText({ template, amount }: RetentionRuleSettings): string {
+  const days = `in the last ${counted(amount, "day")}`;
+  return {
+    latestPushedK: `the ${amount} most recently pushed`,
+    latestPulledN: `the ${amount} most recently pulled`,
+    latestActiveK: `the ${amount} most recently pushed or pulled`,
+    nDaysSinceLastPush: `those pushed ${days}`,
+    nDaysSinceLastPull: `those pulled ${days}`,
+    lastXDays: `those pushed ${days}`,
+    always: "all",
+  }[template];
+}
+
+function selectionText(selections: readonly RetentionSelection[]): string {
+  return selections
+    .map(({ pattern, excludes }) => (excludes ? `except ${pattern}` : pattern))
+    .join(" and ");
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+}

@@ -1,0 +1,195 @@
+// `sampan scan affected|summary|export`: vulnerabilities across images.
+
+import { errorMessage } from "@sampan/env";
+import {
+  type ApiLabel,
+  type ApiScanExport,
+  type ApiScanExportRequest,
+  type ApiSecuritySummary,
+  type ApiVulnerabilityItem,
+  scanExportDataType,
+} from "@sampan/registry/schema";
+import { CommandFailure } from "../../failure.ts";
+import { rejectUnused } from "../../input.ts";
+import { printTable } from "../../output.ts";
+import { findIn, printList } from "../client/lists.ts";
+import { api, withQuery } from "../client/paths.ts";
+import { projectId } from "../client/project-id.ts";
+import { printObject } from "../client/results.ts";
+import type { ServerClient } from "../client/server-client.ts";
+import { append, verb } from "../client/verb.ts";
+import { countsText } from "./severity.ts";
+import { timeoutOption, type WaitOptions, waitFor } from "./wait.ts";
+
+export const affectedVerb = verb<{ project?: string }>({
+  name: "affected",
+  words: { "<ID>": "a CVE id, or an alias such as a GHSA id" },
+  description: "List the images that have a vulnerability. Only scanned images are searched.",
+  options: [{ flags: "--project <PROJECT>", means: "search only this project" }],
+  quiet: "REPOSITORY@DIGEST",
+  examples: [
+    "sampan scan affected CVE-2021-44228",
+    "sampan scan affected GHSA-jfh8-c2jp-5v3q --project team-a",
+  ],
+  async run(call, text) {
+    const id = parseVulnerabilityId(text);
+    await printList<ApiVulnerabilityItem>(call, {
+      path: withQuery(api`/security/affected`, { cve_id: id, project: call.options.project }),
+      plural: `scanned images with ${id}`,
+      name: ({ repository_name, digest }) => `${repository_name}@${digest}`,
+      columns: {
+        REPOSITORY: ({ repository_name }) => repository_name,
+        TAGS: ({ tags }) => tags?.join(" "),
+        ID: ({ cve_id }) => cve_id,
+        SEVERITY: ({ severity }) => severity?.toLowerCase(),
+        PACKAGE: (item) => item.package,
+        INSTALLED: ({ version }) => version,
+        FIXED: ({ fixed_version }) => fixed_version,
+        DIGEST: ({ digest }) => digest,
+      },
+    });
+  },
+});
+
+/** A malformed id is an error, because an empty list would read as "not affected". */
+function parseVulnerabilityId(text: string): string {
+  // Ids copied from web pages often have typographic hyphens, or are the end of a URL.
+  const id = text
+    .trim()
+    .replace(/\p{Pd}/gu, "-")
+    .replace(/^https?:\/\/.*[/=](?=[^/])|\/$/g, "");
+  const pattern = /^cve/i.test(id) ? /^cve-\d{4}-\d{4,}$/i : /^[a-z][\w.]*-[\w.:-]+$/i;
+  if (pattern.test(id)) return id;
+  throw new CommandFailure(
+    `invalid vulnerability id ${JSON.stringify(text)}: expected one id, such as CVE-2021-44228`,
+    2,
+  );
+}
+
+/** The server gives up after five minutes. */
+const summaryTimeoutMs = 330_000;
+
+export const summaryVerb = verb({
+  name: "summary",
+  description: "Show the vulnerability totals, and the most dangerous images and CVEs.",
+  examples: ["sampan scan summary"],
+  async run(call) {
+    const { server, terminal, options } = call;
+    const query = { with_dangerous_cve: true, with_dangerous_artifact: true };
+    const path = withQuery(api`/security/summary`, query);
+    const response = await server.demand("GET", path, undefined, { timeoutMs: summaryTimeoutMs });
+    const body = response.body as ApiSecuritySummary;
+    const counts = countsText({
+      critical: body.critical_cnt,
+      high: body.high_cnt,
+      medium: body.medium_cnt,
+      low: body.low_cnt,
+      negligible: body.none_cnt,
+      unknown: body.unknown_cnt,
+    });
+    printObject(call, {
+      title: "security summary",
+      facts: {
+        scanned: `${body.scanned_cnt} of ${body.total_artifact} artifacts`,
+        "not covered": body.not_covered_cnt || undefined,
+        vulnerabilities: body.total_vuls === 0 ? 0 : `${body.total_vuls} (${counts})`,
+        fixable: body.fixable_cnt,
+      },
+      json: body,
+    });
+    if (options.json === true) return;
+    const images = (body.dangerous_artifacts ?? []).map((image) => [
+      ...[image.critical_cnt, image.high_cnt, image.medium_cnt].map(String),
+      `${image.repository_name}@${image.digest}`,
+    ]);
+    const cves = (body.dangerous_cves ?? []).map((cve) => [
+      cve.severity.toLowerCase(),
+      cve.cvss_score_v3.toFixed(1),
+      cve.cve_id,
+      cve.package,
+      cve.version,
+    ]);
+    const printSection = (head: readonly string[], rows: readonly string[][]): void => {
+      if (rows.length === 0) return;
+      terminal.out("\n");
+      printTable(terminal, head, rows);
+    };
+    printSection(["CRITICAL", "HIGH", "MEDIUM", "IMAGE"], images);
+    printSection(["SEVERITY", "CVSS", "ID", "PACKAGE", "INSTALLED"], cves);
+  },
+});
+
+interface ExportOptions extends WaitOptions {
+  readonly repository?: string;
+  readonly tag?: string;
+  readonly cve?: string;
+  readonly label?: readonly string[];
+}
+
+const downloadTimeoutMs = 3_600_000;
+
+export const exportVerb = verb<ExportOptions>({
+  name: "export",
+  words: { "<PROJECT>": "the project's name" },
+  description: "Export a project's vulnerabilities as CSV. The file goes to standard output.",
+  options: [
+    { flags: "--repository <PATTERN>", means: "only these repositories, without the project" },
+    { flags: "--tag <PATTERN>", means: "only images with these tags" },
+    { flags: "--cve <PATTERN>", means: "only these vulnerabilities" },
+    {
+      flags: "--label <NAME>",
+      means: "only images with this label; repeat it for any of several",
+      parse: append,
+      repeatable: true,
+    },
+    timeoutOption("1h"),
+  ],
+  notes: "A pattern may use *, ** and {one,two}.",
+  examples: [
+    "sampan scan export team-a > team-a.csv",
+    "sampan scan export team-a --tag 'v*' --cve 'CVE-2024-*' > releases.csv",
+  ],
+  async run(call, project) {
+    const { server, terminal, options } = call;
+    rejectUnused({ "--json": options.json }, "on a CSV export");
+    const id = await projectId(server, project);
+    const request: ApiScanExportRequest = {
+      projects: [id],
+      labels: await Promise.all((options.label ?? []).map((name) => labelId(server, id, name))),
+      repositories: options.repository ?? "",
+      tags: options.tag ?? "",
+      cveIds: options.cve?.replace(/\bcve-/gi, "CVE-") ?? "",
+    };
+    const headers = { "x-scan-data-type": scanExportDataType };
+    const started = await server.demand("POST", api`/export/cve`, request, { headers });
+    const execution = (started.body as { id: number }).id;
+    const path = api`/export/cve/execution/${execution}`;
+    const ended = await waitFor(call, {
+      name: `export ${execution}`,
+      defaultTimeoutS: 3_600,
+      read: async () => (await server.demand("GET", path)).body as ApiScanExport,
+      progress: ({ status }) => (status === "Running" ? "running" : null),
+    });
+    if (!ended.file_present) {
+      throw new CommandFailure(`export ${execution} failed: ${ended.status_text || ended.status}`);
+    }
+    const signal = AbortSignal.timeout(downloadTimeoutMs);
+    const texts = await server.stream(api`/export/cve/download/${execution}`, signal);
+    try {
+      for await (const text of texts) terminal.out(text);
+    } catch (error) {
+      throw new CommandFailure(`the download is incomplete: ${errorMessage(error)}`);
+    }
+    if (ended.status_text !== "") terminal.err(`sampan: ${ended.status_text}\n`);
+  },
+});
+
+/** A project's label takes precedence over a global one of the same name. */
+async function labelId(server: ServerClient, project: number, name: string): Promise<number> {
+  for (const scope of [{ scope: "p", project_id: project }, { scope: "g" }]) {
+    const path = withQuery(api`/labels`, { ...scope, name });
+    const label = await findIn<ApiLabel>(server, path, (found) => found.name === name);
+    if (label?.id !== undefined) return label.id;
+  }
+  throw new CommandFailure(`label ${JSON.stringify(name)} not found; see: sampan label list`);
+}

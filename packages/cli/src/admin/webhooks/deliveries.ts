@@ -1,0 +1,139 @@
+// The verbs of `sampan webhook` that list, inspect, repeat and skip deliveries. Harbor's API calls
+// a delivery an execution.
+
+import type { ApiWebhookExecution } from "@sampan/registry/schema";
+import { CommandFailure } from "../../failure.ts";
+import { invalidValue } from "../../input.ts";
+import { createdId, parseId, stateOf } from "../client/executions.ts";
+import { findIn, printList } from "../client/lists.ts";
+import { conditions, withQuery } from "../client/paths.ts";
+import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
+import { wholeSeconds } from "../client/times.ts";
+import { type Call, type Verb, verb } from "../client/verb.ts";
+import { findWebhook, webhookWords } from "./lookup.ts";
+import { eventName } from "./options.ts";
+
+type Delivery = Partial<ApiWebhookExecution>;
+
+const deliveryWords = { ...webhookWords, "<DELIVERY>": "the ID of a delivery" } as const;
+const defaultLimit = 50;
+const statuses: ReadonlyMap<string, string> = new Map([
+  ["waiting", "Running"],
+  ["succeeded", "Success"],
+  ["failed", "Error"],
+  ["stopped", "Stopped"],
+]);
+
+function deliveryState(delivery: Delivery): string {
+  return delivery.status === "Running" ? "waiting" : stateOf(delivery);
+}
+
+function parseState(text: string): string {
+  const status = statuses.get(text.trim().toLowerCase());
+  if (status !== undefined) return status;
+  throw invalidValue(text, "is not a state", "waiting, succeeded, failed or stopped");
+}
+
+function parseLimit(text: string): number {
+  if (/^\s*[1-9]\d{0,8}\s*$/.test(text)) return Number(text);
+  throw invalidValue(text, "is not a positive whole number", "a count such as 100");
+}
+
+const deliveries = verb<{ state?: string; limit?: number }>({
+  name: "deliveries",
+  words: webhookWords,
+  description: "List the deliveries of a webhook. The newest come first.",
+  options: [
+    { flags: "--state <STATE>", means: "waiting, succeeded, failed or stopped", parse: parseState },
+    { flags: "--limit <N>", means: `at most N rows (default: ${defaultLimit})`, parse: parseLimit },
+  ],
+  quiet: "the IDs",
+  examples: ["sampan webhook deliveries team-a deploy --state failed"],
+  async run(call, project, name) {
+    const { state, limit = defaultLimit } = call.options;
+    const { path } = await findWebhook(call, project, name);
+    await printList<ApiWebhookExecution>(call, {
+      path: withQuery(`${path}/executions`, { q: conditions({ status: state }) }),
+      plural: "such deliveries",
+      limit,
+      name: (row) => row.id,
+      columns: {
+        ID: (row) => row.id,
+        TIME: (row) => wholeSeconds(row.start_time),
+        EVENT: (row) => eventName(row.extra_attrs?.event_type ?? ""),
+        TARGET: (row) => URL.parse(row.extra_attrs?.address ?? "")?.host,
+        STATE: deliveryState,
+        ATTEMPTS: (row) => row.extra_attrs?.attempts,
+        RESULT: (row) => row.status_message,
+      },
+    });
+  },
+});
+
+/** Returns the newest delivery if `id` is undefined. */
+async function findDelivery(
+  { server }: Call,
+  { path, name }: { readonly path: string; readonly name: string },
+  id: number | undefined,
+): Promise<Delivery> {
+  const list = withQuery(`${path}/executions`, { q: conditions({ id }) });
+  const found = await findIn<Delivery>(server, list, (each) => id === undefined || each.id === id);
+  if (found !== null) return found;
+  const missing = id === undefined ? "deliveries" : `delivery ${id}`;
+  throw new CommandFailure(`webhook ${name} has no ${missing}`);
+}
+
+const logs = verb({
+  name: "logs",
+  words: { ...webhookWords, "[DELIVERY]": "the ID of a delivery; default: the newest" },
+  description: "Print the payload and the attempts of a delivery.",
+  examples: ["sampan webhook logs team-a deploy 12"],
+  async run(call, project, name, text?: string) {
+    const id = text === undefined ? undefined : parseId(text, "delivery ID");
+    const { path } = await findWebhook(call, project, name);
+    const delivery = await findDelivery(call, { path, name }, id);
+    const logPath = `${path}/executions/${delivery.id}/tasks/${delivery.id}/log`;
+    const log = (await call.server.demand("GET", logPath)).text;
+    const { event_type: type = "", address, payload } = delivery.extra_attrs ?? {};
+    printObject(call, {
+      title: `delivery ${delivery.id} of webhook ${name}`,
+      facts: { event: eventName(type), target: address, state: deliveryState(delivery), payload },
+      json: { ...delivery, log },
+    });
+    if (call.options.json !== true && log !== "") call.terminal.out(`\n${log.trimEnd()}\n`);
+  },
+});
+
+const redeliver = verb({
+  name: "redeliver",
+  words: deliveryWords,
+  description: "Send a finished delivery again. It goes to the end of its target's queue.",
+  quiet: "the new delivery's ID",
+  examples: ["sampan webhook redeliver team-a deploy 12"],
+  async run(call, project, name, text) {
+    const old = parseId(text, "delivery ID");
+    const { path } = await findWebhook(call, project, name);
+    const id = createdId(await call.server.demand("POST", `${path}/executions/${old}/redeliver`));
+    printDone(call, { text: `queued delivery ${old} again as ${id}`, json: { id }, name: id });
+  },
+});
+
+const skip = verb<{ yes?: boolean }>({
+  name: "skip",
+  words: deliveryWords,
+  description: "Stop retrying a waiting delivery, so that the later ones can be sent.",
+  options: [yesOption],
+  examples: ["sampan webhook skip team-a deploy 12 --yes"],
+  async run(call, project, name, text) {
+    const id = parseId(text, "delivery ID");
+    const { path } = await findWebhook(call, project, name);
+    if ((await findDelivery(call, { path, name }, id)).status !== "Running") {
+      throw new CommandFailure(`cannot skip delivery ${id}: it has already finished`);
+    }
+    await confirm(call, `The target will not receive delivery ${id} unless you redeliver it.`);
+    await call.server.demand("POST", `${path}/executions/${id}/stop`);
+    printDone(call, { text: `skipped delivery ${id}`, json: { id } });
+  },
+});
+
+export const deliveryVerbs: readonly Verb[] = [deliveries, logs, redeliver, skip];
