@@ -40,9 +40,9 @@ import {
   type MessageOf,
   type MessageType,
   type PeerAddress,
-  wireVersion,
   type UpstreamFields,
   upstreamsMax,
+  wireVersion,
 } from "./messages.ts";
 import { preheatForms } from "./preheat-messages.ts";
 

@@ -4,9 +4,19 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { Digest } from "@sampan/oci/model";
 import { seededRandom } from "@sampan/oci/testing";
-import { decodeBlob, decodeBlobLink, encodeBlob, encodeBlobLink } from "../content/blobs/blob-records.ts";
-import { decodeContent, decodeOutline, encodeContent, encodeOutline } from "../content/manifests/content-records.ts";
+import {
+  decodeBlob,
+  decodeBlobLink,
+  encodeBlob,
+  encodeBlobLink,
+} from "../content/blobs/blob-records.ts";
 import { decodeLocation, encodeLocation } from "../content/blobs/locations.ts";
+import {
+  decodeContent,
+  decodeOutline,
+  encodeContent,
+  encodeOutline,
+} from "../content/manifests/content-records.ts";
 import {
   decodeManifest,
   decodeTag,

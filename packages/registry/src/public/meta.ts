@@ -20,10 +20,10 @@ export {
   locateBlob,
   mountBlob,
 } from "../content/blobs/blob-links.ts";
-export type { WorkItem, WorkRow } from "../content/gc/work-queue.ts";
-export { listWork, listWorkKeys, readWork } from "../content/gc/work-queue.ts";
 export type { LocationOwner } from "../content/blobs/locations.ts";
 export { findLocations } from "../content/blobs/locations.ts";
+export type { WorkItem, WorkRow } from "../content/gc/work-queue.ts";
+export { listWork, listWorkKeys, readWork } from "../content/gc/work-queue.ts";
 export type {
   ManifestPush,
   ManifestPushFailure,
@@ -56,12 +56,21 @@ export { countPushes, listByPushTime } from "../content/manifests/push-times.ts"
 export type { Referrer, ReferrerPage } from "../content/manifests/referrers.ts";
 export { listReferrers, referrerBytesMax } from "../content/manifests/referrers.ts";
 export type { Repository, RepositoryPage } from "../content/repositories/repositories.ts";
-export { findRepository, listRepositories, listRepositoryNames } from "../content/repositories/repositories.ts";
+export {
+  findRepository,
+  listRepositories,
+  listRepositoryNames,
+} from "../content/repositories/repositories.ts";
 export type { RepositoryDeletion } from "../content/repositories/repository-removal.ts";
 export type { TagPage } from "../content/tags/tags.ts";
 export { listTags, listTagsOf } from "../content/tags/tags.ts";
 export type { Upload, UploadPage } from "../content/uploads/uploads.ts";
-export { createUpload, deleteUpload, findUpload, listUploadsOlder } from "../content/uploads/uploads.ts";
+export {
+  createUpload,
+  deleteUpload,
+  findUpload,
+  listUploadsOlder,
+} from "../content/uploads/uploads.ts";
 export type { BackupScheduleState } from "../features/backup/schedule.store.ts";
 export { changeBackupSchedule } from "../features/backup/schedule.store.ts";
 export type { ConfigurationSetting } from "../features/configuration/configuration.store.ts";

@@ -2,8 +2,6 @@
 // `copyBackup`, optionally `disablePolicies`, and `finishRestore`. They throw `IoError`.
 
 export { parseBlobLocation } from "../blobs/location.ts";
-export type { RestoreCounts, RestoreDeps } from "../features/backup/restore.ts";
-export { copyBackup, isFormatRecord, waitForTimestamp } from "../features/backup/restore.ts";
 export type { RestoreMarker, RestoreTarget } from "../features/backup/restore.store.ts";
 export {
   beginRestore,
@@ -12,6 +10,8 @@ export {
   inspectRestoreTarget,
   isSameRestore,
 } from "../features/backup/restore.store.ts";
+export type { RestoreCounts, RestoreDeps } from "../features/backup/restore.ts";
+export { copyBackup, isFormatRecord, waitForTimestamp } from "../features/backup/restore.ts";
 export type { EnabledPolicies } from "../features/backup/restore-policies.ts";
 export { disablePolicies, listEnabledPolicies } from "../features/backup/restore-policies.ts";
 export { countGrants } from "../features/oidc/grants.store.ts";

@@ -147,7 +147,9 @@ export class Site {
   }
 
   async #boot(env: Env, engine: MemoryEngine): Promise<Running> {
-    const settings = this.#isCalm ? calmStore : (this.#parts.storeSettings ?? drawStoreSettings(env));
+    const settings = this.#isCalm
+      ? calmStore
+      : (this.#parts.storeSettings ?? drawStoreSettings(env));
     const opened = await openSimulatedStore(env, engine, settings);
     const store = opened.api;
     if (this.#parts.losesQueue) {

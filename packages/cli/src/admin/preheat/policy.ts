@@ -16,13 +16,8 @@ import { patternOf } from "../client/patterns.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
 import { countMatches } from "../client/rule-matches.ts";
 import { append, type Call, type Noun, verb } from "../client/verb.ts";
-import {
-  policyPath,
-  policyWords,
-  preheatExecutionVerbs,
-  projectWord,
-} from "./executions.ts";
 import { parseTrigger } from "../replication/options.ts";
+import { policyPath, policyWords, preheatExecutionVerbs, projectWord } from "./executions.ts";
 
 type Policy = Partial<ApiPreheatPolicy>;
 

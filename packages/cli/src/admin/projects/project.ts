@@ -17,9 +17,9 @@ import type { ServerClient } from "../client/server-client.ts";
 import { limitSize, parseLimit } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Noun, verb } from "../client/verb.ts";
+import { findRegistry } from "../registry.ts";
 import { policyVerb } from "./policy.ts";
 import { type ProxyOptions, proxyFacts, proxyMetadata, proxyOptions } from "./proxy.ts";
-import { findRegistry } from "../registry.ts";
 
 const projectWord = { "<NAME>": "the project name" } as const;
 

@@ -14,8 +14,8 @@ import { printDone } from "../client/results.ts";
 import type { ServerClient } from "../client/server-client.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Verb, verb } from "../client/verb.ts";
-import { findPolicy, type Policy, policyWord } from "./lookup.ts";
 import { noWaitOption, timeoutOption, type WaitOptions, waitFor } from "../scanning/wait.ts";
+import { findPolicy, type Policy, policyWord } from "./lookup.ts";
 
 type Execution = Partial<ApiReplicationExecution>;
 

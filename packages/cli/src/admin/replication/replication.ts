@@ -17,12 +17,7 @@ import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
 import { executionVerbs } from "./executions.ts";
 import { findEndpoint, findPolicy, policyWord } from "./lookup.ts";
-import {
-  applyOptions,
-  type PolicyOptions,
-  policyOptions,
-  remoteOf,
-} from "./options.ts";
+import { applyOptions, type PolicyOptions, policyOptions, remoteOf } from "./options.ts";
 
 const patternNotes = `In a pattern, * matches within one path level, ** matches across levels, and
 {a,b} matches either. Quote patterns, so that the shell does not expand them.`;

@@ -14,8 +14,8 @@ import { confirm, printDone, yesOption } from "../client/results.ts";
 import { binarySize } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Verb, verb } from "../client/verb.ts";
-import { counted, policyPath, projectWord, requirePolicy, ruleText } from "./policy.ts";
 import { noWaitOption, timeoutOption, type WaitOptions, waitFor } from "../scanning/wait.ts";
+import { counted, policyPath, projectWord, requirePolicy, ruleText } from "./policy.ts";
 
 type Execution = Partial<ApiRetentionExecution>;
 type Task = Partial<ApiRetentionTask>;

@@ -8,9 +8,9 @@ import { type ArtifactRef, artifactPath, parseImage } from "../client/names.ts";
 import { api, withQuery } from "../client/paths.ts";
 import { printDone } from "../client/results.ts";
 import { type Call, type Noun, type VerbOption, verb } from "../client/verb.ts";
-import { allVerb, scheduleVerb, statusVerb } from "./scan-all.ts";
 import { affectedVerb, exportVerb, summaryVerb } from "./hub.ts";
 import { imagesOf, nameOf, type ReportOptions, readScanned, showReports } from "./report.ts";
+import { allVerb, scheduleVerb, statusVerb } from "./scan-all.ts";
 import { isInProgress, parseSeverity, scanOf } from "./severity.ts";
 import { noWaitOption, timeoutOption, type WaitOptions, waitFor } from "./wait.ts";
 

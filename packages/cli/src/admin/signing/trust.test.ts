@@ -6,8 +6,8 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createDirectory, password, run, up } from "../../testing/running-server.ts";
-import { shortSignatureText, signatureFacts, signersText } from "./signature-text.ts";
 import { signerRequestOf } from "./request.ts";
+import { shortSignatureText, signatureFacts, signersText } from "./signature-text.ts";
 
 const { publicKey, privateKey } = generateKeyPairSync("ec", {
   namedCurve: "P-256",

@@ -24,10 +24,10 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
+import { createUpload, deleteUpload, findUpload, listUploadsOlder } from "../uploads/uploads.ts";
 import { commitBlob, deleteBlob, findBlob, listBlobRepositories, mountBlob } from "./blob-links.ts";
 import { decodeBlob, encodeBlob } from "./blob-records.ts";
 import { findLocations } from "./locations.ts";
-import { createUpload, deleteUpload, findUpload, listUploadsOlder } from "../uploads/uploads.ts";
 
 const repo = repository("library/app");
 const other = repository("library/other");

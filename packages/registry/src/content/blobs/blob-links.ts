@@ -36,12 +36,12 @@ import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import type { RecordState } from "../../meta/record-state.ts";
 import { live } from "../../meta/record-state.ts";
-import { adoptLinkedBlob } from "./optional-blob-adoption.ts";
+import { addWork, type WorkItem } from "../gc/work-queue.ts";
+import { decodeUpload } from "../uploads/uploads.ts";
 import type { BlobLinkRecord, BlobRecord } from "./blob-records.ts";
 import { decodeBlob, decodeBlobLink, encodeBlob, encodeBlobLink } from "./blob-records.ts";
-import { addWork, type WorkItem } from "../gc/work-queue.ts";
 import { encodeLocation } from "./locations.ts";
-import { decodeUpload } from "../uploads/uploads.ts";
+import { adoptLinkedBlob } from "./optional-blob-adoption.ts";
 
 export interface FoundBlob {
   readonly location: BlobLocation;

@@ -15,11 +15,11 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { getGroups } from "../../meta/groups.ts";
 import { blobKey, blobLinkKey, manifestKey, referenceKey } from "../../meta/keys.ts";
 import { live } from "../../meta/record-state.ts";
-import { findAdopter, holdBlob } from "./optional-blob-adoption.ts";
-import { type BlobOf, isNamed, putLink, rescueBlob } from "./blob-links.ts";
-import { decodeBlob, decodeBlobLink } from "./blob-records.ts";
 import { allAwaitedBlobsRange, awaitedBlobKey } from "../gc/gc-keys.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
+import { type BlobOf, isNamed, putLink, rescueBlob } from "./blob-links.ts";
+import { decodeBlob, decodeBlobLink } from "./blob-records.ts";
+import { findAdopter, holdBlob } from "./optional-blob-adoption.ts";
 
 const noBytes = Buffer.alloc(0);
 

@@ -18,11 +18,11 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
+import { createTag } from "../tags/tag-creation.ts";
 import { hiddenChildrenMax } from "./artifact-visibility.ts";
 import { putManifest } from "./manifest-push.ts";
 import { deleteManifest, deleteTag } from "./manifest-removal.ts";
 import { listByPushTime } from "./push-times.ts";
-import { createTag } from "../tags/tag-creation.ts";
 
 const app = repository("library/app");
 const by = { repository: app, actor: "x", nowMs };

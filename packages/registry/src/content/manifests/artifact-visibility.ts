@@ -18,10 +18,10 @@ import {
   referencesRange,
   tagKey,
 } from "../../meta/keys.ts";
+import { listTagsOf } from "../tags/tags.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
 import { decodeManifest } from "./manifest-records.ts";
 import { deletePushTime, putPushTime } from "./push-times.ts";
-import { listTagsOf } from "../tags/tags.ts";
 
 interface ManifestOf {
   readonly repository: RepositoryName;

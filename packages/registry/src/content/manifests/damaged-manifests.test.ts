@@ -5,7 +5,14 @@ import test from "node:test";
 import type { Key } from "@sampan/kv/txn";
 import { condemnRepository, deleteProject } from "../../features/projects/project-removal.store.ts";
 import { listDueCounts, storeCount } from "../../features/quotas/usage-count.store.ts";
-import { blobKey, blobLinkKey, contentKey, manifestKey, outlineKey, tagKey } from "../../meta/keys.ts";
+import {
+  blobKey,
+  blobLinkKey,
+  contentKey,
+  manifestKey,
+  outlineKey,
+  tagKey,
+} from "../../meta/keys.ts";
 import {
   app,
   by,

@@ -24,14 +24,14 @@ import {
 } from "../../meta/keys.ts";
 import { decodeBlobLink } from "../blobs/blob-records.ts";
 import { manifestCleanups } from "../cleanup.ts";
-import { addWork, type WorkItem } from "../gc/work-queue.ts";
 import { repushKey } from "../gc/gc-keys.ts";
+import { addWork, type WorkItem } from "../gc/work-queue.ts";
+import { deletionVersion, putTombstones, tagStateOf } from "../tags/tag-versions.ts";
+import { listTagsOf } from "../tags/tags.ts";
 import { listParents, manifestInReference } from "./artifact-visibility.ts";
 import type { ManifestOf } from "./manifest-records.ts";
 import { type ManifestDeletion, tagsTogetherMax } from "./manifest-removal.ts";
 import { deletePushTime } from "./push-times.ts";
-import { deletionVersion, putTombstones, tagStateOf } from "../tags/tag-versions.ts";
-import { listTagsOf } from "../tags/tags.ts";
 
 const rowsPerStep = 32;
 /** The most references to one digest that a step checks. */

@@ -10,9 +10,9 @@ import { bareMediaType, mediaTypes, parseManifest } from "@sampan/oci/model";
 import { LRUCache } from "lru-cache";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
+import { mayBeArchive, mayBeImageConfig, tarBlockBytes } from "../blobs/runnable.core.ts";
 import { locateBlobs, readContents } from "./batch-lookups.ts";
 import type { ManifestStat } from "./manifests.ts";
-import { mayBeArchive, mayBeImageConfig, tarBlockBytes } from "../blobs/runnable.core.ts";
 
 export type ManifestKind =
   | { readonly type: "index"; readonly children: readonly Digest[] }

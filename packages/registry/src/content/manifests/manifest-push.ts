@@ -46,6 +46,18 @@ import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction, unlessDone } from "../../meta/outcome.ts";
 import { live } from "../../meta/record-state.ts";
 import { decodeBlob } from "../blobs/blob-records.ts";
+import { encodeLocation } from "../blobs/locations.ts";
+import { availableBlobs, awaitBlob, trackOptionalBlobs } from "../blobs/optional-blobs.ts";
+import { childBucketKey } from "../gc/gc-keys.ts";
+import { decodeRepository, encodeRepository } from "../repositories/repositories.ts";
+import {
+  finishDeletion,
+  isBeingDeleted,
+  withReleasedQuota,
+} from "../repositories/repository-removal.ts";
+import { immutableAmong, isPushSuperseded, moveTags, type TagChanges } from "../tags/push-tags.ts";
+import { type TagSuperseded, tombstoneKey } from "../tags/tag-versions.ts";
+import { isListed, unlistChildren } from "./artifact-visibility.ts";
 import type { Outline } from "./content-records.ts";
 import {
   decodeContent,
@@ -54,22 +66,14 @@ import {
   encodeOutline,
   outlineOf,
 } from "./content-records.ts";
-import { childBucketKey } from "../gc/gc-keys.ts";
-import { isListed, unlistChildren } from "./artifact-visibility.ts";
-import { encodeLocation } from "../blobs/locations.ts";
 import { decodeManifest, encodeManifest } from "./manifest-records.ts";
 import type { ManifestContent } from "./manifests.ts";
 import { manifestInlineBytesMax } from "./manifests.ts";
+import { lowerPushTime, putPushTime } from "./push-times.ts";
 import type { SizeMismatch } from "./reference-checks.ts";
 import { missingDigests, rescueNamed, sizeMismatch } from "./reference-checks.ts";
-import { availableBlobs, awaitBlob, trackOptionalBlobs } from "../blobs/optional-blobs.ts";
-import { immutableAmong, isPushSuperseded, moveTags, type TagChanges } from "../tags/push-tags.ts";
-import { lowerPushTime, putPushTime } from "./push-times.ts";
 import { encodeReferrer, referrerBytesMax } from "./referrers.ts";
-import { decodeRepository, encodeRepository } from "../repositories/repositories.ts";
-import { finishDeletion, isBeingDeleted, withReleasedQuota } from "../repositories/repository-removal.ts";
 import { putRepush, recordRepush } from "./repeated-pushes.ts";
-import { type TagSuperseded, tombstoneKey } from "../tags/tag-versions.ts";
 
 export interface ManifestPush {
   readonly repository: RepositoryName;

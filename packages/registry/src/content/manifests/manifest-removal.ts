@@ -28,16 +28,12 @@ import {
 } from "../../meta/keys.ts";
 import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { forgetFormerSubjects, recordTagLoss } from "../tags/accessory-tags.ts";
-import { manifestCleanups } from "../cleanup.ts";
-import { addWork, type WorkItem } from "../gc/work-queue.ts";
-import { decodeOutline, type Outline } from "./content-records.ts";
-import { awaitedBlobKey, childBucketKey, repushKey } from "../gc/gc-keys.ts";
 import { heldBlobs } from "../blobs/manifest-blobs.ts";
-import { relistChildren, unlistUntagged } from "./artifact-visibility.ts";
-import { decodeManifest, decodeTag } from "./manifest-records.ts";
 import { adoptBlobs } from "../blobs/optional-blobs.ts";
-import { deletePushTime } from "./push-times.ts";
+import { manifestCleanups } from "../cleanup.ts";
+import { awaitedBlobKey, childBucketKey, repushKey } from "../gc/gc-keys.ts";
+import { addWork, type WorkItem } from "../gc/work-queue.ts";
+import { forgetFormerSubjects, recordTagLoss } from "../tags/accessory-tags.ts";
 import {
   deletionVersion,
   putTombstones,
@@ -46,6 +42,10 @@ import {
   tagStateOf,
 } from "../tags/tag-versions.ts";
 import { listTagsOf } from "../tags/tags.ts";
+import { relistChildren, unlistUntagged } from "./artifact-visibility.ts";
+import { decodeOutline, type Outline } from "./content-records.ts";
+import { decodeManifest, decodeTag } from "./manifest-records.ts";
+import { deletePushTime } from "./push-times.ts";
 
 export interface ManifestDeletion {
   readonly repository: RepositoryName;

@@ -22,13 +22,13 @@ import {
   withMeta,
 } from "../../meta/testing/meta-world.ts";
 import { decodeBlob, encodeBlob } from "../blobs/blob-records.ts";
+import { findRepository, listRepositories } from "../repositories/repositories.ts";
+import { listTags } from "../tags/tags.ts";
 import { decodeContent, encodeContent } from "./content-records.ts";
 import { putManifest } from "./manifest-push.ts";
 import { deleteManifest, deleteTag } from "./manifest-removal.ts";
 import { findManifest, statManifest } from "./manifests.ts";
 import { listReferrers } from "./referrers.ts";
-import { findRepository, listRepositories } from "../repositories/repositories.ts";
-import { listTags } from "../tags/tags.ts";
 
 const repo = repository("library/app");
 const byTag = (name: string): Reference => ({ type: "tag", tag: tag(name) });

@@ -28,7 +28,9 @@ import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { condemnLinksPage } from "../blobs/blob-links.ts";
+import { repositoryDeletionKey, repositoryDeletionsRange } from "../gc/gc-keys.ts";
 import { addWork, type WorkItem } from "../gc/work-queue.ts";
+import { isChild } from "../manifests/artifact-visibility.ts";
 import {
   deleteLeftovers,
   dropManifest,
@@ -37,8 +39,6 @@ import {
   isUnreadable,
   type LeftoversPosition,
 } from "../manifests/damaged-manifests.ts";
-import { repositoryDeletionKey, repositoryDeletionsRange } from "../gc/gc-keys.ts";
-import { isChild } from "../manifests/artifact-visibility.ts";
 import { deleteManifestIn } from "../manifests/manifest-removal.ts";
 import { decodeRepository } from "./repositories.ts";
 

@@ -9,8 +9,8 @@ import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { digestAlgorithm, digestHex, mediaTypes } from "@sampan/oci/model";
 import { outlineKey, readFeatureKey, tagKey } from "../../meta/keys.ts";
-import { decodeOutline } from "../manifests/content-records.ts";
 import { formerAccessoryKey, formerSubjectKey, formerSubjectsRange } from "../gc/gc-keys.ts";
+import { decodeOutline } from "../manifests/content-records.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { decodeTag, type TagRecord } from "../manifests/manifest-records.ts";
 

@@ -9,9 +9,9 @@ import {
 } from "../../features/immutability/immutable-tags.store.ts";
 import type { Values } from "../../meta/groups.ts";
 import { manifestTagKey } from "../../meta/keys.ts";
-import { recordTagLoss } from "./accessory-tags.ts";
 import { unlistUntagged } from "../manifests/artifact-visibility.ts";
 import { decodeTag, type TagRecord } from "../manifests/manifest-records.ts";
+import { recordTagLoss } from "./accessory-tags.ts";
 import { decodeTagTimes, putTagPulls } from "./tag-times.ts";
 import { nextTagVersion, type TagName, tagStateOf, tombstoneKey } from "./tag-versions.ts";
 import { putTag } from "./tags.ts";

@@ -12,7 +12,12 @@ import {
   tagsPrefixBytes,
   tagsRange,
 } from "../../meta/keys.ts";
-import { decodeTag, encodeTag, encodeTagTime, type TagRecord } from "../manifests/manifest-records.ts";
+import {
+  decodeTag,
+  encodeTag,
+  encodeTagTime,
+  type TagRecord,
+} from "../manifests/manifest-records.ts";
 import { countArtifacts } from "../manifests/push-times.ts";
 import { findRepository } from "../repositories/repositories.ts";
 import { decodeTagTimes } from "./tag-times.ts";

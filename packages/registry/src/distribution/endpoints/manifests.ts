@@ -14,9 +14,13 @@ import {
 import { actorOf } from "../../auth/auth.ts";
 import { scannedRepositoryOf } from "../../auth/identity.ts";
 import { deleteTag, type TagDeletionFailure } from "../../content/manifests/manifest-removal.ts";
-import { type FoundManifest, findManifest, type ManifestStat } from "../../content/manifests/manifests.ts";
-import { findRepository } from "../../content/repositories/repositories.ts";
+import {
+  type FoundManifest,
+  findManifest,
+  type ManifestStat,
+} from "../../content/manifests/manifests.ts";
 import { renewUntagged } from "../../content/manifests/repeated-pushes.ts";
+import { findRepository } from "../../content/repositories/repositories.ts";
 import {
   type ArtifactDeletionFailure,
   deleteArtifact,

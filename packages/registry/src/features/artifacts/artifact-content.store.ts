@@ -7,7 +7,11 @@ import type { Descriptor, Digest, Manifest } from "@sampan/oci/model";
 import { computeDigest, parseManifest } from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
-import { type LocatedBlob, locateBlobs, readContents } from "../../content/manifests/batch-lookups.ts";
+import {
+  type LocatedBlob,
+  locateBlobs,
+  readContents,
+} from "../../content/manifests/batch-lookups.ts";
 import type { ListedManifest } from "../../content/manifests/manifests.ts";
 
 export interface ArtifactContent {

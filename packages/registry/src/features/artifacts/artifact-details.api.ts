@@ -10,8 +10,8 @@ import { LRUCache } from "lru-cache";
 import type { Artifact } from "../../content/manifests/push-times.ts";
 import { numberOf } from "../../management/number.ts";
 import type { ApiArtifactReference } from "../../schema/index.ts";
-import type { ArtifactContent } from "./artifact-content.store.ts";
 import { isObject, type JsonObject, parseConfig } from "./additions/config-json.api.ts";
+import type { ArtifactContent } from "./artifact-content.store.ts";
 
 export interface ArtifactDetailsReader {
   /**

@@ -2,7 +2,11 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import { parseDigest, type RepositoryName } from "@sampan/oci/model";
-import { type Artifact, listByPushTime, readArtifacts } from "../../content/manifests/push-times.ts";
+import {
+  type Artifact,
+  listByPushTime,
+  readArtifacts,
+} from "../../content/manifests/push-times.ts";
 import { findTagged } from "../../content/tags/tags.ts";
 import { type Condition, type Filtered, matcherOf } from "../../management/filter.ts";
 import { type Listing, type ScanRequest, scanBatch } from "../../management/listing.ts";

@@ -9,8 +9,8 @@ import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { deleteGrants } from "../oidc/grants.store.ts";
 import { savePolicy } from "../preheat/policies.ts";
 import { listPolicies as listPreheatPolicies } from "../preheat/records.store.ts";
-import { updatePolicy } from "../replication/policies/policies.ts";
 import { listPolicies as listReplicationPolicies } from "../replication/policies/policies.store.ts";
+import { updatePolicy } from "../replication/policies/policies.ts";
 import { savePolicy as saveRetentionPolicy } from "../retention/policies.ts";
 import { scanPolicies, vendorOf } from "../retention/records.store.ts";
 import {

@@ -16,7 +16,6 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { entriesOf } from "../../meta/testing/invariants.ts";
 import { failure, overlapped, undeterminedOnce, value } from "../../meta/testing/meta-world.ts";
 import { install, isInstalled } from "../system/installation.store.ts";
-import { copyBackup, type RestoreDeps, waitForTimestamp } from "./restore.ts";
 import {
   beginRestore,
   findRestore,
@@ -24,6 +23,7 @@ import {
   inspectRestoreTarget,
   putRestoredRecords,
 } from "./restore.store.ts";
+import { copyBackup, type RestoreDeps, waitForTimestamp } from "./restore.ts";
 
 const marker = { backup: "b1", installation: "i", instance: "a", directory: "/a", blobsDone: 0 };
 const format = Uint8Array.of(3);

@@ -13,12 +13,7 @@ import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { transactionGoneMs } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import {
-  listWork,
-  listWorkKeys,
-  readWork,
-  type WorkRow,
-} from "../../content/gc/work-queue.ts";
+import { listWork, listWorkKeys, readWork, type WorkRow } from "../../content/gc/work-queue.ts";
 import { isUnreadable } from "../../content/manifests/damaged-manifests.ts";
 import { isPaused } from "../../jobs/queues.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";

@@ -13,9 +13,9 @@ import type { BlobLocation } from "../../blobs/blobs.ts";
 import { type BlobOf, putLink } from "../../content/blobs/blob-links.ts";
 import { encodeBlob } from "../../content/blobs/blob-records.ts";
 import { isBlobNeeded, isNamedBy } from "../../content/blobs/blob-uses.ts";
+import { findLocations } from "../../content/blobs/locations.ts";
 import type { WorkItem, WorkRow } from "../../content/gc/work-queue.ts";
 import { encodeContent } from "../../content/manifests/content-records.ts";
-import { findLocations } from "../../content/blobs/locations.ts";
 import {
   blobKey,
   blobLinkKey,

@@ -10,8 +10,8 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import type { Collector, Freed } from "./collect.job.ts";
 import { countWork, type StageStatus } from "./collection-status.store.ts";
-import { deleteUntagged, estimateUntagged } from "./untagged.ts";
 import { manifestName } from "./untagged.store.ts";
+import { deleteUntagged, estimateUntagged } from "./untagged.ts";
 
 export const garbageCollection = "GARBAGE_COLLECTION";
 

@@ -6,7 +6,11 @@ import { assert, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { type BlobOf, putLink } from "../../content/blobs/blob-links.ts";
-import { type BlobLinkRecord, type BlobRecord, encodeBlob } from "../../content/blobs/blob-records.ts";
+import {
+  type BlobLinkRecord,
+  type BlobRecord,
+  encodeBlob,
+} from "../../content/blobs/blob-records.ts";
 import { isBlobNeeded, isNamedBy } from "../../content/blobs/blob-uses.ts";
 import { addWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
 import { type ContentRecord, encodeContent } from "../../content/manifests/content-records.ts";

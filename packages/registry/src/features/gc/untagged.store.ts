@@ -5,8 +5,8 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { decodeBlob } from "../../content/blobs/blob-records.ts";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
 import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
+import { decodeOutline } from "../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
 import {

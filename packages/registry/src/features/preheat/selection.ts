@@ -9,7 +9,11 @@ import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { listManifests, statManifest } from "../../content/manifests/manifests.ts";
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
 import type { Project } from "../projects/projects.store.ts";
-import { compileFilters, type Filters, subjectOfTag } from "../replication/policies/filters.core.ts";
+import {
+  compileFilters,
+  type Filters,
+  subjectOfTag,
+} from "../replication/policies/filters.core.ts";
 import { readArtifact } from "../replication/transfer/local-source.store.ts";
 import type { Policy } from "./policy.core.ts";
 

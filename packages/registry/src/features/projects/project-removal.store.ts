@@ -13,7 +13,11 @@ import type { Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { condemnBlobLinks } from "../../content/blobs/blob-links.ts";
 import { projectCleanups } from "../../content/cleanup.ts";
-import { decodeRepository, encodeRepository, findRepository } from "../../content/repositories/repositories.ts";
+import {
+  decodeRepository,
+  encodeRepository,
+  findRepository,
+} from "../../content/repositories/repositories.ts";
 import {
   advanceDeletion,
   finishDeletion,

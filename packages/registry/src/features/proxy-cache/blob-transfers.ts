@@ -6,7 +6,12 @@ import { Semaphore } from "@sampan/env/async";
 import type { ByteRange, Digest } from "@sampan/oci/model";
 import type { RemoteBlob } from "@sampan/oci/remote";
 import type { BlobUpload } from "../../blobs/blobs.ts";
-import { commitBlob, findBlob, listBlobRepositories, mountBlob } from "../../content/blobs/blob-links.ts";
+import {
+  commitBlob,
+  findBlob,
+  listBlobRepositories,
+  mountBlob,
+} from "../../content/blobs/blob-links.ts";
 import { createUpload, deleteUpload } from "../../content/uploads/uploads.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

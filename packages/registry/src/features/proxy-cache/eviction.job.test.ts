@@ -10,9 +10,9 @@ import {
 import { jsonOf } from "../../distribution/testing/http-client.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { wantsEvent } from "../replication/workers/consumer.ts";
 import { compileFilters } from "../replication/policies/filters.core.ts";
 import type { Policy } from "../replication/policies/policy.core.ts";
+import { wantsEvent } from "../replication/workers/consumer.ts";
 import { createEviction } from "./eviction.job.ts";
 import { proxyCacheActor } from "./names.core.ts";
 import { imageOf, layerOf, openProxyWorld } from "./testing/proxy-world.ts";

@@ -9,7 +9,10 @@ import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
-import { listRepositoryNames, type RepositoryCursor } from "../../content/repositories/repositories.ts";
+import {
+  listRepositoryNames,
+  type RepositoryCursor,
+} from "../../content/repositories/repositories.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { nothingRemoved, planDeletion } from "../artifacts/deletion/dependants.store.ts";

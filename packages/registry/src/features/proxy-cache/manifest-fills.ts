@@ -20,13 +20,7 @@ import type { BlobDownloads } from "./blob-downloads.ts";
 import { neededChildren } from "./cached-platforms.ts";
 import { proxyCacheActor } from "./names.core.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
-import {
-  fetchFailed,
-  isReadOnly,
-  singleFlight,
-  storageThrew,
-  storeFailed,
-} from "./upstream.ts";
+import { fetchFailed, isReadOnly, singleFlight, storageThrew, storeFailed } from "./upstream.ts";
 
 /** A manifest that was fetched and is being stored. */
 export interface Fill {

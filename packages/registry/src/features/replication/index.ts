@@ -2,12 +2,12 @@
 
 import type { Env } from "@sampan/env";
 import type { Feature } from "../../management/feature.ts";
-import { createPolicyConsumers } from "./workers/consumer.ts";
 import { createReplication, createScheduledReplication } from "./operations.job.ts";
+import { createLagMetrics } from "./policies/status.job.ts";
 import { replicationRoutes } from "./replication.api.ts";
 import type { Replication } from "./replication.ts";
 import type { ReplicationDeps } from "./transfer/sides.ts";
-import { createLagMetrics } from "./policies/status.job.ts";
+import { createPolicyConsumers } from "./workers/consumer.ts";
 import { Supervisor } from "./workers/supervisor.job.ts";
 
 export { usedByPolicy } from "./policies/policies.store.ts";

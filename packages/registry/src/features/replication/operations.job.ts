@@ -8,8 +8,6 @@ import type { JobKind } from "../../jobs/job-kind.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { lineUpForNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { signalWork } from "./workers/changes.store.ts";
-import { dryRun } from "./policies/dry-run.ts";
 import { hasEnded, type ReplicationExecution } from "./executions/execution.core.ts";
 import {
   addExecution,
@@ -21,7 +19,8 @@ import {
   putExecution,
   readLogPieces,
 } from "./executions/executions.store.ts";
-import { findLease } from "./workers/lease.ts";
+import { dryRun } from "./policies/dry-run.ts";
+import { findPolicy, listPolicies } from "./policies/policies.store.ts";
 import {
   createPolicy,
   deletePolicy,
@@ -29,11 +28,12 @@ import {
   unknownPolicy,
   updatePolicy,
 } from "./policies/policies.ts";
-import { findPolicy, listPolicies } from "./policies/policies.store.ts";
-import { stopQueue } from "./workers/queue.ts";
+import { readStatus } from "./policies/status.job.ts";
 import type { Outcome, Replication, ReplicationFailure } from "./replication.ts";
 import { type ReplicationDeps, Sides } from "./transfer/sides.ts";
-import { readStatus } from "./policies/status.job.ts";
+import { signalWork } from "./workers/changes.store.ts";
+import { findLease } from "./workers/lease.ts";
+import { stopQueue } from "./workers/queue.ts";
 
 interface OperationDeps extends ReplicationDeps {
   /** Called after a write that may have queued work. */

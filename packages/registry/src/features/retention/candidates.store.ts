@@ -3,13 +3,17 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { accessoryTagsOf, subjectOfTag } from "../../content/tags/accessory-tags.ts";
+import {
+  formerAccessoriesRange,
+  formerSubjectsRange,
+  repushKey,
+} from "../../content/gc/gc-keys.ts";
 import { decodeOutline } from "../../content/manifests/content-records.ts";
-import { formerAccessoriesRange, formerSubjectsRange, repushKey } from "../../content/gc/gc-keys.ts";
 import { decodeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { tagsTogetherMax } from "../../content/manifests/manifest-removal.ts";
 import { listManifests } from "../../content/manifests/manifests.ts";
 import { decodeRepush } from "../../content/manifests/repeated-pushes.ts";
+import { accessoryTagsOf, subjectOfTag } from "../../content/tags/accessory-tags.ts";
 import { timedTags } from "../../content/tags/tags.ts";
 import {
   keyAfter,

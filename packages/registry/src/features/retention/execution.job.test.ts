@@ -171,7 +171,9 @@ test("a repository that is evaluated in parts keeps the newest of each part", ()
 
 function startWorker(world: JobWorld) {
   const { env, store } = world;
-  const [kind = {}] = createRetentionFeature(env, { store, flushPulls: async () => {} }, { graceMs: 0 }).jobKinds ?? [];
+  const [kind = {}] =
+    createRetentionFeature(env, { store, flushPulls: async () => {} }, { graceMs: 0 }).jobKinds ??
+    [];
   return world.start("one", { kind });
 }
 

@@ -4,8 +4,8 @@
 import type { Key, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { decodeBlob } from "../../content/blobs/blob-records.ts";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
 import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
+import { decodeOutline } from "../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { blobKey, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
 import { type ManifestSet, manifestName } from "../gc/untagged.store.ts";

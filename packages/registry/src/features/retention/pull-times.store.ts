@@ -4,8 +4,8 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { type Digest, mediaTypes, type RepositoryName } from "@sampan/oci/model";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
 import { hiddenChildrenMax } from "../../content/manifests/artifact-visibility.ts";
+import { decodeOutline } from "../../content/manifests/content-records.ts";
 import type { ManifestOf, ManifestRecord } from "../../content/manifests/manifest-records.ts";
 import { outlineKey } from "../../meta/keys.ts";
 import { manifestPullKey } from "../pulls/pull-keys.store.ts";

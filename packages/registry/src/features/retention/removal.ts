@@ -4,7 +4,11 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeManifest, decodeTag, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import {
+  decodeManifest,
+  decodeTag,
+  type ManifestOf,
+} from "../../content/manifests/manifest-records.ts";
 import { deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
 import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";

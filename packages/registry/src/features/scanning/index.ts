@@ -11,16 +11,16 @@ import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { createInventories } from "./matching/inventories.ts";
 import { createMatcher } from "./matching/matcher.ts";
 import { createRematchLoop } from "./matching/rematch.job.ts";
+import { createScanSweep } from "./records/sweep.job.ts";
 import { reportRoutes } from "./reports/report.api.ts";
 import { createReports } from "./reports/reports.ts";
+import type { Reports, SbomScans, Scans, SelectScanner } from "./scan-services.ts";
 import { createScanJob } from "./scans/scan.job.ts";
 import { scanAllRoutes } from "./scans/scan-all.api.ts";
 import { createScanAllJob } from "./scans/scan-all.job.ts";
 import { createScanOnPush } from "./scans/scan-on-push.ts";
 import { startScan } from "./scans/scan-queue.ts";
-import type { Reports, SbomScans, Scans, SelectScanner } from "./scan-services.ts";
 import { scanRoutes } from "./scans/scans.api.ts";
-import { createScanSweep } from "./records/sweep.job.ts";
 
 export interface ScanningDeps {
   readonly store: Store;

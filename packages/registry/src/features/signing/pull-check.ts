@@ -17,8 +17,8 @@ import { indexesOf } from "../vulnerability-policy/exemptions.store.ts";
 import { type EffectiveSigners, readEffectiveSigners } from "./signers.store.ts";
 import type { CheckedSignature, ImageVerdict } from "./verdict.core.ts";
 import { explainDenial, isAccepted } from "./verdict.core.ts";
-import type { Verdicts } from "./verdicts.ts";
 import { findVerdict, isAttached } from "./verdicts.store.ts";
+import type { Verdicts } from "./verdicts.ts";
 
 export interface SignatureCheckDeps {
   readonly store: Store;

@@ -17,8 +17,8 @@ import { isSignatureTag } from "../artifacts/accessories/accessories.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { type EffectiveSigners, readEffectiveSigners } from "./signers.store.ts";
 import type { Attachment } from "./verdict.core.ts";
-import type { Verdicts } from "./verdicts.ts";
 import { firstRefresh, imagesToRefresh, putRefresh, removeRefresh } from "./verdicts.store.ts";
+import type { Verdicts } from "./verdicts.ts";
 
 const refreshPollMs = 2_000;
 /** The images that one transaction refreshes. */

@@ -12,9 +12,13 @@ import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, Reference, RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { type BlobRecord, decodeBlob, encodeBlob } from "../../content/blobs/blob-records.ts";
-import { decodeContent, encodeContent } from "../../content/manifests/content-records.ts";
 import { encodeLocation } from "../../content/blobs/locations.ts";
-import { type ManifestContent, type ManifestStat, statManifest } from "../../content/manifests/manifests.ts";
+import { decodeContent, encodeContent } from "../../content/manifests/content-records.ts";
+import {
+  type ManifestContent,
+  type ManifestStat,
+  statManifest,
+} from "../../content/manifests/manifests.ts";
 import {
   blobKey,
   bytes,

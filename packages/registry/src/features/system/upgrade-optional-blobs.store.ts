@@ -11,11 +11,15 @@ import type { RepositoryName } from "@sampan/oci/model";
 import { computeDigest, digestAlgorithm, parseManifest } from "@sampan/oci/model";
 import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
-import { decodeOutline, encodeOutline, outlineOf } from "../../content/manifests/content-records.ts";
+import { trackOptionalBlobs } from "../../content/blobs/optional-blobs.ts";
 import { migrationQueueKey, migrationQueueRange } from "../../content/gc/gc-keys.ts";
+import {
+  decodeOutline,
+  encodeOutline,
+  outlineOf,
+} from "../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findManifest } from "../../content/manifests/manifests.ts";
-import { trackOptionalBlobs } from "../../content/blobs/optional-blobs.ts";
 import type { KeyReader } from "../../meta/key-segments.ts";
 import {
   allManifestsRange,

@@ -4,7 +4,11 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { decodeOutline } from "../../../content/manifests/content-records.ts";
-import { decodeManifest, decodeTag, type ManifestRecord } from "../../../content/manifests/manifest-records.ts";
+import {
+  decodeManifest,
+  decodeTag,
+  type ManifestRecord,
+} from "../../../content/manifests/manifest-records.ts";
 import {
   manifestKey,
   outlineKey,

@@ -4,8 +4,8 @@ import type { RepositoryName } from "@sampan/oci/model";
 import { numberOf } from "../../../management/number.ts";
 import { isoTime } from "../../../management/time.ts";
 import type { ApiAccessory } from "../../../schema/index.ts";
-import type { Accessory } from "./accessories.store.ts";
 import { iconDigestOf } from "../icons/icons.core.ts";
+import type { Accessory } from "./accessories.store.ts";
 
 export function apiAccessory(repository: RepositoryName, accessory: Accessory): ApiAccessory {
   const { digest, subject } = accessory;

@@ -15,10 +15,10 @@ import { accessoriesOf } from "../accessories/accessories.store.ts";
 import { apiAccessory } from "../accessories/accessory.api.ts";
 import { additionsOf } from "../artifact.api.ts";
 import type { ArtifactContent } from "../artifact-content.store.ts";
-import type { ChartReader } from "./chart.api.ts";
-import { parseConfig } from "./config-json.api.ts";
 import type { ArtifactParams } from "../path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../path-params.api.ts";
+import type { ChartReader } from "./chart.api.ts";
+import { parseConfig } from "./config-json.api.ts";
 
 const listQuery = {
   type: "object",

@@ -6,10 +6,9 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
-import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
 import { type BlobMountFailure, findBlob, mountBlob } from "../../../content/blobs/blob-links.ts";
-import { decodeOutline, outlineOf } from "../../../content/manifests/content-records.ts";
 import { readContents } from "../../../content/manifests/batch-lookups.ts";
+import { decodeOutline, outlineOf } from "../../../content/manifests/content-records.ts";
 import type { ManifestPushFailure } from "../../../content/manifests/manifest-push.ts";
 import { pushTagsMax, putManifest } from "../../../content/manifests/manifest-push.ts";
 import type { ListedManifest, ManifestContent } from "../../../content/manifests/manifests.ts";
@@ -19,6 +18,7 @@ import {
   isBeingDeleted,
   withReleasedQuota,
 } from "../../../content/repositories/repository-removal.ts";
+import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
 import { outlineKey } from "../../../meta/keys.ts";
 import type { CommitFailure } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";

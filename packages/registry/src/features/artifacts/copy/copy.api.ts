@@ -15,10 +15,10 @@ import { commitFailed, failed, tagImmutable } from "../../../management/failure.
 import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
 import { projectIn, read } from "../../../management/route.ts";
 import { describeExcess } from "../../quotas/quota.core.ts";
-import type { CopyDeps } from "./artifact-copy.api.ts";
-import { type CopyFailure, copyArtifact } from "./artifact-copy.api.ts";
 import type { RepositoryParams } from "../path-params.api.ts";
 import { artifactsPath, repositoryIn, repositoryParams } from "../path-params.api.ts";
+import type { CopyDeps } from "./artifact-copy.api.ts";
+import { type CopyFailure, copyArtifact } from "./artifact-copy.api.ts";
 
 const copyQuery = {
   type: "object",

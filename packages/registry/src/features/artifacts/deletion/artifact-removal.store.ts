@@ -15,18 +15,21 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
+import { pendingDeletionKey } from "../../../content/gc/gc-keys.ts";
+import { isChild, listParents } from "../../../content/manifests/artifact-visibility.ts";
+import type { Outline } from "../../../content/manifests/content-records.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import type { ManifestDeletionFailure } from "../../../content/manifests/manifest-removal.ts";
+import {
+  deleteManifestUnless,
+  deleteTagUnless,
+} from "../../../content/manifests/manifest-removal.ts";
+import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
 import {
   accessoryTagsOf,
   forgetFormerAccessory,
   recordFormerAccessory,
 } from "../../../content/tags/accessory-tags.ts";
-import type { Outline } from "../../../content/manifests/content-records.ts";
-import { pendingDeletionKey } from "../../../content/gc/gc-keys.ts";
-import { isChild, listParents } from "../../../content/manifests/artifact-visibility.ts";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import type { ManifestDeletionFailure } from "../../../content/manifests/manifest-removal.ts";
-import { deleteManifestUnless, deleteTagUnless } from "../../../content/manifests/manifest-removal.ts";
-import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
 import { manifestKey } from "../../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";

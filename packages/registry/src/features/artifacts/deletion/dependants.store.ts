@@ -3,11 +3,11 @@
 
 import type { Range, Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
-import { decodeOutline } from "../../../content/manifests/content-records.ts";
 import { formerAccessoriesRange } from "../../../content/gc/gc-keys.ts";
+import { decodeOutline } from "../../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
+import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
 import {
   keyAfter,
   manifestKey,

@@ -2,7 +2,11 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import { countPushes } from "../../../content/manifests/push-times.ts";
-import { listRepositories, pageRepositories, type Repository } from "../../../content/repositories/repositories.ts";
+import {
+  listRepositories,
+  pageRepositories,
+  type Repository,
+} from "../../../content/repositories/repositories.ts";
 import { type ProjectName, projectOf } from "../../../core/project-name.ts";
 import { type Listing, scanPages } from "../../../management/listing.ts";
 import { numberOf } from "../../../management/number.ts";

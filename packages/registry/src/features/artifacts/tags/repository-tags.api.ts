@@ -6,7 +6,12 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { type Artifact, readArtifacts } from "../../../content/manifests/push-times.ts";
 import { scanTimedTags, type TimedTag } from "../../../content/tags/tags.ts";
 import { failed } from "../../../management/failure.ts";
-import { type Condition, matcherOf, parseFilter, parseSortKeys } from "../../../management/filter.ts";
+import {
+  type Condition,
+  matcherOf,
+  parseFilter,
+  parseSortKeys,
+} from "../../../management/filter.ts";
 import { jsonList } from "../../../management/json-list.ts";
 import { scanBatch } from "../../../management/listing.ts";
 import { type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";

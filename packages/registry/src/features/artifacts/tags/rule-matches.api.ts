@@ -1,6 +1,10 @@
 // Counts the tags that a rule's patterns match, so that its author sees what the rule applies to.
 
-import { countMatches, findRuleProblem, type RuleSelectors } from "../../../content/tags/rule-matches.ts";
+import {
+  countMatches,
+  findRuleProblem,
+  type RuleSelectors,
+} from "../../../content/tags/rule-matches.ts";
 import type { Selector } from "../../../core/doublestar.ts";
 import { patternProblem } from "../../../core/pattern-check.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";

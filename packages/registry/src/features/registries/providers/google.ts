@@ -1,13 +1,7 @@
 // Google Artifact Registry. Its tag list also has a `manifest` object with every digest.
 
 import type { Env } from "@sampan/env";
-import {
-  detailsOf,
-  fieldOf,
-  openTokenApi,
-  type Provider,
-  type ProviderDeps,
-} from "./provider.ts";
+import { detailsOf, fieldOf, openTokenApi, type Provider, type ProviderDeps } from "./provider.ts";
 
 export function createGoogleProvider(env: Env, deps: ProviderDeps): Provider {
   const api = openTokenApi(env, deps);

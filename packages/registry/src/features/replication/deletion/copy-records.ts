@@ -4,12 +4,12 @@ import type { Store } from "@sampan/kv/txn";
 import { computeDigest, formatReference, type RepositoryName } from "@sampan/oci/model";
 import type { RemoteRepository } from "@sampan/oci/remote";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { referenceOf } from "../transfer/item.core.ts";
 import { copyKey } from "../keys.store.ts";
-import type { PolicyLease } from "../workers/lease.ts";
-import { type CopyRecord, type Found, isOwnCopy, recordOfPresent } from "./ownership.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
 import { findRecord, putRecord } from "../records.store.ts";
+import { referenceOf } from "../transfer/item.core.ts";
+import type { PolicyLease } from "../workers/lease.ts";
+import { type CopyRecord, type Found, isOwnCopy, recordOfPresent } from "./ownership.core.ts";
 
 interface Deps {
   readonly store: Store;

@@ -4,12 +4,12 @@
 import { ok } from "@sampan/env";
 import type { Digest, Tag } from "@sampan/oci/model";
 import { isSuperseded, type RemoteRepository, referrersTag } from "@sampan/oci/remote";
-import type { CopyRecords } from "./copy-records.ts";
 import { subjectOfTag } from "../policies/filters.core.ts";
+import type { Policy } from "../policies/policy.core.ts";
 import { type DeletionItem, isDigest, referenceOf } from "../transfer/item.core.ts";
 import { type Answer, lookUp, readManifest } from "../transfer/lookups.ts";
+import type { CopyRecords } from "./copy-records.ts";
 import { type CopyRecord, type Found, mayDelete } from "./ownership.core.ts";
-import type { Policy } from "../policies/policy.core.ts";
 import type { TagSurvey } from "./tag-survey.ts";
 
 export interface Deletion {

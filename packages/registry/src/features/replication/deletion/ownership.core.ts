@@ -1,8 +1,8 @@
 // Decides whether a tag or manifest at the destination is the policy's own copy, which it may delete.
 
 import type { Digest } from "@sampan/oci/model";
-import type { DeletionItem } from "../transfer/item.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
+import type { DeletionItem } from "../transfer/item.core.ts";
 
 /** What a push policy knows about one tag or digest at its destination. */
 export interface CopyRecord {

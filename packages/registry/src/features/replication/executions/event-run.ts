@@ -7,16 +7,16 @@ import { listTombstones, type TagName } from "../../../content/tags/tag-versions
 import type { ProjectName } from "../../../core/project-name.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { listProjects } from "../../projects/projects.store.ts";
+import { comparisonKey } from "../keys.store.ts";
+import { forEachAtOnce } from "../transfer/concurrency.ts";
+import { byPushTime, type Item, nameOf } from "../transfer/item.core.ts";
+import { createSharingCheck, selectChange } from "../transfer/local-source.store.ts";
+import { transfersAtOnce } from "../transfer/transfer.ts";
 import type { Change, ChangeFailure, Comparison, NewChange } from "../workers/changes.store.ts";
 import { findComparison, queueChanges, settleChange } from "../workers/changes.store.ts";
-import { forEachAtOnce } from "../transfer/concurrency.ts";
 import { addExecution, endExecution } from "./executions.store.ts";
-import { byPushTime, type Item, nameOf } from "../transfer/item.core.ts";
-import { comparisonKey } from "../keys.store.ts";
-import { createSharingCheck, selectChange } from "../transfer/local-source.store.ts";
 import type { ItemResult, PolicyContext } from "./tasks.ts";
 import { newTask, runItem, runTasks, TaskRun } from "./tasks.ts";
-import { transfersAtOnce } from "../transfer/transfer.ts";
 
 export interface BatchHooks {
   readonly signal: AbortSignal;

@@ -18,9 +18,9 @@ import {
   replicationTriggerTypes,
   startReplicationSchema,
 } from "../../../schema/index.ts";
-import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
 import type { Replication } from "../replication.ts";
 import { apiExecution, apiTask, replicationFailed } from "../replies.api.ts";
+import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
 
 const base = "/api/v2.0/replication/executions";
 const one = `${base}/:execution`;

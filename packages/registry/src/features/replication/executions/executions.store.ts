@@ -3,9 +3,6 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { isSequenceNumber, nextNumber } from "../../../meta/settings.ts";
-import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
-import { countEnded, hasEnded } from "./execution.core.ts";
-import { emitTaskFinished } from "./finished-event.store.ts";
 import {
   detailsRange,
   type ExecutionIndex,
@@ -18,6 +15,9 @@ import {
   tasksRange,
 } from "../keys.store.ts";
 import { deletePage, findRecord, listRecords, putRecord } from "../records.store.ts";
+import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
+import { countEnded, hasEnded } from "./execution.core.ts";
+import { emitTaskFinished } from "./finished-event.store.ts";
 
 export const executionSequence = "replication-execution-id";
 /** The history is swept long before it reaches this limit. */

@@ -3,8 +3,8 @@
 import type { Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { createOutbox } from "../../../events/outbox.ts";
-import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
 import { findPolicy } from "../policies/policies.store.ts";
+import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
 
 /** Emits nothing if the policy was deleted, or cannot map the task to a local repository. */
 export async function emitTaskFinished(

@@ -10,8 +10,8 @@ import { featurePrefix, under } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
 import { findProject } from "../../projects/projects.store.ts";
-import { executionsRetained } from "./history.ts";
 import { by, ended, openPeer, openSite, runPolicy, startPolicy, until } from "../testing/sites.ts";
+import { executionsRetained } from "./history.ts";
 
 const trigger = { type: "manual" } as const;
 

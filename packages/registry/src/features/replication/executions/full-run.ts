@@ -4,9 +4,9 @@
 import type { RepositoryName } from "@sampan/oci/model";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { forEachAtOnce } from "../transfer/concurrency.ts";
+import type { Item } from "../transfer/item.core.ts";
 import { hasEnded } from "./execution.core.ts";
 import { endExecution, listTasks, readLogPieces, saveTask } from "./executions.store.ts";
-import type { Item } from "../transfer/item.core.ts";
 import { newTask, type PolicyContext, runTasks, TaskRun } from "./tasks.ts";
 
 const listingsAtOnce = 8;

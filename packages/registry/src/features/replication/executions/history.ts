@@ -2,8 +2,6 @@
 
 import type { Store } from "@sampan/kv/txn";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { hasEnded, type ReplicationExecution } from "./execution.core.ts";
-import { deleteExecution, listExecutions } from "./executions.store.ts";
 import {
   changesRange,
   comparisonKey,
@@ -11,10 +9,12 @@ import {
   queueStopKey,
   uploadsRange,
 } from "../keys.store.ts";
-import type { PolicyLease } from "../workers/lease.ts";
 import { findPolicy } from "../policies/policies.store.ts";
 import { followsEvents } from "../policies/policy.core.ts";
 import { deletePage } from "../records.store.ts";
+import type { PolicyLease } from "../workers/lease.ts";
+import { hasEnded, type ReplicationExecution } from "./execution.core.ts";
+import { deleteExecution, listExecutions } from "./executions.store.ts";
 
 interface Holder {
   readonly store: Store;

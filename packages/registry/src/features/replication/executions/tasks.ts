@@ -4,16 +4,16 @@ import type { Counter, Env, Result } from "@sampan/env";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { FailureClass } from "@sampan/oci/remote";
 import { JobLog } from "../../../jobs/job-log.ts";
-import { forEachAtOnce } from "../transfer/concurrency.ts";
-import { type ReplicationTask, referencesShownMax } from "./execution.core.ts";
-import { saveTask } from "./executions.store.ts";
-import { destinationOf } from "../policies/filters.core.ts";
-import { byPushTime, type Item, isDigest, nameOf } from "../transfer/item.core.ts";
 import { logKey } from "../keys.store.ts";
-import type { PolicyLease } from "../workers/lease.ts";
+import { destinationOf } from "../policies/filters.core.ts";
+import { forEachAtOnce } from "../transfer/concurrency.ts";
+import { byPushTime, type Item, isDigest, nameOf } from "../transfer/item.core.ts";
 import type { Retries } from "../transfer/retries.ts";
 import type { ReplicationDeps, Sides } from "../transfer/sides.ts";
 import { type Transferred, type Transfers, transfersAtOnce } from "../transfer/transfer.ts";
+import type { PolicyLease } from "../workers/lease.ts";
+import { type ReplicationTask, referencesShownMax } from "./execution.core.ts";
+import { saveTask } from "./executions.store.ts";
 
 /** What the executions of one policy share while this process holds its lease. */
 export interface PolicyContext extends ReplicationDeps {

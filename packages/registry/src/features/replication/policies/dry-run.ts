@@ -5,12 +5,12 @@ import { err, ok } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import { classifyError, type RemoteRepository } from "@sampan/oci/remote";
 import type { RegistryConnection } from "../../registries/connection.ts";
-import { forEachAtOnce } from "../transfer/concurrency.ts";
-import { destinationOf } from "./filters.core.ts";
-import { type CopyItem, referenceOf } from "../transfer/item.core.ts";
 import type { DryRun, DryRunItem, Outcome } from "../replication.ts";
+import { forEachAtOnce } from "../transfer/concurrency.ts";
+import { type CopyItem, referenceOf } from "../transfer/item.core.ts";
 import type { Attempted, Sides } from "../transfer/sides.ts";
 import { isImageManifest, preferringLocal } from "../transfer/sources.ts";
+import { destinationOf } from "./filters.core.ts";
 
 const referencesMax = 10_000;
 const requestsAtOnce = 16;

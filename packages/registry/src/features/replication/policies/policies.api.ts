@@ -27,10 +27,10 @@ import {
 } from "../../../schema/index.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { findRemoteRegistry } from "../../registries/remote-registries.store.ts";
-import type { Policy, PolicyFields } from "./policy.core.ts";
-import { parsePolicyRequest } from "./policy-request.api.ts";
 import type { Replication } from "../replication.ts";
 import { apiDryRun, apiPolicy, apiStatus, replicationFailed } from "../replies.api.ts";
+import type { Policy, PolicyFields } from "./policy.core.ts";
+import { parsePolicyRequest } from "./policy-request.api.ts";
 
 const base = "/api/v2.0/replication/policies";
 const one = `${base}/:policy`;

@@ -4,8 +4,8 @@ import type { Reader } from "@sampan/kv/txn";
 import { isSequenceNumber } from "../../../meta/settings.ts";
 import type { RegistryUse } from "../../registries/remote-registries.store.ts";
 import { policiesRange, policyKey } from "../keys.store.ts";
-import type { Policy } from "./policy.core.ts";
 import { findRecord, listRecords } from "../records.store.ts";
+import type { Policy } from "./policy.core.ts";
 
 export async function findPolicy(reader: Reader, id: number): Promise<Policy | null> {
   return isSequenceNumber(id) ? await findRecord<Policy>(reader, policyKey(id)) : null;

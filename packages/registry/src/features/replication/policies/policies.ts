@@ -10,13 +10,13 @@ import { checkCron, deleteSchedule, writeSchedule } from "../../../jobs/schedule
 import { runTransaction } from "../../../meta/outcome.ts";
 import { lineUpForNumber, nextNumber } from "../../../meta/settings.ts";
 import { holdRemoteRegistry } from "../../registries/remote-registries.store.ts";
-import { queueComparison, signalWork } from "../workers/changes.store.ts";
 import { listExecutions } from "../executions/executions.store.ts";
 import { policyKey } from "../keys.store.ts";
-import { cursorName, findPolicy, listPolicies } from "./policies.store.ts";
-import { followsEvents, type Policy, type PolicyFields } from "./policy.core.ts";
 import { putRecord } from "../records.store.ts";
 import type { Outcome, ReplicationFailure } from "../replication.ts";
+import { queueComparison, signalWork } from "../workers/changes.store.ts";
+import { cursorName, findPolicy, listPolicies } from "./policies.store.ts";
+import { followsEvents, type Policy, type PolicyFields } from "./policy.core.ts";
 
 /** Harbor's name for the job type and the vendor of its schedules. */
 export const replicationJob = "REPLICATION";

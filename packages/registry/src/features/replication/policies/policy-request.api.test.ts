@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { by, openPeer, openSite, runPolicy, until } from "../testing/sites.ts";
 import type { PolicyFilter } from "./policy.core.ts";
 import { parsePolicyRequest } from "./policy-request.api.ts";
-import { by, openPeer, openSite, runPolicy, until } from "../testing/sites.ts";
 
 const excluding = (value: string): PolicyFilter[] => [
   { type: "tag", value, decoration: "excludes" },

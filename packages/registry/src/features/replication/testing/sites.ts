@@ -18,9 +18,9 @@ import { install } from "../../../features/system/installation.store.ts";
 import { outboxRange } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { createHttpServer, createRegistry, type HttpHandler } from "../../../registry.ts";
-import { referenceOf } from "../transfer/item.core.ts";
 import { changesRange } from "../keys.store.ts";
 import type { PolicyFields } from "../policies/policy.core.ts";
+import { referenceOf } from "../transfer/item.core.ts";
 
 export type Site = Awaited<ReturnType<typeof openSite>>;
 

@@ -2,19 +2,28 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { decodeOutline } from "../../../content/manifests/content-records.ts";
 import { isChild, listParents } from "../../../content/manifests/artifact-visibility.ts";
-import { decodeManifest, decodeTag, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import {
+  decodeManifest,
+  decodeTag,
+  type ManifestOf,
+} from "../../../content/manifests/manifest-records.ts";
 import { listManifests } from "../../../content/manifests/manifests.ts";
 import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
 import { readTagState } from "../../../content/tags/tag-versions.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
 import { manifestKey, outlineKey, tagKey, tagsRange } from "../../../meta/keys.ts";
 import { labelsOfArtifacts } from "../../labels/artifact-labels.store.ts";
-import type { NewChange } from "../workers/changes.store.ts";
-import { destinationOf, type Filters, isImageType, subjectOfTag } from "../policies/filters.core.ts";
-import { type CopyItem, type DeletionItem, type Item, isDigest } from "./item.core.ts";
+import {
+  destinationOf,
+  type Filters,
+  isImageType,
+  subjectOfTag,
+} from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
+import type { NewChange } from "../workers/changes.store.ts";
+import { type CopyItem, type DeletionItem, type Item, isDigest } from "./item.core.ts";
 
 const pageSize = 1_000;
 /** Further tags of one artifact are replicated by their events only. */

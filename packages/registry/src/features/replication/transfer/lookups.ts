@@ -3,8 +3,8 @@
 import { ok, type Result } from "@sampan/env";
 import { type Digest, type Manifest, parseManifest } from "@sampan/oci/model";
 import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
-import { isDigest, referenceOf } from "./item.core.ts";
 import type { Found } from "../deletion/ownership.core.ts";
+import { isDigest, referenceOf } from "./item.core.ts";
 
 export type Answer<Value> = Promise<Result<Value, RemoteFailure>>;
 

@@ -11,10 +11,15 @@ import { readConfiguration } from "../../configuration/configuration.store.ts";
 import { createProject, findProject } from "../../projects/projects.store.ts";
 import { proxyNamesOf } from "../../proxy-cache/names.core.ts";
 import type { Connect, RegistryConnection } from "../../registries/connection.ts";
-import { compileFilters, type Filters, subjectOfTag, whyStopped } from "../policies/filters.core.ts";
+import {
+  compileFilters,
+  type Filters,
+  subjectOfTag,
+  whyStopped,
+} from "../policies/filters.core.ts";
+import type { Policy } from "../policies/policy.core.ts";
 import { type CopyItem, compareTags, isDigest } from "./item.core.ts";
 import { listLocalItems, listLocalRepositories } from "./local-source.store.ts";
-import type { Policy } from "../policies/policy.core.ts";
 
 export interface ReplicationDeps {
   readonly store: Store;

@@ -8,9 +8,9 @@ import {
   type RemoteRepository,
   referrersTag,
 } from "@sampan/oci/remote";
+import type { Found } from "../deletion/ownership.core.ts";
 import { isImageType } from "../policies/filters.core.ts";
 import { type CopyItem, nameOf, referenceOf } from "./item.core.ts";
-import type { Found } from "../deletion/ownership.core.ts";
 
 /**
  * Reads the manifests that this registry already has from `local`. Docker Hub counts every GET of a

@@ -13,10 +13,16 @@ import type {
 import { copyArtifact, createBandwidthLimiter, createMountCache } from "@sampan/oci/remote";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import type { RegistryConnection } from "../../registries/connection.ts";
-import { Semaphores } from "./concurrency.ts";
 import { CopyRecords } from "../deletion/copy-records.ts";
 import { replicateDeletion } from "../deletion/deletion.ts";
+import type { Found } from "../deletion/ownership.core.ts";
+import { TagSurvey } from "../deletion/tag-survey.ts";
+import { uploadKey } from "../keys.store.ts";
 import { destinationOf } from "../policies/filters.core.ts";
+import { findRecord, putRecord } from "../records.store.ts";
+import type { PolicyLease } from "../workers/lease.ts";
+import { isQueuePaused } from "../workers/queue.ts";
+import { Semaphores } from "./concurrency.ts";
 import {
   type CopyItem,
   type DeletionItem,
@@ -25,16 +31,10 @@ import {
   nameOf,
   referenceOf,
 } from "./item.core.ts";
-import { uploadKey } from "../keys.store.ts";
-import type { PolicyLease } from "../workers/lease.ts";
 import { lookUp } from "./lookups.ts";
-import type { Found } from "../deletion/ownership.core.ts";
 import { PushOrder } from "./push-order.ts";
-import { isQueuePaused } from "../workers/queue.ts";
-import { findRecord, putRecord } from "../records.store.ts";
 import type { Attempted, Sides } from "./sides.ts";
 import { preferringLocal, selecting, withKnownReferrers, withUpstream } from "./sources.ts";
-import { TagSurvey } from "../deletion/tag-survey.ts";
 
 export interface TransferRequest {
   readonly destination: RepositoryName;

@@ -7,10 +7,10 @@ import { listTagsOf } from "../../../content/tags/tags.ts";
 import type { EventConsumer, EventConsumerGroup } from "../../../events/consumer.ts";
 import type { LogEvent } from "../../../events/event.ts";
 import { proxyCacheActor } from "../../proxy-cache/names.core.ts";
-import { type NewChange, queueChanges, queueComparison } from "./changes.store.ts";
 import { compileFilters, type Filters, subjectOfTag } from "../policies/filters.core.ts";
 import { cursorName, listPolicies } from "../policies/policies.store.ts";
 import { followsEvents, type Policy } from "../policies/policy.core.ts";
+import { type NewChange, queueChanges, queueComparison } from "./changes.store.ts";
 
 /** A label on an artifact with more tags than this causes a full comparison. */
 const labelledTagsMax = 100;

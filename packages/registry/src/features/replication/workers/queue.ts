@@ -7,13 +7,13 @@ import type { Actor } from "../../../jobs/actor.ts";
 import { isPaused } from "../../../jobs/queues.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { signalWork } from "./changes.store.ts";
 import { listExecutions, putExecution } from "../executions/executions.store.ts";
 import { queueStopKey } from "../keys.store.ts";
-import { replicationJob } from "../policies/policies.ts";
 import { findPolicy, listPolicies } from "../policies/policies.store.ts";
+import { replicationJob } from "../policies/policies.ts";
 import { followsEvents } from "../policies/policy.core.ts";
 import { putRecord } from "../records.store.ts";
+import { signalWork } from "./changes.store.ts";
 
 /** Makes the policy's worker stop the changes that were queued until then, and delete this record. */
 export interface QueueStop {

@@ -13,10 +13,10 @@ import {
 } from "../../../meta/testing/meta-world.ts";
 import type { RegistryConnection } from "../../registries/connection.ts";
 import { leaseKey } from "../keys.store.ts";
-import { findLease } from "./lease.ts";
 import { putRecord } from "../records.store.ts";
-import { Supervisor } from "./supervisor.job.ts";
 import { createMirrorPolicies } from "../testing/simulation.ts";
+import { findLease } from "./lease.ts";
+import { Supervisor } from "./supervisor.job.ts";
 
 const policyId = 1;
 

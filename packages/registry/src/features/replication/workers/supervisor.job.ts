@@ -5,18 +5,18 @@ import { AssertionError, type Env, errorMessage, withAnySignal } from "@sampan/e
 import { judgeLease, type LeaseWatch } from "../../../jobs/jobs.core.ts";
 import { isStoreFailure } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import type { Activity } from "./changes.store.ts";
-import { Alarm } from "../transfer/concurrency.ts";
 import { purgePolicy } from "../executions/history.ts";
+import type { PolicyContext } from "../executions/tasks.ts";
 import { activitiesRange, activityKey } from "../keys.store.ts";
-import { findLease, type PolicyLease, takeLease } from "./lease.ts";
 import { findPolicy } from "../policies/policies.store.ts";
 import type { Policy } from "../policies/policy.core.ts";
 import { listRecords } from "../records.store.ts";
+import { Alarm } from "../transfer/concurrency.ts";
 import { Retries } from "../transfer/retries.ts";
 import { type ReplicationDeps, Sides } from "../transfer/sides.ts";
-import type { PolicyContext } from "../executions/tasks.ts";
 import { Transfers } from "../transfer/transfer.ts";
+import type { Activity } from "./changes.store.ts";
+import { findLease, type PolicyLease, takeLease } from "./lease.ts";
 import { PolicyWorker } from "./worker.job.ts";
 
 /** The process that queues work is woken at once, so this poll is for retries and takeovers. */

@@ -4,22 +4,22 @@
 import { setMaxListeners } from "node:events";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import type { Activity, Change, Comparison } from "./changes.store.ts";
-import { findComparison, settleChange, signalWork } from "./changes.store.ts";
-import type { Alarm } from "../transfer/concurrency.ts";
 import { retryBatch, runBatch, runComparison } from "../executions/event-run.ts";
 import type { ReplicationExecution } from "../executions/execution.core.ts";
 import { listExecutions } from "../executions/executions.store.ts";
 import { abandon, runFull } from "../executions/full-run.ts";
 import { clearQueue, sweepExecutions } from "../executions/history.ts";
-import { isDigest, nameOf } from "../transfer/item.core.ts";
+import type { PolicyContext } from "../executions/tasks.ts";
 import { activityKey, changesRange, type Queue, queueStopKey } from "../keys.store.ts";
 import { findPolicy } from "../policies/policies.store.ts";
 import { followsEvents } from "../policies/policy.core.ts";
-import { isQueuePaused, type QueueStop } from "./queue.ts";
-import { findRecord, listRecords, scanRecords } from "../records.store.ts";
 import { hasUnreadEvents } from "../policies/status.job.ts";
-import type { PolicyContext } from "../executions/tasks.ts";
+import { findRecord, listRecords, scanRecords } from "../records.store.ts";
+import type { Alarm } from "../transfer/concurrency.ts";
+import { isDigest, nameOf } from "../transfer/item.core.ts";
+import type { Activity, Change, Comparison } from "./changes.store.ts";
+import { findComparison, settleChange, signalWork } from "./changes.store.ts";
+import { isQueuePaused, type QueueStop } from "./queue.ts";
 
 /** Work that another process has queued is found within this time. */
 const pollMs = 250;

@@ -9,18 +9,18 @@ import type { LayerIndex, LayerIndexer } from "@sampan/scanner/layers";
 import { type Inventory, ScanError } from "@sampan/scanner/model";
 import { LRUCache } from "lru-cache";
 import type { BlobBody, BlobStore } from "../../../blobs/blobs.ts";
-import { outlineOf } from "../../../content/manifests/content-records.ts";
-import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
+import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
+import { outlineOf } from "../../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../../content/manifests/manifests.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
 import { decodeCompressed, encodeCompressed } from "../records/compressed.store.ts";
-import { isDocumentLayer, isRunnableImage } from "../scan.core.ts";
 import { layerIndexKey } from "../records/scan-keys.store.ts";
 import type { LayerList } from "../records/scan-records.store.ts";
+import { isDocumentLayer, isRunnableImage } from "../scan.core.ts";
 
 export type ImageLayers = Pick<LayerList, "layers" | "skipped">;
 

@@ -6,14 +6,14 @@ import { app } from "../../../management/testing/content.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
 import { createArtifactContent } from "../../artifacts/artifact-content.store.ts";
+import { scanKey } from "../records/scan-keys.store.ts";
+import { findScanRecord, putScanRecord } from "../records/scan-records.store.ts";
+import { createReports } from "../reports/reports.ts";
+import { check, waitFor } from "../testing/scan-world.ts";
 import { createInventories } from "./inventories.ts";
 import { readMatchedRevision, registerSummary } from "./matched-revision.store.ts";
 import { createMatcher } from "./matcher.ts";
 import { rematch } from "./rematch.job.ts";
-import { createReports } from "../reports/reports.ts";
-import { scanKey } from "../records/scan-keys.store.ts";
-import { findScanRecord, putScanRecord } from "../records/scan-records.store.ts";
-import { check, waitFor } from "../testing/scan-world.ts";
 
 const advisory = (number: number, name: string): TestAdvisory => ({
   id: `CVE-2024-000${number}`,

@@ -11,12 +11,6 @@ import type { ManifestOf } from "../../../content/manifests/manifest-records.ts"
 import { isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { readChangedKeys, readFeedRevision } from "../../advisories/advisories.store.ts";
-import { mergeIndexSummaries } from "../reports/index-summaries.ts";
-import type { Inventories } from "./inventories.ts";
-import { decodeKeyHashes, encodeKeyHashes, hashKey } from "./key-hashes.core.ts";
-import { putMatchedRevision, readMatchedRevision } from "./matched-revision.store.ts";
-import type { FeedView, Matcher } from "./matcher.ts";
-import { isInProgress, type ScanResult, summarize } from "../scan.core.ts";
 import { manifestOfScanKey, scanKey, scanRange } from "../records/scan-keys.store.ts";
 import {
   decodeLayerList,
@@ -27,7 +21,13 @@ import {
   putScanRecord,
   type ScanRecord,
 } from "../records/scan-records.store.ts";
+import { mergeIndexSummaries } from "../reports/index-summaries.ts";
+import { isInProgress, type ScanResult, summarize } from "../scan.core.ts";
 import type { Reports } from "../scan-services.ts";
+import type { Inventories } from "./inventories.ts";
+import { decodeKeyHashes, encodeKeyHashes, hashKey } from "./key-hashes.core.ts";
+import { putMatchedRevision, readMatchedRevision } from "./matched-revision.store.ts";
+import type { FeedView, Matcher } from "./matcher.ts";
 
 export interface RematchDeps {
   readonly env: Env;

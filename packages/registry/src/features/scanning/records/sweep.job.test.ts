@@ -6,8 +6,8 @@ import { withSnapshot } from "../../../meta/snapshot.ts";
 import { collect } from "../../../meta/testing/deletion-world.ts";
 import { entriesOf } from "../../../meta/testing/invariants.ts";
 import { imageScan } from "../scans/scan-queue.ts";
-import { sweepScans } from "./sweep.job.ts";
 import { artifacts, check, waitFor } from "../testing/scan-world.ts";
+import { sweepScans } from "./sweep.job.ts";
 
 check("deleting artifacts removes their scans, jobs and unused layer indexes", async (world) => {
   const { env, store } = world;

@@ -9,6 +9,7 @@ import { executionKey } from "../../../jobs/job-keys.ts";
 import { blobKey, keyAfter } from "../../../meta/keys.ts";
 import { isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import { vendorOf } from "../scans/scan-queue.ts";
 import {
   executionOfScanAllKey,
   layerIndexesRange,
@@ -18,7 +19,6 @@ import {
   scanKey,
   scanRange,
 } from "./scan-keys.store.ts";
-import { vendorOf } from "../scans/scan-queue.ts";
 
 const intervalMs = 15 * 60_000;
 const pageKeys = 500;

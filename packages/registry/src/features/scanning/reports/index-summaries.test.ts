@@ -6,9 +6,9 @@ import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import { computeDigest } from "@sampan/oci/model";
 import { app } from "../../../management/testing/content.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { mergeIndexSummaries } from "./index-summaries.ts";
-import { type ReportedFinding, summarize } from "../scan.core.ts";
 import { findScanRecords, putScanRecord } from "../records/scan-records.store.ts";
+import { type ReportedFinding, summarize } from "../scan.core.ts";
+import { mergeIndexSummaries } from "./index-summaries.ts";
 
 function manifests(kind: string, length: number) {
   const digestOf = (number: number) => computeDigest(Buffer.from(`${kind} ${number}`));

@@ -6,11 +6,11 @@ import type { ManifestOf } from "../../../content/manifests/manifest-records.ts"
 import { readKey, referencesRange } from "../../../meta/keys.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { basisOf, findingKey, type MergedSummary, resultsOf, worseOf } from "./index-scan.core.ts";
-import { findingsMax, type ReportedFinding, summarize } from "../scan.core.ts";
 import { findScanRecord, type IndexRecord, putScanRecord } from "../records/scan-records.store.ts";
+import { findingsMax, type ReportedFinding, summarize } from "../scan.core.ts";
 import type { Reports } from "../scan-services.ts";
 import { readImageRecords } from "../scans/scan-status.ts";
+import { basisOf, findingKey, type MergedSummary, resultsOf, worseOf } from "./index-scan.core.ts";
 
 /** Further indexes of one image show a lower bound until the next re-match. */
 const ancestorsMax = 100;

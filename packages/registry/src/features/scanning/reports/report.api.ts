@@ -10,10 +10,10 @@ import type { ArtifactParams } from "../../artifacts/path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../../artifacts/path-params.api.ts";
 import { markFindings } from "../../vulnerability-policy/exemptions.store.ts";
 import type { Exemption } from "../../vulnerability-policy/policy.core.ts";
-import { findingKey, worseOf } from "./index-scan.core.ts";
 import { type ReportedFinding, severityOf, summarize } from "../scan.core.ts";
-import { apiCoverage, reportTypeOf } from "./scan-overview.api.ts";
 import type { Reports } from "../scan-services.ts";
+import { findingKey, worseOf } from "./index-scan.core.ts";
+import { apiCoverage, reportTypeOf } from "./scan-overview.api.ts";
 
 export const reportRoutes: readonly Route<Reports>[] = [
   {

@@ -6,13 +6,17 @@ import { LRUCache } from "lru-cache";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
-import { decodeCompressed } from "../records/compressed.store.ts";
 import type { Inventories } from "../matching/inventories.ts";
 import type { Matcher } from "../matching/matcher.ts";
-import { findRunnableImages } from "../scans/runnable-images.store.ts";
+import { decodeCompressed } from "../records/compressed.store.ts";
 import { manifestOfScanKey, scanKey, scanRange } from "../records/scan-keys.store.ts";
-import { decodeLayerList, decodeScanRecord, findScanRecord } from "../records/scan-records.store.ts";
+import {
+  decodeLayerList,
+  decodeScanRecord,
+  findScanRecord,
+} from "../records/scan-records.store.ts";
 import type { ExternalReport, Report, Reports } from "../scan-services.ts";
+import { findRunnableImages } from "../scans/runnable-images.store.ts";
 import { readScans, scanOf, withTaskStatus } from "../scans/scan-status.ts";
 
 export interface ReportsDeps {

@@ -4,8 +4,8 @@ import type { Transaction } from "@sampan/kv/txn";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { createOutbox } from "../../../events/outbox.ts";
 import type { ImageRecord as SbomRecord } from "../../sbom/sbom.core.ts";
-import { severityOf } from "../scan.core.ts";
 import type { ImageRecord } from "../records/scan-records.store.ts";
+import { severityOf } from "../scan.core.ts";
 
 /** Call it in the transaction that stores the record. It does nothing for an unfinished one. */
 export function emitScanFinished(

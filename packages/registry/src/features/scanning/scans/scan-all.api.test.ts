@@ -3,8 +3,8 @@ import { npmLayer } from "@sampan/scanner/testing";
 import { codeOf } from "../../../management/testing/api-world.ts";
 import { pushContent } from "../../../management/testing/content.ts";
 import type { ApiScanAllStats } from "../../../schema/index.ts";
-import { outstandingMax } from "./scan-all.job.ts";
 import { check, type ScanWorld, waitFor } from "../testing/scan-world.ts";
+import { outstandingMax } from "./scan-all.job.ts";
 
 const schedule = "/system/scanAll/schedule";
 const manual = { body: { schedule: { type: "Manual" } } };

@@ -17,10 +17,10 @@ import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../../meta/record-bytes.ts";
 import { lineUpForNumber } from "../../../meta/settings.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import type { ScanStatus } from "../scan.core.ts";
 import { scanAllKey } from "../records/scan-keys.store.ts";
-import { type QueueDeps, queueScan, stopImages } from "./scan-queue.ts";
 import type { ImageRecord } from "../records/scan-records.store.ts";
+import type { ScanStatus } from "../scan.core.ts";
+import { type QueueDeps, queueScan, stopImages } from "./scan-queue.ts";
 import { isUnfinished, readCurrentRecords } from "./scan-status.ts";
 
 /** Harbor's name of the job type. */

@@ -7,8 +7,8 @@ import { projectOf } from "../../../core/project-name.ts";
 import type { EventConsumer } from "../../../events/consumer.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { indexesOf } from "../../vulnerability-policy/exemptions.store.ts";
-import { type QueueDeps, queueScan } from "./scan-queue.ts";
 import type { ImageRecord } from "../records/scan-records.store.ts";
+import { type QueueDeps, queueScan } from "./scan-queue.ts";
 import { isUnfinished } from "./scan-status.ts";
 
 /** The summaries of further indexes that list a pushed image are updated by their next scan. */

@@ -17,10 +17,10 @@ import { manifestKey } from "../../../meta/keys.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { lineUpForNumber } from "../../../meta/settings.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
-import { emitScanFinished } from "./finished-event.store.ts";
-import { findRunnableImages } from "./runnable-images.store.ts";
 import { findScanRecord, type ImageRecord, putScanRecord } from "../records/scan-records.store.ts";
 import type { ScanOutcome, ScanRefusal, ScanRequest, SelectScanner } from "../scan-services.ts";
+import { emitScanFinished } from "./finished-event.store.ts";
+import { findRunnableImages } from "./runnable-images.store.ts";
 import { isUnfinished, readImageRecords } from "./scan-status.ts";
 
 /** Harbor's name of the job type. */

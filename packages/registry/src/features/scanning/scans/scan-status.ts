@@ -6,9 +6,13 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { taskKey } from "../../../jobs/job-keys.ts";
 import { decode, type Task } from "../../../jobs/records.ts";
+import {
+  findScanRecords,
+  type ImageRecord,
+  type ScanRecord,
+} from "../records/scan-records.store.ts";
 import { aggregateScans } from "../reports/index-scan.core.ts";
 import { isInProgress, type Scan } from "../scan.core.ts";
-import { findScanRecords, type ImageRecord, type ScanRecord } from "../records/scan-records.store.ts";
 
 /** Like `findScanRecords`, but with the status of the task if that has ended first. */
 export async function readCurrentRecords(

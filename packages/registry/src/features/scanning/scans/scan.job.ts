@@ -13,22 +13,22 @@ import type { JobContext, JobKind } from "../../../jobs/job-kind.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import type { Advisories } from "../../advisories/advisories.job.ts";
-import { encodeCompressed } from "../records/compressed.store.ts";
-import { emitScanFinished } from "./finished-event.store.ts";
-import { findAncestors, mergeIndexSummaries } from "../reports/index-summaries.ts";
 import { encodeKeyHashes } from "../matching/key-hashes.core.ts";
 import { registerSummary } from "../matching/matched-revision.store.ts";
 import type { RematchDeps } from "../matching/rematch.job.ts";
-import { isInProgress, type ScannerInfo, type ScanResult, summarize } from "../scan.core.ts";
+import { encodeCompressed } from "../records/compressed.store.ts";
 import { matchedRevisionKey, scanKey } from "../records/scan-keys.store.ts";
-import { imageScan } from "./scan-queue.ts";
 import {
   findScanRecord,
   type ImageRecord,
   putLayerList,
   putScanRecord,
 } from "../records/scan-records.store.ts";
+import { findAncestors, mergeIndexSummaries } from "../reports/index-summaries.ts";
+import { isInProgress, type ScannerInfo, type ScanResult, summarize } from "../scan.core.ts";
 import type { SelectScanner } from "../scan-services.ts";
+import { emitScanFinished } from "./finished-event.store.ts";
+import { imageScan } from "./scan-queue.ts";
 
 export interface ScanJobDeps extends RematchDeps {
   readonly builtIn: ScannerInfo;

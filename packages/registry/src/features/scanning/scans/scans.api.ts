@@ -11,8 +11,8 @@ import { requestActor } from "../../../management/system-job.ts";
 import { type ApiScanType, scanTypeSchema } from "../../../schema/index.ts";
 import type { ArtifactParams } from "../../artifacts/path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../../artifacts/path-params.api.ts";
-import { readScanLog, stopScan } from "./scan-queue.ts";
 import type { SbomScans, ScanOutcome, Scans } from "../scan-services.ts";
+import { readScanLog, stopScan } from "./scan-queue.ts";
 
 export interface ScanApiDeps {
   readonly scans: Scans;

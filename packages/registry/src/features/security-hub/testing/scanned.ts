@@ -5,9 +5,9 @@ import type { Severity } from "@sampan/scanner/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { pushImage, repository, testImage } from "../../../meta/testing/meta-world.ts";
 import { encodeCompressed } from "../../scanning/records/compressed.store.ts";
-import { type ReportedFinding, summarize } from "../../scanning/scan.core.ts";
 import { scanKey } from "../../scanning/records/scan-keys.store.ts";
 import { putScanRecord } from "../../scanning/records/scan-records.store.ts";
+import { type ReportedFinding, summarize } from "../../scanning/scan.core.ts";
 
 export function finding(
   id: string,
