@@ -2889,6 +2889,8 @@ paths:
                       type: integer
                     priority:
                       type: integer
+                    problem:
+                      type: string
                     scope_selectors:
                       additionalProperties:
                         items:
@@ -2985,6 +2987,8 @@ paths:
                   type: integer
                 priority:
                   type: integer
+                problem:
+                  type: string
                 scope_selectors:
                   additionalProperties:
                     items:
@@ -3115,6 +3119,8 @@ paths:
                   type: integer
                 priority:
                   type: integer
+                problem:
+                  type: string
                 scope_selectors:
                   additionalProperties:
                     items:
@@ -6804,6 +6810,69 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/projects/{project}/rule-matches:
+    get:
+      description: Requires project permission `tag-retention:read`.
+      operationId: sampanCountRuleMatches
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: repositories
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: except_repositories
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: tags
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: except_tags
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  complete:
+                    type: boolean
+                  problem:
+                    type: string
+                  repositories:
+                    type: integer
+                  tags:
+                    type: integer
+                required:
+                  - tags
+                  - repositories
+                  - complete
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/projects/{project}/scanner:
     get:
       description: Requires project permission `scanner:read`.
@@ -10342,6 +10411,63 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/replication/rule-matches:
+    get:
+      description: Requires system permission `replication-policy:create`.
+      operationId: sampanCountReplicationMatches
+      parameters:
+        - in: query
+          name: repositories
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: except_repositories
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: tags
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: except_tags
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  complete:
+                    type: boolean
+                  problem:
+                    type: string
+                  repositories:
+                    type: integer
+                  tags:
+                    type: integer
+                required:
+                  - tags
+                  - repositories
+                  - complete
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/replication/status:
     get:
       description: Requires system permission `replication:list`.
@@ -10473,6 +10599,7 @@ paths:
                     state:
                       enum:
                         - disabled
+                        - paused
                         - waiting_for_registry
                         - failing
                         - copying
@@ -14357,6 +14484,98 @@ paths:
                     - leaders
                   type: object
                 type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/oidc/issuers:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanListOidcIssuers
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    accounts:
+                      type: integer
+                    current:
+                      type: boolean
+                    url:
+                      type: string
+                  required:
+                    - url
+                    - accounts
+                    - current
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/oidc/move-accounts:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanMoveOidcAccounts
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                dry_run:
+                  type: boolean
+                from:
+                  maxLength: 2048
+                  type: string
+              required:
+                - from
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  conflicts:
+                    items:
+                      properties:
+                        new_username:
+                          type: string
+                        username:
+                          type: string
+                      required:
+                        - username
+                        - new_username
+                      type: object
+                    type: array
+                  from:
+                    type: string
+                  moved:
+                    type: integer
+                  skipped:
+                    type: integer
+                  to:
+                    type: string
+                required:
+                  - from
+                  - to
+                  - moved
+                  - skipped
+                  - conflicts
+                type: object
           description: Success.
         default:
           content:
