@@ -71,6 +71,12 @@ export const rules: readonly Rule[] = [
     instead: "an issue, or the work itself",
     where: everywhere,
   },
+  {
+    // Under test-setup.mjs, the tests of a second suite in a file do not run.
+    pattern: /\b(describe|suite)\b.* from "node:test"/,
+    instead: "top-level tests, or context.test",
+    where: everywhere,
+  },
   { pattern: /@ts-ignore|@ts-nocheck/, instead: "the right type", where: everywhere },
   {
     pattern: /instanceof Error\b/,

@@ -32,14 +32,8 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
   const call = (...args: string[]) => run("podman", args, { environment });
   const refused = (...args: string[]) =>
     expectRefusal("podman", args, { environment, says: denied });
-  const login = (name: string, secret: string) => [
-    "login",
-    "-u",
-    name,
-    "-p",
-    secret,
-    registry.host,
-  ];
+  const { host } = registry;
+  const login = (name: string, secret: string) => ["login", "-u", name, "-p", secret, host];
   bench.atEnd(async () => void (await call("system", "reset", "--force")));
   const layout = await bench.images.small(bench.folder);
   const image = `${registry.host}/team-a/app:1`;

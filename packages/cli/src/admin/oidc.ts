@@ -59,13 +59,14 @@ const moveTimeoutMs = 30 * 60_000;
 
 const moveAccounts = verb<{ dryRun?: boolean }>({
   name: "move-accounts",
-  words: { "<OLD_URL>": "the provider's previous issuer URL, as sampan oidc issuers lists it" },
+  words: { "<ISSUER>": "the provider's previous issuer URL, as sampan oidc issuers lists it" },
   description:
     "Move accounts to the provider's new URL. They keep their roles, CLI secrets and access tokens.",
   options: [{ flags: "--dry-run", means: "count the accounts and change nothing" }],
   notes:
-    "Set oidc_endpoint to the new URL first. Use this only if every person has the same subject (sub)\n" +
-    "at both URLs: an account goes to the person who has its subject at the new one.",
+    "Set oidc_endpoint to the new URL first. Use this only if every person has the\n" +
+    "same subject (sub) at both URLs: an account goes to the person who has its\n" +
+    "subject at the new one.",
   examples: ["sampan oidc move-accounts https://login.example.com/auth/realms/staff"],
   async run(call, from: string) {
     const request = { from, dry_run: call.options.dryRun === true };

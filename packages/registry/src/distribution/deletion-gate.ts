@@ -1,5 +1,5 @@
 // Keeps requests away from a deleted repository whose content is still being removed
-// (content/repositories/repository-removal.ts). A read finds no repository, and a write waits until it is empty.
+// (repository-removal.ts). A read finds no repository, and a write waits until it is empty.
 //
 // Hot path. While no deletion is unfinished, a request needs no read of its own: one scan shows that,
 // and its result is used for `deletionNoticeMs`.

@@ -3,9 +3,9 @@
 //   kind  key                                        value
 //   1     blob:digest repository manifest:digest     (empty) the manifest lists an optional blob that it
 //                                                    does not hold yet (optional-blobs.ts)
-//   2     repository digest                          when the manifest was last pushed again (repeated-pushes.ts)
+//   2     repository digest                          the time of the last repeated push (repeated-pushes.ts)
 //   3     repository digest                          the manifest is deleted, but its accessories and
-//                                                    children may not be yet (pending-deletions.ts)
+//                                                    children may not be yet (pending-deletions.store.ts)
 //   4     repository subject:digest digest           (empty) the manifest once had an accessory tag of the
 //                                                    subject (accessory-tags.ts)
 //   5     repository digest subject:digest           (empty) the same, by manifest

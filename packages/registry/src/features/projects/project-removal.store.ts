@@ -69,7 +69,7 @@ export async function deleteRepository(
 
 /**
  * Removes the repository from the lists and queues the deletion of its content
- * (content/repositories/repository-removal.ts). Fails if it has an immutable tag at the start; an immutable tag
+ * (repository-removal.ts). Fails if it has an immutable tag at the start; an immutable tag
  * that is pushed concurrently is deleted with the rest.
  */
 export async function condemnRepository(

@@ -1,5 +1,6 @@
-// Reads the artifacts that retention evaluates: those of the artifact list (content/manifests/artifact-visibility.ts), except for
-// the ones that a tag attaches, or once attached, to a subject. Those stay as long as their subject does.
+// Reads the artifacts that retention evaluates: those of the artifact list (artifact-visibility.ts),
+// except for the ones that a tag attaches, or once attached, to a subject. Those stay as long as their
+// subject does.
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";

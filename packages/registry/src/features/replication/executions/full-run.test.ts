@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { describe, test } from "node:test";
+import { describe, test } from "node:test"; // tidy: the only suite in this file
 import type { ProjectName } from "../../../core/project-name.ts";
 import { findSchedule, putSchedule } from "../../../jobs/records.ts";
 import { beginScheduled } from "../../../jobs/schedules.ts";
