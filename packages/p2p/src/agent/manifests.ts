@@ -50,8 +50,9 @@ async function ask(
   const answer = await supernodes.manifest(wanted, signal);
   if (answer === null) return await source.manifest(wanted, signal);
   if (!answer.ok) return answer;
-  const { bytes, digest, mediaType } = answer.value;
-  if (wanted.head) return ok({ bytes, digest, mediaType, content: null, pull: "counted" });
+  const { bytes, digest, mediaType, isReported } = answer.value;
+  const pull = isReported ? "counted" : "unreported";
+  if (wanted.head) return ok({ bytes, digest, mediaType, content: null, pull });
   // Copy the content, so that the result does not depend on the frame's buffer.
   const content = Uint8Array.from(answer.value.content);
   const named = parseDigest(wanted.reference);
@@ -62,5 +63,5 @@ async function ask(
       `digest mismatch: the manifest sent by the supernode does not match ${digest}`,
     );
   }
-  return ok({ bytes, digest, mediaType, content, pull: "counted" });
+  return ok({ bytes, digest, mediaType, content, pull });
 }

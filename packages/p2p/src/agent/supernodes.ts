@@ -4,6 +4,7 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { rankByRendezvous } from "../core/index.ts";
 import type { ManifestRequest, Refusal } from "../source/source.ts";
+import type { Feature } from "../wire/features.ts";
 import type { Link } from "../wire/link.ts";
 import type { BlobRequest, Message, MessageOf } from "../wire/messages.ts";
 import { orAborted } from "./signals.ts";
@@ -16,13 +17,29 @@ type ReplyType = "found" | "manifest-found" | "file-found";
 /** Null means that no supernode responded, so the caller must query the source. */
 export type Answer<Type extends ReplyType> = Result<MessageOf<Type>, Refusal> | null;
 
+/** `isReported` is true if the supernode reports the pull to the registry. */
+type ManifestAnswer = Result<
+  MessageOf<"manifest-found"> & { readonly isReported: boolean },
+  Refusal
+> | null;
+
+interface Question<Type extends ReplyType> {
+  readonly query: SupernodeRequest;
+  readonly expected: Type;
+  /** Supernodes without this feature are skipped. */
+  readonly needs?: Feature | undefined;
+  /** Called with the link of the supernode that has answered. */
+  readonly onAnswer?: (link: Link | null) => void;
+}
+
 export type FileQuery = Omit<MessageOf<"find-file">, "type" | "request">;
 
 export interface Supernodes {
   /** Skips supernodes that do not support files. `subject` is the same for all callers of a file. */
   findFile(subject: string, wanted: FileQuery, signal: AbortSignal): Promise<Answer<"file-found">>;
   find(wanted: BlobRequest, signal: AbortSignal): Promise<Answer<"found">>;
-  manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<Answer<"manifest-found">>;
+  /** A report of an earlier pull skips supernodes that would not pass it on. */
+  manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<ManifestAnswer>;
   /** Returns the host whose tokens clients get through supernodes, or null if it is unknown. */
   tokenHost(registry: string): string | null;
   /** Handles a message. Returns false if it is not a supernode's response or announcement. */
@@ -52,12 +69,12 @@ export function createSupernodes(
 
   const ask = async <Type extends ReplyType>(
     subject: string,
-    about: { readonly query: SupernodeRequest; readonly expected: Type },
+    about: Question<Type>,
     signal: AbortSignal,
   ): Promise<Answer<Type>> => {
     await orAborted(opened, signal);
     for (const connection of rankConnections(connections.all, subject)) {
-      if (about.query.type === "find-file" && !connection.link?.supports("files")) continue;
+      if (about.needs !== undefined && !connection.link?.supports(about.needs)) continue;
       const query = supportedBy(connection, about.query);
       // A supernode that reads another host gets no token, and its challenges reach no client.
       const { link } = connection;
@@ -70,7 +87,9 @@ export function createSupernodes(
       }
       if (reply === "late") return err(lateRefusal);
       if (reply?.type === "refused") return err(refusalOf(reply));
-      if (reply?.type === about.expected) return ok(reply as MessageOf<Type>);
+      if (reply?.type !== about.expected) continue;
+      about.onAnswer?.(link);
+      return ok(reply as MessageOf<Type>);
     }
     return null;
   };
@@ -82,12 +101,19 @@ export function createSupernodes(
     },
     findFile: (subject, wanted, signal) => {
       const query = { type: "find-file", ...wanted } as const;
-      return ask(subject, { query, expected: "file-found" }, signal);
+      return ask(subject, { query, expected: "file-found", needs: "files" }, signal);
     },
-    manifest: ({ isPreheat, pulledAgoMs: _, ...wanted }, signal) => {
+    manifest: async ({ isPreheat, pulledAgoMs = 0, ...wanted }, signal) => {
       const subject = `${wanted.registry}/${wanted.repository}:${wanted.reference}`;
       const query = { type: isPreheat ? "preheat-manifest" : "manifest", ...wanted } as const;
-      return ask(subject, { query, expected: "manifest-found" }, signal);
+      const needs = pulledAgoMs > 0 ? "pull-reports" : undefined;
+      let isReported = false;
+      const onAnswer = (link: Link | null): void => {
+        isReported = link?.supports("pull-reports") === true;
+      };
+      const expected = "manifest-found";
+      const answer = await ask(subject, { query, expected, needs, onAnswer }, signal);
+      return answer?.ok ? ok({ ...answer.value, isReported }) : answer;
     },
     tokenHost: (registry) => upstreams.tokenHost(registry),
     take(link, message) {

@@ -54,7 +54,7 @@ export class PullReports {
 
 /** Returns true if the registry counted the request that had this response as a pull. */
 export function isCountedPull({ content, pull }: FoundManifest): boolean {
-  return pull === "counted" || (content !== null && pull !== "recalled");
+  return pull === "counted" || (content !== null && pull !== "recalled" && pull !== "unreported");
 }
 
 function unavailable(message: string): Refusal {

@@ -9,7 +9,7 @@ import type { FileSource } from "../../files/index.ts";
 import { createMemoryPieces, type PieceStore } from "../../pieces/index.ts";
 import type { Source, Upstream } from "../../source/index.ts";
 import { createSupernode, type Supernode } from "../../supernode/index.ts";
-import type { MemoryNetwork, MemoryNode, NodeId } from "../../wire/index.ts";
+import type { Feature, MemoryNetwork, MemoryNode, NodeId } from "../../wire/index.ts";
 import { type Agent, createAgent } from "../agent.ts";
 import type { UpstreamListStore } from "../supernode-upstreams.ts";
 
@@ -33,6 +33,8 @@ export interface SupernodeSettings {
   readonly name: string;
   readonly others: readonly string[];
   readonly upstreams?: readonly Upstream[];
+  /** Defaults to all features. */
+  readonly features?: readonly Feature[] | undefined;
 }
 
 export interface Running {
@@ -74,9 +76,9 @@ export function runAgent(
 export function runSupernode(
   env: Env,
   cluster: Cluster,
-  { name, others, upstreams = [] }: SupernodeSettings,
+  { name, others, upstreams = [], features }: SupernodeSettings,
 ): Running & { readonly supernode: Supernode } {
-  const self = nodeOf("supernode", name, `${name}:8002`);
+  const self = { ...nodeOf("supernode", name, `${name}:8002`), ...(features && { features }) };
   const supernode = createSupernode(
     env,
     {
