@@ -15,6 +15,7 @@ import {
   type TagImmutable,
 } from "../../features/immutability/immutable-tags.store.ts";
 import { projectKey } from "../../features/projects/project-keys.store.ts";
+import { proxyCacheActor } from "../../features/proxy-cache/names.core.ts";
 import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import { type Named, refundQuota, sizedBlobs } from "../../features/quotas/quota-charge.store.ts";
 import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
@@ -225,9 +226,17 @@ function removeTag(transaction: Transaction, { repository, digest, tag }: TagOf)
   transaction.delete(manifestTagKey(repository, digest, tag));
 }
 
+/**
+ * An eviction leaves no tombstone, which replication would copy as a deletion. The actor identifies it,
+ * because a deletion that is resumed after a crash keeps the actor.
+ */
+function isEviction(actor: string): boolean {
+  return actor === proxyCacheActor;
+}
+
 async function removeTags(
   transaction: Transaction,
-  { repository, digest, nowMs }: ManifestDeletion,
+  { repository, digest, actor, nowMs }: ManifestDeletion,
   tags: readonly Tag[],
 ): Promise<void> {
   if (tags.length === 0) return;
@@ -237,7 +246,7 @@ async function removeTags(
     return { repository, tag, version, deletedMs: nowMs };
   });
   for (const tag of tags) removeTag(transaction, { repository, digest, tag });
-  await putTombstones(transaction, tombstones);
+  if (!isEviction(actor)) await putTombstones(transaction, tombstones);
 }
 
 export interface TagDeletion {
@@ -292,7 +301,9 @@ export function deleteTagUnless(
     if (immutableTagsIn(repository, rules).has(tag)) return err({ code: "tag-immutable", tag });
     if (await isNeeded(transaction)) return ok(null);
     removeTag(transaction, { repository, digest, tag });
-    await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs }]);
+    if (!isEviction(actor)) {
+      await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs }]);
+    }
     await recordTagLoss(transaction, repository, { ...record, tag });
     await unlistUntagged(transaction, { repository, digest });
     createOutbox(transaction, { actor, occurredMs: nowMs }).add({

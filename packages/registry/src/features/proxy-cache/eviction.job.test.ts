@@ -7,8 +7,11 @@ import {
   content,
   type TestImage,
 } from "@sampan/oci/testing";
+import { listTombstones } from "../../content/tags/tag-versions.ts";
+import type { ProjectName } from "../../core/project-name.ts";
 import { jsonOf } from "../../distribution/testing/http-client.ts";
 import type { LogEvent } from "../../events/event.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { compileFilters } from "../replication/policies/filters.core.ts";
 import type { Policy } from "../replication/policies/policy.core.ts";
@@ -129,6 +132,23 @@ test("eviction stops when the limit is removed or the registry becomes read-only
   assert.deepEqual(await evict(() => setReadOnly(true)), ["a"]);
   await setReadOnly(false);
   assert.deepEqual(await evict(), []);
+});
+
+test("an eviction leaves no tombstone for replication, not even of a signature", async (context) => {
+  const { cache, evict, send, store } = await openCache(context, 1);
+  const image = await cache("evicted");
+  const signatureTag = `${image.manifest.digest.replace(":", "-")}.sig`;
+  await cache(signatureTag);
+  await cache("deleted");
+  assert.equal((await send("DELETE", "/v2/hub/team/app/manifests/deleted")).status, 202);
+  assert.deepEqual(await evict(), []);
+  const tombstones = await withSnapshot(store, (reader) =>
+    listTombstones(reader, "hub" as ProjectName, { after: null, limit: 10 }),
+  );
+  assert.deepEqual(
+    tombstones.map(({ tag }) => tag),
+    ["deleted"],
+  );
 });
 
 test("replication copies a user's deletion, but not an eviction", () => {
