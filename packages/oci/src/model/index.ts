@@ -53,7 +53,12 @@ export {
   pieceIndexAt,
   pieceRange,
 } from "./pieces.ts";
-export { parsePulledAgo, pulledAgoHeader, uncountedUserAgent } from "./pull-report.ts";
+export {
+  parsePulledAgo,
+  pulledAgoHeader,
+  uncountedHeader,
+  uncountedHeaders,
+} from "./pull-report.ts";
 export type { ByteRange, RangeRequest } from "./range.ts";
 export {
   formatChunkRange,

@@ -3,11 +3,23 @@
 // Harbor counts only a GET of the manifest. A Sampan registry also counts a HEAD that has the header
 // below, and returns the header to show that no GET is needed. Pull limits do not apply to a HEAD.
 
-/** The value is the time since the pull, in milliseconds. */
+/**
+ * The value is the time since the pull, in milliseconds. 0 marks a request that a client is waiting for,
+ * so a later report has at least 1.
+ */
 export const pulledAgoHeader = "sampan-pulled-ago";
 
-/** Harbor's replication sends this User-Agent. Neither Harbor nor Sampan counts its reads as pulls. */
-export const uncountedUserAgent = "harbor-registry-client";
+/** Sampan does not count a read that has this header as a pull. The value is ignored. */
+export const uncountedHeader = "sampan-uncounted";
+
+/**
+ * The headers of a read that is no pull. Harbor goes by the User-Agent of its own replication. Sampan
+ * cannot, because Harbor's proxy cache sends the same one for real pulls.
+ */
+export const uncountedHeaders: Readonly<Record<string, string>> = {
+  [uncountedHeader]: "true",
+  "user-agent": "harbor-registry-client",
+};
 
 /** Returns null unless the text is a whole number of at most 12 digits. */
 export function parsePulledAgo(text: string | null): number | null {

@@ -39,8 +39,8 @@ export interface ExchangeDeps {
   readonly registry: URL;
   /** The number of retries after a transient status or a broken connection. */
   readonly retriesMax: number;
-  /** Replaces the HTTP client's default. */
-  readonly userAgent?: string | undefined;
+  /** Added to every request. */
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export function createExchange(env: Env, deps: ExchangeDeps): Exchange {
@@ -147,7 +147,7 @@ async function sendOnce(
 }
 
 function follow(
-  { http, userAgent }: ExchangeDeps,
+  { http, headers: common }: ExchangeDeps,
   request: RegistryRequest,
   authorization: string | null,
 ): Promise<HttpResponse> {
@@ -155,7 +155,7 @@ function follow(
   const sent: HttpRequest = {
     method,
     url,
-    headers: { ...(userAgent === undefined ? {} : { "user-agent": userAgent }), ...headers },
+    headers: { ...common, ...headers },
     repeatable: mayRepeat(request),
     ...(body === undefined ? {} : { body }),
     ...(signal === undefined ? {} : { signal }),

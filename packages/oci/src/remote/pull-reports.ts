@@ -123,7 +123,8 @@ export class PullReports {
   /** Returns false if the registry is unavailable. */
   async #send({ name, pulls }: Queue): Promise<boolean> {
     for (const [digest, pull] of [...pulls]) {
-      const failure = await pull.report(Math.round(this.#env.clock.monotonic() - pull.pulledMs));
+      const agoMs = Math.max(1, Math.round(this.#env.clock.monotonic() - pull.pulledMs));
+      const failure = await pull.report(agoMs);
       const isExpired = this.#env.clock.monotonic() - pull.pulledMs > ageMsMax;
       if (failure !== null && isTransient(failure) && !isExpired) return false;
       if (failure === null) this.#lengthenInterval(`${name}@${digest}`);

@@ -41,6 +41,8 @@ export interface RemoteOptions extends TlsOptions {
   readonly retriesMax?: number;
   /** The User-Agent header of requests to the registry. Defaults to `sampan/VERSION`. */
   readonly userAgent?: string;
+  /** Further headers of requests to the registry, with lowercase names. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** False if the token service rejects the action `delete`. By default, that is detected. */
   readonly hasDeleteAction?: boolean | undefined;
 }
@@ -189,7 +191,9 @@ export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions)
   const { credentials } = deps;
   const authorization = createAuthorization(env, { http, credentials, registry, hasDeleteAction });
   const retriesMax = options.retriesMax ?? retriesDefault;
-  const exchange = createExchange(env, { http, authorization, registry, retriesMax, userAgent });
+  const identity = userAgent === undefined ? {} : { "user-agent": userAgent };
+  const headers = { ...identity, ...options.headers };
+  const exchange = createExchange(env, { http, authorization, registry, retriesMax, headers });
   return {
     ping: (signal) => ping({ exchange, registry }, signal),
     listRepositories: (list = {}) => listRepositories(env, { exchange, registry }, list),

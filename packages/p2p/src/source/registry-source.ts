@@ -12,7 +12,7 @@ import {
   parseErrorBody,
   parseReference,
   pulledAgoHeader,
-  uncountedUserAgent,
+  uncountedHeaders,
 } from "@sampan/oci/model";
 import {
   createHttpClient,
@@ -359,7 +359,7 @@ async function readManifest(
     path: `manifests/${reference}`,
     headers: {
       ...(accept === "" ? {} : { accept }),
-      ...(isPreheat === true ? { "user-agent": uncountedUserAgent } : {}),
+      ...(isPreheat === true ? uncountedHeaders : {}),
       ...(head && pulledAgoMs !== undefined ? { [pulledAgoHeader]: String(pulledAgoMs) } : {}),
     },
     signal,

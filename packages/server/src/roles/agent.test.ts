@@ -12,7 +12,7 @@ import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { parseDigest, parseRepositoryName } from "@sampan/oci/model";
 import { bytesSource, createRemote } from "@sampan/oci/remote";
-import { buildImage, buildLayer } from "@sampan/oci/testing";
+import { buildImage, buildIndex, buildLayer } from "@sampan/oci/testing";
 import { createAgentFileSource, servesFiles } from "@sampan/p2p/files";
 import type { AgentStatus } from "../agent/agent-status.ts";
 import { resolveAgentConfig } from "../config/agent-config.ts";
@@ -162,6 +162,42 @@ async function pullsBySwarm(world: World, agent: Started<AgentReady>): Promise<b
   ok(shares.includes(0) && shares.includes(content.length), `${shares}`);
   return shares[0] !== 0;
 }
+
+test("an agent pulls an uncached multi-platform image from a proxy cache", async (context) => {
+  const [origin, world] = await Promise.all([createWorld(context), createWorld(context)]);
+  const send = async (method: string, url: URL, type: string, body: Uint8Array | string) => {
+    const headers = { authorization, "content-type": type };
+    const response = await fetch(url, { method, headers, body });
+    equal(response.status, 201, await response.text());
+  };
+  const image = buildImage([buildLayer([{ type: "file", path: "a", bytes: Buffer.from("a") }])]);
+  for (const { bytes } of [image.config, ...image.layers]) await push(origin, bytes);
+  const manifests = [image.manifest, buildIndex([image]).manifest];
+  for (const { bytes, digest, mediaType } of manifests) {
+    await send(
+      "PUT",
+      new URL(`/v2/library/app/manifests/${digest}`, origin.registry),
+      mediaType,
+      bytes,
+    );
+  }
+  const create = (path: string, body: unknown) =>
+    send(
+      "POST",
+      new URL(`/api/v2.0/${path}`, world.registry),
+      "application/json",
+      JSON.stringify(body),
+    );
+  await create("registries", { name: "origin", type: "harbor", url: origin.registry.origin });
+  await create("projects", { project_name: "hub", registry_id: 1, metadata: { public: "true" } });
+  const { ready } = await startAgent(context, world, "a");
+  for (const { bytes, digest } of manifests.toReversed()) {
+    const path = `/v2/hub/library/app/manifests/${digest}?ns=${world.registry.host}`;
+    const response = await fetch(`http://127.0.0.1:${ready.listen.port}${path}`);
+    equal(response.status, 200);
+    ok(Buffer.from(await response.arrayBuffer()).equals(bytes));
+  }
+});
 
 test("an agent stops serving a cached image when a pull policy denies it", async (context) => {
   const world = await createWorld(context);

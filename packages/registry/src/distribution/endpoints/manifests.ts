@@ -9,7 +9,7 @@ import {
   pulledAgoHeader,
   type Reference,
   tagVersionHeader,
-  uncountedUserAgent,
+  uncountedHeader,
 } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
 import { scannedRepositoryOf } from "../../auth/identity.ts";
@@ -50,7 +50,7 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
   if (!reference.ok) return badReference(call, reference.error);
   const reader = await context.store.snapshot();
   let found: FoundManifest | null;
-  let isCounted = headerOf(call.request, "user-agent") !== uncountedUserAgent;
+  let isCounted = headerOf(call.request, uncountedHeader) === null;
   try {
     found = await findManifest(reader, call.repository, reference.value);
     if (isCounted && scannedRepositoryOf(call.identity) !== null) {

@@ -15,10 +15,11 @@ import {
 import { createUpload, deleteUpload } from "../../content/uploads/uploads.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
 import { proxyCacheActor } from "./names.core.ts";
 import { Spool } from "./spool.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
-import { isReadOnly, limitOf, storageThrew, storeFailed } from "./upstream.ts";
+import { limitOf, storageThrew, storeFailed } from "./upstream.ts";
 
 /** The number of repositories that are searched for a copy of the blob in the same project. */
 const mountCandidatesMax = 100;

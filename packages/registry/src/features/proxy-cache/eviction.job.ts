@@ -16,7 +16,7 @@ import {
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { nothingRemoved, planDeletion } from "../artifacts/deletion/dependants.store.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
+import { isReadOnly, readConfiguration } from "../configuration/configuration.store.ts";
 import { findProjectById, findProjects, type Project } from "../projects/projects.store.ts";
 import { readQuota } from "../quotas/quotas.store.ts";
 import { countUsage } from "../quotas/usage-count.store.ts";
@@ -25,7 +25,7 @@ import type { Candidate } from "../retention/evaluation.core.ts";
 import { addBlobSizes } from "../retention/freed-bytes.store.ts";
 import { lockPulls } from "../retention/pull-times.store.ts";
 import { proxyCacheActor } from "./names.core.ts";
-import { isReadOnly, limitOf } from "./upstream.ts";
+import { limitOf } from "./upstream.ts";
 import { listProxyProjects } from "./upstream-links.store.ts";
 
 export interface EvictionDeps {

@@ -14,13 +14,14 @@ import { locateBlob } from "../../content/blobs/blob-links.ts";
 import { putManifest } from "../../content/manifests/manifest-push.ts";
 import { type ManifestContent, manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
 import { unlimitedBytes } from "../quotas/quota.core.ts";
 import { readQuotas } from "../quotas/quotas.store.ts";
 import type { BlobDownloads } from "./blob-downloads.ts";
 import { neededChildren } from "./cached-platforms.ts";
 import { proxyCacheActor } from "./names.core.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
-import { fetchFailed, isReadOnly, singleFlight, storageThrew, storeFailed } from "./upstream.ts";
+import { fetchFailed, singleFlight, storageThrew, storeFailed } from "./upstream.ts";
 
 /** A manifest that was fetched and is being stored. */
 export interface Fill {

@@ -4,9 +4,10 @@
 import type { Env } from "@sampan/env";
 import {
   type Digest,
+  parsePulledAgo,
   parseReference,
   pulledAgoHeader,
-  uncountedUserAgent,
+  uncountedHeader,
 } from "@sampan/oci/model";
 import { scannedRepositoryOf } from "../../auth/identity.ts";
 import type { PullCheck } from "../../auth/pull-check.ts";
@@ -59,8 +60,8 @@ export function createServeManifest(
     const { context, route, call, repository } = request;
     const reference = parseReference(call.argument);
     if (!reference.ok) return route.handle(context, call);
-    const isReport =
-      call.request.method === "HEAD" && headerOf(call.request, pulledAgoHeader) !== null;
+    const reportedMs = parsePulledAgo(headerOf(call.request, pulledAgoHeader)) ?? 0;
+    const isReport = call.request.method === "HEAD" && reportedMs > 0;
     if (isReport && reference.value.type === "digest")
       return passOnReport(request, reference.value.digest);
     const deadlineMs = env.clock.monotonic() + headersWaitMs;
@@ -121,7 +122,7 @@ export function createServeManifest(
       return serveStored(previous, Math.min(leftMs(), revalidation.waitMs(repository)));
     }
     if (stored?.ok === true) return serveStored(digest, leftMs());
-    if (!isEnforced) return { digest, reply: serveFromMemory(request, fill) };
+    if (!isEnforced) return { digest, reply: await serveFromMemory(request, fill) };
     const reply =
       stored === null
         ? tryAgainReply("the image is being cached for the pull policy to check; try again")
@@ -129,12 +130,15 @@ export function createServeManifest(
     return { digest, reply };
   }
 
-  function serveFromMemory({ context, call }: ProxyRequest, fill: Fill): Reply {
+  async function serveFromMemory({ context, call }: ProxyRequest, fill: Fill): Promise<Reply> {
     const { digest, mediaType, bytes } = fill.content;
     const reference = parseReference(call.argument);
-    if (call.request.method === "GET" && reference.ok) {
-      const isCounted = headerOf(call.request, "user-agent") !== uncountedUserAgent;
-      const puller = { ...pullerOf(call, reference.value), isCounted };
+    const isGet = call.request.method === "GET";
+    const agoMs = isGet ? null : await pulledAgoMs(context, call);
+    if (reference.ok && (isGet || agoMs !== null)) {
+      const isCounted = headerOf(call.request, uncountedHeader) === null;
+      const { actor, tag } = pullerOf(call, reference.value);
+      const puller = agoMs === null ? { actor, tag, isCounted } : { actor: null, tag, agoMs };
       void fill.stored.then(({ ok }) => ok && context.pulls.note(call.repository, digest, puller));
     }
     return manifestReply(
@@ -150,6 +154,6 @@ export function createServeManifest(
 /** Returns the age of the pull that the request stands for, or null if it is no pull. */
 async function ageOfPull({ context, call }: ProxyRequest): Promise<number | null> {
   if (call.request.method === "HEAD") return pulledAgoMs(context, call);
-  const isCopy = headerOf(call.request, "user-agent") === uncountedUserAgent;
+  const isCopy = headerOf(call.request, uncountedHeader) !== null;
   return isCopy || scannedRepositoryOf(call.identity) !== null ? null : 0;
 }

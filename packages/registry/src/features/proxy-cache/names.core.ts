@@ -19,5 +19,17 @@ export function proxyNamesOf(requested: string, registryType: string | null): Pr
   return remote.ok && local.ok ? { remote: remote.value, local: local.value } : null;
 }
 
+const dockerHubUrl = /^https?:\/\/(?:[\w-]+\.)*docker\.(?:io|com)(?::\d+)?$/i;
+
+export function isDockerHub({
+  type,
+  url,
+}: {
+  readonly type: string;
+  readonly url: string;
+}): boolean {
+  return type === "docker-hub" || dockerHubUrl.test(url);
+}
+
 /** The user name of the cache's writes and evictions in the audit log. */
 export const proxyCacheActor = "proxy-cache";

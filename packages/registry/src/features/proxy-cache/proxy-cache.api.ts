@@ -18,7 +18,7 @@ import { fetchFailureReply } from "./failure.api.ts";
 import { getMergedReferrers, getMergedTags } from "./lists.api.ts";
 import { manifestTimeoutMs } from "./manifest-fills.ts";
 import { createServeManifest, headersWaitMs, type ProxyRequest } from "./manifests.api.ts";
-import { proxyNamesOf } from "./names.core.ts";
+import { isDockerHub, proxyNamesOf } from "./names.core.ts";
 import { parseRepositoryFilter } from "./repository-filter.ts";
 import type { Resolved, RevalidationOptions } from "./revalidation.ts";
 import { type CacheDeps, type CachedRepository, createTasks, waitAtMost } from "./upstream.ts";
@@ -33,8 +33,6 @@ export interface ProxyCache {
   handlerOf(project: Project, registryId: number): Promise<MissHandler>;
   close(): Promise<void>;
 }
-
-const dockerHubUrl = /^https?:\/\/(?:[\w-]+\.)*docker\.(?:io|com)(?::\d+)?$/i;
 
 export function createProxyCache(
   env: Env,
@@ -118,7 +116,7 @@ export function createProxyCache(
     const registry = await withSnapshot(deps.store, (reader) =>
       findRemoteRegistry(reader, registryId),
     );
-    const isOnDockerHub = registry?.type === "docker-hub" || dockerHubUrl.test(registry?.url ?? "");
+    const isOnDockerHub = registry !== null && isDockerHub(registry);
     const filter = parseRepositoryFilter(project.metadata);
     return (context, route, call) => {
       if (route.needs === "push") {

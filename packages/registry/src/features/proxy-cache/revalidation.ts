@@ -11,10 +11,11 @@ import { LRUCache } from "lru-cache";
 import { statManifest } from "../../content/manifests/manifests.ts";
 import { atMost } from "../../core/cache-limit.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { type Fill, keyOf, type ManifestFills } from "./manifest-fills.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
-import { fetchFailed, isReadOnly, singleFlight, waitAtMost } from "./upstream.ts";
+import { fetchFailed, singleFlight, waitAtMost } from "./upstream.ts";
 
 export interface Resolved {
   /** `stale`: the cached copy is served although the upstream has not confirmed it. */

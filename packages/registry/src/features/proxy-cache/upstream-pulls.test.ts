@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { pulledAgoHeader } from "@sampan/oci/model";
+import { createSimulatedWorld } from "@sampan/env/simulated";
+import { pulledAgoHeader, type RepositoryName, uncountedHeaders } from "@sampan/oci/model";
+import { isDockerHub } from "./names.core.ts";
 import { imageOf, openProxyWorld } from "./testing/proxy-world.ts";
+import { type CachedRepository, createTasks } from "./upstream.ts";
+import { createUpstreamPulls } from "./upstream-pulls.ts";
 
 const [one, last] = [imageOf("one"), imageOf("last")];
 const pathOf = ({ manifest }: typeof one) => `team/app/manifests/${manifest.digest}`;
@@ -17,7 +21,7 @@ async function openCache(context: TestContext) {
     ...world,
     /** The reports of a repository are sent in order, so one more marks their end. */
     async reported(): Promise<string[]> {
-      const headers = { [pulledAgoHeader]: "0" };
+      const headers = { [pulledAgoHeader]: "1" };
       assert.equal((await send("HEAD", `/v2/hub/${pathOf(last)}`, { headers })).status, 404);
       while (!upstream.reports.includes(pathOf(last))) await env.clock.sleep(20);
       return upstream.reports.slice(0, -1);
@@ -45,11 +49,51 @@ test("a miss, a plain HEAD and a copy are not reported, and a report fetches not
   const { upstream, send, reported } = await openCache(context);
   await send("HEAD", `/v2/hub/${pathOf(one)}`);
   await send("GET", `/v2/hub/${pathOf(one)}`, {
-    headers: { "user-agent": "harbor-registry-client" },
+    headers: uncountedHeaders,
   });
   assert.deepEqual(await reported(), []);
   assert.deepEqual(upstream.requests, []);
 });
+
+test("a pull by a Harbor proxy cache is reported", async (context) => {
+  const { send, reported } = await openCache(context);
+  const headers = { "user-agent": "harbor-registry-client" };
+  await send("GET", `/v2/hub/${pathOf(one)}`, { headers });
+  assert.deepEqual(await reported(), [pathOf(one)]);
+});
+
+test("a HEAD that a client is waiting for fetches a manifest that is not cached", async (context) => {
+  const { upstream, send } = await openCache(context);
+  upstream.add(last);
+  const headers = { [pulledAgoHeader]: "0" };
+  assert.equal((await send("HEAD", `/v2/hub/${pathOf(last)}`, { headers })).status, 200);
+});
+
+for (const [type, url, isReported] of [
+  ["docker-hub", "https://mirror.example", false],
+  ["docker-registry", "https://registry-1.docker.io", false],
+  ["harbor", "https://hub.docker.com:443", false],
+  ["docker-registry", "https://docker.io.example", true],
+] as const) {
+  test(`an upstream of type ${type} at ${url} gets ${isReported ? "" : "no "}reports`, async () => {
+    const world = createSimulatedWorld(1);
+    const { env } = world;
+    let isContacted = false;
+    const repository = {
+      name: "hub/team/app" as RepositoryName,
+      isOnDockerHub: isDockerHub({ type, url }),
+      upstream: () => {
+        isContacted = true;
+        return Promise.reject(new Error("no network"));
+      },
+    } as Partial<CachedRepository> as CachedRepository;
+    const pulls = createUpstreamPulls(env, { tasks: createTasks(env) });
+    pulls.note(repository, { digest: one.manifest.digest, agoMs: 0, isCounted: false });
+    await world.drive(env.clock.sleep(5_000));
+    pulls.close();
+    assert.equal(isContacted, isReported);
+  });
+}
 
 test("a runtime's HEAD of a cached tag is reported", async (context) => {
   const { send, reported } = await openCache(context);

@@ -5,8 +5,6 @@ import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
 import type { Project } from "../projects/projects.store.ts";
 import type { QuotaExcess } from "../quotas/quota.core.ts";
 
@@ -56,11 +54,6 @@ export function storageThrew(error: unknown): Fetched<never> {
     cause: errorCode(error) ?? "error",
     message: errorMessage(error),
   });
-}
-
-/** In read-only mode, the cache passes missing content through without storing it. */
-export async function isReadOnly(store: Store): Promise<boolean> {
-  return (await withSnapshot(store, readConfiguration)).read_only;
 }
 
 export interface CacheDeps {

@@ -4,15 +4,15 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
-import { uncountedUserAgent } from "@sampan/oci/model";
 import { repository, tag } from "../../meta/testing/meta-world.ts";
 import { openClient } from "../registries/client.ts";
 
-test("only replication asks a Harbor not to count its reads as pulls", async () => {
+test("only replication asks a Harbor or a Sampan not to count its reads as pulls", async () => {
   const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
-  const uncounted: boolean[] = [];
+  const uncounted: boolean[][] = [];
   await using server = createServer((request, response) => {
-    uncounted.push(request.headers["user-agent"] === uncountedUserAgent);
+    const { "user-agent": userAgent, "sampan-uncounted": marker } = request.headers;
+    uncounted.push([userAgent === "harbor-registry-client", marker !== undefined]);
     response.writeHead(404).end();
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -24,5 +24,8 @@ test("only replication asks a Harbor not to count its reads as pulls", async () 
     await client.repository(repository("team/app")).getManifest({ type: "tag", tag: tag("v1") });
     client.close();
   }
-  deepEqual(uncounted, [true, false]);
+  deepEqual(uncounted, [
+    [true, true],
+    [false, false],
+  ]);
 });

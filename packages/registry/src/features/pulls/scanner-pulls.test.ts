@@ -54,7 +54,8 @@ check("a HEAD sets the pull time only if it comes from a cache or a runtime", as
     ["HEAD", { "sampan-pulled-ago": "60000" }, 60_000],
     ["HEAD", { "sampan-pulled-ago": "-1" }, null],
     ["HEAD", { "user-agent": "containerd/v2.1.4" }, 0],
-    ["GET", { "user-agent": "harbor-registry-client" }, null],
+    ["GET", { "user-agent": "harbor-registry-client" }, 0],
+    ["GET", { "user-agent": "harbor-registry-client", "sampan-uncounted": "true" }, null],
   ];
   for (const [index, [method, headers, agoMs]] of requests.entries()) {
     const image = testImage(`image ${index}`);
@@ -69,5 +70,5 @@ check("a HEAD sets the pull time only if it comes from a cache or a runtime", as
     if (agoMs === null || atMs === null) equal(atMs, agoMs);
     else ok(atMs + agoMs >= beforeMs && atMs + agoMs <= env.clock.now());
   }
-  deepEqual(await withSnapshot(store, (reader) => readPullCounts(reader, [app])), [0]);
+  deepEqual(await withSnapshot(store, (reader) => readPullCounts(reader, [app])), [1]);
 });

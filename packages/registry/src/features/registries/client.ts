@@ -2,7 +2,7 @@
 // registry's type from providers/.
 
 import { type Env, ok } from "@sampan/env";
-import { parseRepositoryName, type RepositoryName, uncountedUserAgent } from "@sampan/oci/model";
+import { parseRepositoryName, type RepositoryName, uncountedHeaders } from "@sampan/oci/model";
 import {
   type Credentials,
   createHttpClient,
@@ -90,7 +90,7 @@ export function openClient(env: Env, target: RemoteTarget, options: ClientOption
   });
   const { credentials = target.credentials, hasDeleteAction } = provider;
   const isUncounted = options.isReplication === true && type === "harbor";
-  const identity = isUncounted ? { userAgent: uncountedUserAgent } : {};
+  const identity = isUncounted ? { headers: uncountedHeaders } : {};
   const remote = createRemote(
     env,
     { credentials, http: provider.http ?? http },
