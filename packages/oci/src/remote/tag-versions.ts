@@ -25,7 +25,8 @@
 //   Sampan-Tag-Origin     `local` if a user of that registry wrote the tag, and otherwise `replicated`.
 //   Sampan-Push-Time      When the tag or digest was pushed, in milliseconds since the epoch. A PUT with
 //                         this header, or else with a version, is stored with that push time, so a
-//                         replica lists and retains artifacts in the order of its source.
+//                         replica lists and retains artifacts in the order of its source. Only an account
+//                         that may delete in the repository moves a stored time back.
 //
 // Sites converge if every replicator follows these rules:
 // 1. Read the digest and the version together, and send that pair.

@@ -1,4 +1,4 @@
-// Tests what a token can list and mount on /v2/, based on the permissions of its user.
+// Tests what a token can list, mount and backdate on /v2/, based on the permissions of its user.
 
 import assert from "node:assert/strict";
 import type { Env } from "@sampan/env";
@@ -173,3 +173,36 @@ async function pushManifest({ world, bearer, admin }: Scene, repository: string)
     body,
   });
 }
+
+check("only an account that may delete moves a stored push time back", async (scene) => {
+  const { world, bearer, admin, nonMember: developer } = scene;
+  const indexOf = (name: string) =>
+    JSON.stringify({ schemaVersion: 2, mediaType: ociIndex, manifests: [], annotations: { name } });
+  const digest = computeDigest(Buffer.from(indexOf("release")));
+  const path = "/v2/library/app/manifests/";
+  const scope = "repository:library/app:pull,push";
+  const put = async (who: Identity, reference: string, given: object, name = "release") => {
+    const headers = { ...(await bearer(who, scope)), "content-type": ociIndex, ...given };
+    await world.expect(201, "PUT", path + reference, { headers, body: indexOf(name) });
+  };
+  const times = async () => {
+    const headers = {
+      ...(await bearer(admin, scope)),
+      accept: ociIndex,
+      "sampan-tag-version": "?",
+    };
+    const heads = ["v1", digest].map((each) => world.expect(200, "HEAD", path + each, { headers }));
+    return (await Promise.all(heads)).map((head) => Number(head.headers["sampan-push-time"]));
+  };
+  const at = (ms: number) => ({ "sampan-push-time": String(ms) });
+  await put(developer, "v1", { ...at(5_000), "sampan-tag-version": "10" });
+  await put(developer, "v1", { "sampan-tag-version": "11" });
+  for (const reference of ["v1", digest, "other"]) await put(developer, reference, at(1));
+  await put(developer, "v1", at(1), "away");
+  await put(developer, "v1", at(1));
+  assert.deepEqual(await times(), [5_000, 5_000]);
+  await put(developer, "v1", at(6_000));
+  assert.deepEqual(await times(), [6_000, 5_000]);
+  await put(admin, "v1", at(1));
+  assert.deepEqual(await times(), [1, 1]);
+});

@@ -98,6 +98,8 @@ export interface ManifestPush {
   readonly tagVersion?: number | undefined;
   /** The push time that a replicated write has at its source. The caller checks it likewise. */
   readonly pushedMs?: number | undefined;
+  /** If true, `pushedMs` may move a stored time back, which can make retention delete the artifact. */
+  readonly mayBackdate?: boolean;
 }
 
 /** The maximum number of tags in one push (the `tag` parameters of a PUT by digest). */
@@ -255,7 +257,7 @@ async function runPush(
   if (isChanged) await listManifest(transaction, plan, seen);
   const pushedMs = push.pushedMs;
   if (pushedMs !== undefined && (isChanged || raised.length > 0 || push.tags.length === 0)) {
-    await lowerPushTime(transaction, { ...push, pushedMs });
+    if (push.mayBackdate === true) await lowerPushTime(transaction, { ...push, pushedMs });
     // The grace periods of garbage collection and retention count from the arrival.
     putRepush(transaction, push, push.nowMs);
   }

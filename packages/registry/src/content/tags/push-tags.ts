@@ -26,6 +26,7 @@ export interface TagsPush {
   readonly nowMs: number;
   readonly tagVersion?: number | undefined;
   readonly pushedMs?: number | undefined;
+  readonly mayBackdate?: boolean;
 }
 
 /** The stored values of the push's tags, in the order of `tags`. */
@@ -82,17 +83,18 @@ export async function moveTags(
 ): Promise<TagChanges> {
   const { repository, digest } = push;
   const { mediaType } = push.manifest;
-  const pushedMs = push.pushedMs ?? push.nowMs;
   const isReplicated = (push.tagVersion ?? push.pushedMs) !== undefined;
-  const record = { digest, mediaType, bytes: push.bytes, pushedMs, isReplicated };
   const moved: Tag[] = [];
   const raised: Tag[] = [];
   for (const [index, tag] of push.tags.entries()) {
     const value = stored.tags[index] ?? null;
     const before = value === null ? null : decodeTag(value);
     const tagVersion = push.tagVersion ?? nextTagVersion(stateAt(stored, index), push.nowMs);
+    const carriedMs = carriedTimeOf(push, before);
+    const pushedMs = carriedMs ?? push.nowMs;
+    const record = { digest, mediaType, bytes: push.bytes, pushedMs, isReplicated };
     if (before?.digest === digest) {
-      if (!updatesTag(push, before)) continue;
+      if (!updatesTag({ ...push, pushedMs: carriedMs }, before)) continue;
       await rewriteTag(transaction, { repository, tag }, { ...record, tagVersion });
       raised.push(tag);
       continue;
@@ -107,6 +109,15 @@ export async function moveTags(
     moved.push(tag);
   }
   return { moved, raised };
+}
+
+/** The limit also holds for a tag that moves, which could otherwise be moved away and back. */
+function carriedTimeOf(
+  { pushedMs, mayBackdate }: TagsPush,
+  stored: TagRecord | null,
+): number | undefined {
+  if (pushedMs === undefined || stored === null || mayBackdate === true) return pushedMs;
+  return Math.max(pushedMs, stored.pushedMs);
 }
 
 /** Returns true if a push of the digest that the tag already has corrects its version or push time. */

@@ -37,16 +37,24 @@ export async function countMatches(
   return { repositories, tags: tags.filter(passesAll(rule.tags)).length, isComplete };
 }
 
-/** Returns the problem of the rule's first wrong pattern, or null. Most rules need no read. */
+/**
+ * Returns the problem of the rule's first wrong pattern, or null. Most rules need no read. Without a project,
+ * the repository patterns match full names, which must not start with `host`.
+ */
 export async function findRuleProblem(
   reader: Snapshot,
-  project: ProjectName,
-  rule: RuleSelectors,
+  project: ProjectName | null,
+  rule: RuleSelectors & { readonly host?: string | undefined },
 ): Promise<string | null> {
-  const repositories = async () => (await readNames(reader, project)).names.map(withinProject);
+  const repositories = async () => {
+    const { names } = await readNames(reader, project);
+    return project === null ? names : names.map(withinProject);
+  };
   const tags = async () => (await readTags(reader, project, rule.repositories)).tags;
+  const scope: PatternScope =
+    project === null ? { kind: "full-name", host: rule.host } : { kind: "repository", project };
   return (
-    (await firstProblem(rule.repositories, { kind: "repository", project }, repositories)) ??
+    (await firstProblem(rule.repositories, scope, repositories)) ??
     (await firstProblem(rule.tags, { kind: "tag" }, tags))
   );
 }

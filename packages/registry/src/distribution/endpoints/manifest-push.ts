@@ -135,6 +135,7 @@ async function push(
   if (typeof tagVersion === "object") return tagVersion;
   const pushedMs = carriedPushTimeOf(call, context.env.clock.now());
   if (typeof pushedMs === "object") return pushedMs;
+  const mayBackdate = (pushedMs ?? tagVersion) !== undefined && (await mayDelete(context, call));
   const content = await storeContent(context, bytes);
   const record: ManifestPush = {
     repository: call.repository,
@@ -148,6 +149,7 @@ async function push(
     nowMs: context.env.clock.now(),
     tagVersion,
     pushedMs: pushedMs ?? tagVersion,
+    mayBackdate,
   };
   const result = await putManifestRecord(context.store, record);
   if (result.ok) {
@@ -192,6 +194,11 @@ async function push(
         message: "the manifest's annotations are too large for the referrers list",
       });
   }
+}
+
+/** The token of a push has no `delete` in its scope, so its account decides. */
+async function mayDelete({ auth }: DistributionContext, call: Call): Promise<boolean> {
+  return auth === null || auth.may(await auth.personOf(call.identity), call.repository, "delete");
 }
 
 /** A large manifest is made durable in the blob store before a record references it. */

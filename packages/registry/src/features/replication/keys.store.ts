@@ -9,7 +9,7 @@
 //                5 repository:text digest        an unfinished upload
 //                6 execution:u32                 (empty) an execution of the policy
 //                7 execution:u32                 (empty) an execution in progress
-//                8 registry:u32 repository:text reference:text   what the policy wrote at the destination
+//                8 repository:text reference:text            what the policy wrote at the destination
 //                9                               the job queue was stopped
 //   4 execution:u32                              execution
 //   5 execution:u32 1 task:u32                   task
@@ -66,13 +66,8 @@ export function uploadKey(policy: number, repository: RepositoryName, digest: Di
 
 export const uploadsRange = (policy: number): Range => under(state(policy, 5));
 
-export function copyKey(
-  policy: { readonly id: number; readonly registryId: number },
-  repository: RepositoryName,
-  reference: string,
-): Key {
-  const start = state(policy.id, 8) + u32Segment(policy.registryId);
-  return bytes(start + textSegment(repository) + textSegment(reference));
+export function copyKey(policy: number, repository: RepositoryName, reference: string): Key {
+  return bytes(state(policy, 8) + textSegment(repository) + textSegment(reference));
 }
 
 export const copiesRange = (policy: number): Range => under(state(policy, 8));

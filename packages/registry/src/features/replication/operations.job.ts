@@ -1,7 +1,7 @@
 // Implements the operations of replication.ts, and the job that a policy's schedule starts.
 
 import { type Env, err, ok } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import type { Actor } from "../../jobs/actor.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
@@ -45,7 +45,7 @@ const openMax = 20;
 
 export function createReplication(env: Env, deps: OperationDeps): Replication {
   const { store, wake } = deps;
-  const read = <Value>(from: (reader: Reader) => Promise<Value>) => withSnapshot(store, from);
+  const read = <Value>(from: (reader: Snapshot) => Promise<Value>) => withSnapshot(store, from);
   return {
     listPolicies: () => read(listPolicies),
     findPolicy: (id) => read((reader) => findPolicy(reader, id)),
@@ -81,7 +81,7 @@ export function createReplication(env: Env, deps: OperationDeps): Replication {
     async dryRun(policyId, signal = new AbortController().signal) {
       const policy = await read((reader) => findPolicy(reader, policyId));
       if (policy === null) return unknownPolicy(policyId);
-      return await dryRun(new Sides(env, deps, policy), signal);
+      return await dryRun(await Sides.open(env, deps, policy), signal);
     },
   };
 }

@@ -52,6 +52,8 @@ export interface PolicyStatus {
   readonly isComparing: boolean;
   /** The job queue REPLICATION is paused. */
   readonly isPaused: boolean;
+  /** Set if a filter is wrong, so that the policy does not run. */
+  readonly stopped: string | null;
   /** Why the remote registry is unavailable, or empty. */
   readonly error: string;
   readonly lastExecution: ReplicationExecution | null;

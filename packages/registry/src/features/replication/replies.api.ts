@@ -15,7 +15,6 @@ import type {
 } from "../../schema/index.ts";
 import type { RemoteRegistry } from "../registries/remote-registries.store.ts";
 import type { ReplicationExecution, ReplicationTask } from "./executions/execution.core.ts";
-import { whyStopped } from "./policies/filters.core.ts";
 import type { Policy, PolicyFilter } from "./policies/policy.core.ts";
 import type { DryRun, PolicyStatus, ReplicationFailure } from "./replication.ts";
 
@@ -159,7 +158,7 @@ const outcomes = { Succeed: "succeeded", Failed: "failed", Stopped: "stopped" } 
 function stateOf(status: PolicyStatus): ApiReplicationStatus["state"] {
   const { policy, lastExecution: last } = status;
   if (!policy.enabled) return "disabled";
-  if (whyStopped(policy) !== null) return "failing";
+  if (status.stopped !== null) return "failing";
   if (status.isPaused) return "paused";
   if (status.error !== "") return "waiting_for_registry";
   if (status.failing > 0) return "failing";
@@ -171,8 +170,7 @@ function stateOf(status: PolicyStatus): ApiReplicationStatus["state"] {
 }
 
 /** An unavailable registry comes first, because it explains the other failures. */
-function lastErrorOf({ policy, error, failures: [first], lastExecution }: PolicyStatus): string {
-  const stopped = whyStopped(policy);
+function lastErrorOf({ stopped, error, failures: [first], lastExecution }: PolicyStatus): string {
   if (stopped !== null) return stopped;
   if (error !== "") return error;
   if (first !== undefined) {

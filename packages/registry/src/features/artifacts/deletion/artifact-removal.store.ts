@@ -216,6 +216,8 @@ async function deleteAccessoryTags(
     const deletion = { repository, tag, digest, actor, nowMs };
     const deleted = await deleteTagUnless(store, deletion, async (transaction) => {
       if (await isBack(transaction, subject)) return true;
+      // A replicated tag has the push time of its source, so only its manifest shows when it arrived.
+      if (await isPushedSince(transaction, run, { repository, digest })) return true;
       recordFormerAccessory(transaction, { repository, digest }, subject.digest);
       return false;
     });
@@ -233,7 +235,7 @@ async function deleteDependant(
   const subject = { repository, digest: parent };
   const deleted = await deleteOne(run, dependant, async (transaction) => {
     if (relation !== "child" && (await isBack(transaction, subject))) return true;
-    if (run.isResumed && ((await lastPushMs(transaction, dependant)) ?? 0) > run.nowMs) return true;
+    if (await isPushedSince(transaction, run, dependant)) return true;
     if (relation === "child" && (await run.isChildKept?.(transaction, dependant))) return true;
     const { keepSinceMs } = run;
     return isDependantNeeded(transaction, dependant, { removed: nothingRemoved, keepSinceMs });
@@ -245,6 +247,11 @@ async function deleteDependant(
       forgetFormerAccessory(transaction, dependant, parent);
     return ok(null);
   });
+}
+
+/** Returns true if the manifest has arrived between an interrupted deletion and its resumption. */
+async function isPushedSince(transaction: Transaction, run: Run, of: ManifestOf): Promise<boolean> {
+  return run.isResumed && ((await lastPushMs(transaction, of)) ?? 0) > run.nowMs;
 }
 
 /** Returns true if the deleted manifest was pushed again; a push in progress conflicts with the lock. */

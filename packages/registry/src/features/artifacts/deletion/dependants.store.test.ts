@@ -232,6 +232,20 @@ check("a resumed deletion leaves what was pushed again after the crash", async (
   await assertLeft(meta, [child]);
 });
 
+check("a resumed deletion leaves a signature that was replicated after the crash", async (meta) => {
+  for (const manifest of [child, signature]) await pushImage(meta.calm, app, manifest);
+  await pushImage(meta.calm, app, cosign("first signature"), [tagFor(child, ".att")]);
+  await assert.rejects(remove(crashingAfter(meta.store, 1), child));
+  const { digest, manifest, bytes } = signature;
+  const content = { type: "inline", bytes } as const;
+  const tags = [tag(tagFor(child, ".sig"))];
+  const push = { repository: app, tags, digest, manifest, bytes: bytes.length, content, ...by };
+  value(await putManifest(meta.store, { ...push, nowMs: nowMs + 5_000, pushedMs: nowMs - 5_000 }));
+  await runCollector(meta);
+  const reference = { type: "tag", tag: tag(tagFor(child, ".sig")) } as const;
+  assert.notEqual(await meta.read((reader) => statManifest(reader, app, reference)), null);
+});
+
 checkRace(
   "accessories stay if their subject is pushed again before they are deleted",
   async (meta) => {

@@ -1,12 +1,7 @@
 // Counts the tags that a rule's patterns match, so that its author sees what the rule applies to.
 
-import {
-  countMatches,
-  findRuleProblem,
-  type RuleSelectors,
-} from "../../../content/tags/rule-matches.ts";
+import { countMatches, findRuleProblem } from "../../../content/tags/rule-matches.ts";
 import type { Selector } from "../../../core/doublestar.ts";
-import { patternProblem } from "../../../core/pattern-check.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
 import { projectParams, read, reply } from "../../../management/route.ts";
 import {
@@ -49,7 +44,7 @@ async function count(
   const name = project?.name ?? null;
   return read(context, async (reader) => {
     const { tags, repositories, isComplete } = await countMatches(reader, name, rule);
-    const problem = name === null ? pushProblem(rule) : await findRuleProblem(reader, name, rule);
+    const problem = await findRuleProblem(reader, name, rule);
     const body: ApiRuleMatches = { tags, repositories, complete: isComplete };
     return reply(200, problem === null ? body : { ...body, problem });
   });
@@ -61,12 +56,4 @@ function selectorsOf(matching = "", except = ""): Selector[] {
     { pattern: except, excludes: true },
   ];
   return selectors.filter(({ pattern }) => pattern !== "");
-}
-
-function pushProblem({ repositories, tags }: RuleSelectors): string | null {
-  const problems = [
-    ...repositories.map(({ pattern }) => patternProblem(pattern, { kind: "full-name" })),
-    ...tags.map(({ pattern }) => patternProblem(pattern, { kind: "tag" })),
-  ];
-  return problems.find((problem) => problem !== null) ?? null;
 }

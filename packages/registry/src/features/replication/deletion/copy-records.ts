@@ -1,13 +1,23 @@
 // Records what a push policy writes at its destination, so that it never deletes anything else.
 
-import type { Store } from "@sampan/kv/txn";
-import { computeDigest, formatReference, type RepositoryName } from "@sampan/oci/model";
-import type { RemoteRepository } from "@sampan/oci/remote";
+import { err, ok } from "@sampan/env";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import {
+  computeDigest,
+  type Digest,
+  formatReference,
+  type RepositoryName,
+  type Tag,
+} from "@sampan/oci/model";
+import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
+import { keyAfter, manifestKey, tagKey } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { copyKey } from "../keys.store.ts";
+import { copiesRange, copyKey } from "../keys.store.ts";
+import { destinationOf, subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
 import { findRecord, putRecord } from "../records.store.ts";
-import { referenceOf } from "../transfer/item.core.ts";
+import { isDigest, referenceOf } from "../transfer/item.core.ts";
+import type { Answer } from "../transfer/lookups.ts";
 import type { PolicyLease } from "../workers/lease.ts";
 import { type CopyRecord, type Found, isOwnCopy, recordOfPresent } from "./ownership.core.ts";
 
@@ -17,26 +27,47 @@ interface Deps {
   readonly policy: Policy;
 }
 
+/** Where a copy comes from and where it goes. */
+interface Route {
+  readonly source: RepositoryName;
+  readonly host: string;
+  readonly destination: RepositoryName;
+}
+
+/** A record counts only at its host, because the URL of a registry can be changed. */
+interface StoredRecord extends CopyRecord, Pick<Route, "source" | "host"> {
+  readonly reference: string;
+}
+
+/** What the destination has under a reference. It is `unknown` if the destination refuses to tell. */
+type Presence = Found | "absent" | "unknown";
+
+const sweptAtOnce = 200;
+
 /** The records of one repository at the destination. */
 export class CopyRecords {
   readonly #deps: Deps;
-  readonly #repository: RepositoryName;
+  readonly #route: Route;
 
-  constructor(deps: Deps, repository: RepositoryName) {
+  constructor(deps: Deps, route: Route) {
     this.#deps = deps;
-    this.#repository = repository;
+    this.#route = route;
   }
 
-  find(reference: string): Promise<CopyRecord | null> {
-    const key = copyKey(this.#deps.policy, this.#repository, reference);
-    return withSnapshot(this.#deps.store, (reader) => findRecord<CopyRecord>(reader, key));
+  async find(reference: string): Promise<CopyRecord | null> {
+    const key = copyKey(this.#deps.policy.id, this.#route.destination, reference);
+    const record = await withSnapshot(this.#deps.store, (at) => findRecord<StoredRecord>(at, key));
+    return record?.host === this.#route.host ? record : null;
   }
 
   /** Null deletes the record. */
   save(reference: string, record: CopyRecord | null): Promise<void> {
-    const key = copyKey(this.#deps.policy, this.#repository, reference);
+    const { source, host, destination } = this.#route;
+    const key = copyKey(this.#deps.policy.id, destination, reference);
     return this.#deps.lease.write((transaction) =>
-      record === null ? transaction.delete(key) : putRecord(transaction, key, record),
+      record === null
+        ? transaction.delete(key)
+        : putRecord(transaction, key, { ...record, source, host, reference }),
     );
   }
 
@@ -45,7 +76,7 @@ export class CopyRecords {
    * at the source of each reference that the copy has read.
    */
   recording(target: RemoteRepository, read: ReadonlyMap<string, Found>): RemoteRepository {
-    const seen = new Map<string, Found>();
+    const seen = new Map<string, Presence>();
     const headManifest: RemoteRepository["headManifest"] = async (reference, signal) => {
       const name = formatReference(reference);
       let head = await target.headManifest(reference, signal);
@@ -54,6 +85,7 @@ export class CopyRecords {
         head = content.ok ? { ok: true, value: { ...content.value, size: null } } : content;
       }
       const digest = reference.type === "digest" ? reference.digest : head.ok && head.value.digest;
+      if (!head.ok && head.error.code === "not-found") seen.set(name, "absent");
       if (!head.ok || !digest) return head;
       const found = { ...head.value, digest };
       seen.set(name, found);
@@ -61,27 +93,39 @@ export class CopyRecords {
       if (source?.digest === digest) await this.#notePresent(name, { source, found });
       return head;
     };
+    // A first HEAD may have failed only because the repository did not exist yet.
+    const presenceOf = async (name: string, signal?: AbortSignal): Answer<Presence> => {
+      const head = seen.has(name) ? null : await headManifest(referenceOf(name), signal);
+      if (head?.ok === false && isTemporary(head.error)) return err(head.error);
+      return ok(seen.get(name) ?? "unknown");
+    };
     return {
       ...target,
       headManifest,
       putManifest: async (reference, content, signal, options) => {
+        const put = () => target.putManifest(reference, content, signal, options);
         const name = formatReference(reference);
         const digest =
           reference.type === "digest" ? reference.digest : computeDigest(content.bytes);
-        const before = seen.get(name)?.digest;
-        if (before === digest) return await target.putManifest(reference, content, signal, options);
-        const saves: [string, CopyRecord][] = [[name, { digest }]];
-        if (reference.type === "tag") {
+        const named = await presenceOf(name, signal);
+        if (!named.ok) return named;
+        const before = typeof named.value === "string" ? undefined : named.value.digest;
+        if (before === digest) return await put();
+        const held = reference.type === "digest" ? named : await presenceOf(digest, signal);
+        if (!held.ok) return held;
+        const saves: [string, CopyRecord][] = held.value === "absent" ? [[digest, { digest }]] : [];
+        if (typeof held.value !== "string") {
+          const source = { digest, ...(read.get(name) ?? {}) };
+          await this.#notePresent(digest, { source, found: held.value });
+        }
+        // A tag cannot already point to a manifest that is absent.
+        if (reference.type === "tag" && (named.value !== "unknown" || held.value === "absent")) {
           const wasOwn = before !== undefined && isOwnCopy(await this.find(name), before);
           const isForced = options?.tagVersion === undefined;
-          saves[0] = [name, { digest, isForced, ...(wasOwn ? { previous: before } : {}) }];
-          const held = await target.headManifest(referenceOf(digest), signal);
-          const source = { digest, ...(read.get(name) ?? {}) };
-          if (!held.ok) saves.push([digest, { digest }]);
-          else await this.#notePresent(digest, { source, found: { ...held.value, digest } });
+          saves.push([name, { digest, isForced, ...(wasOwn ? { previous: before } : {}) }]);
         }
         await Promise.all(saves.map(([each, record]) => this.save(each, record)));
-        return await target.putManifest(reference, content, signal, options);
+        return await put();
       },
     };
   }
@@ -98,4 +142,53 @@ export class CopyRecords {
     const references = isNewManifest ? [reference, digest] : [reference];
     await Promise.all(references.map((each) => this.save(each, record)));
   }
+}
+
+/** The copy fails and is repeated, because a copy without a record could never be deleted. */
+const isTemporary = ({ status }: RemoteFailure): boolean =>
+  status === 429 || (status >= 500 && status !== 501);
+
+/** Deletes the record of a reference that the source has deleted, if that deletion is not replicated. */
+export function forgetCopy(
+  transaction: Transaction,
+  policy: Policy,
+  { repository, reference }: { readonly repository: RepositoryName; readonly reference: string },
+): void {
+  const destination = destinationOf(policy, repository);
+  if (destination.ok) transaction.delete(copyKey(policy.id, destination.value, reference));
+}
+
+/**
+ * Deletes the records of the references that the source no longer has. Only for a policy that replicates no
+ * deletions: a queued deletion still needs its record.
+ */
+export async function sweepCopies(
+  { store, lease, policy }: Deps,
+  signal: AbortSignal,
+): Promise<void> {
+  const range = copiesRange(policy.id);
+  for (let { start } = range; ; ) {
+    signal.throwIfAborted();
+    const rest = { start, end: range.end };
+    const page = await withSnapshot(store, (at) =>
+      at.scan(rest, { limit: sweptAtOnce, keysOnly: true }),
+    );
+    const last = page.at(-1);
+    if (last === undefined) return;
+    await lease.write(async (transaction) => {
+      const sweep = async ({ key }: typeof last) => {
+        const record = await findRecord<StoredRecord>(transaction, key);
+        if (record !== null && !(await isAtSource(transaction, record))) transaction.delete(key);
+      };
+      await Promise.all(page.map(sweep));
+    });
+    start = keyAfter(last.key);
+  }
+}
+
+/** The tag that lists the referrers of a manifest may exist only at the destination. */
+async function isAtSource(reader: Reader, { source, reference }: StoredRecord): Promise<boolean> {
+  const digest: Digest | null = isDigest(reference) ? reference : subjectOfTag(reference);
+  if (digest !== null && (await reader.get(manifestKey(source, digest))) !== null) return true;
+  return !isDigest(reference) && (await reader.get(tagKey(source, reference as Tag))) !== null;
 }

@@ -3,9 +3,18 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Digest } from "@sampan/oci/model";
+import { withSnapshot } from "../../../meta/snapshot.ts";
 import { copiesRange, policyKey } from "../keys.store.ts";
-import { deletePage, putRecord } from "../records.store.ts";
-import { caughtUp, openPeer, openPlainPeer, openSite, runPolicy, until } from "../testing/sites.ts";
+import { deletePage, listRecords, putRecord } from "../records.store.ts";
+import {
+  caughtUp,
+  openPeer,
+  openPlainPeer,
+  openSite,
+  runPolicy,
+  type Site,
+  until,
+} from "../testing/sites.ts";
 
 const app = "library/app";
 const signatureTag = ({ digest }: { digest: Digest }) => `${digest.replace(":", "-")}.att`;
@@ -121,4 +130,82 @@ for (const [product, open] of [
     await caughtUp(a, policy.id);
     assert.deepEqual(await left(["v1", "v2", ...images.map(({ digest }) => digest)]), ["v2"]);
   });
+}
+
+for (const status of [403, 412, 500]) {
+  test(`what a HEAD answered with ${status} hides is not taken for the policy's own`, async (t) => {
+    const [a, b] = await Promise.all([openSite(t), openPlainPeer(t)]);
+    const { digest } = await b.push(`${app}:theirs`, "theirs");
+    for (const tag of ["theirs", "added"]) await a.push(`${app}:${tag}`, "theirs");
+    let isRefusing = true;
+    b.faults.intercept = ({ method, url = "" }, response) => {
+      if (isRefusing && method === "HEAD" && /\/manifests\/(theirs|sha256:)/.test(url)) {
+        return Boolean(response.writeHead(status, { "retry-after": "0" }).end());
+      }
+      return false;
+    };
+    const { id } = await a.link(b);
+    const refusals = () => b.requests.filter((each) => each.endsWith("/theirs")).length;
+    await (status === 500 ? until(() => refusals() > 6) : caughtUp(a, id));
+    isRefusing = false;
+    await runPolicy(a, id);
+    await a.remove(app, digest);
+    await caughtUp(a, id);
+    const left = await Promise.all(["theirs", "added"].map((tag) => b.digestOf(app, tag)));
+    assert.deepEqual(left, [digest, null]);
+    assert.deepEqual(await recorded(a, id), []);
+  });
+}
+
+test("a tag that a Harbor blocks keeps its own image, and does not hold up other deletions", async (t) => {
+  const [a, b] = await Promise.all([openSite(t), openPlainPeer(t)]);
+  const [kept, gone] = [await a.push(app, "kept"), await a.push(app, "gone")];
+  b.faults.intercept = ({ url = "" }, response) => {
+    if (url.endsWith("/manifests/blocked")) return Boolean(response.writeHead(412).end());
+    const artifacts = [{ digest: kept.digest, tags: [{ name: "blocked" }] }];
+    return url.startsWith("/api/") && Boolean(response.end(JSON.stringify(artifacts)));
+  };
+  const { id } = await a.link({ url: b.url, type: "harbor" });
+  await caughtUp(a, id);
+  await b.push(`${app}:blocked`, "kept");
+  for (const { digest } of [kept, gone]) await a.remove(app, digest);
+  await caughtUp(a, id);
+  const left = await Promise.all([kept, gone].map(({ digest }) => b.digestOf(app, digest)));
+  assert.deepEqual(left, [kept.digest, null]);
+  assert.deepEqual(await recorded(a, id), []);
+});
+
+test("a policy owns nothing at the new host of its registry", async (t) => {
+  const [a, b, c] = await Promise.all([openSite(t), openPlainPeer(t), openPlainPeer(t)]);
+  const { digest } = await a.push(`${app}:v1`, "image");
+  await c.push(`${app}:v1`, "image");
+  const { id, registryId } = await a.link(b);
+  await caughtUp(a, id);
+  await a.api("PUT", `/registries/${registryId}`, { url: c.url });
+  await a.remove(app, digest);
+  await caughtUp(a, id);
+  assert.ok(c.requests.includes(`HEAD /v2/${app}/manifests/v1`));
+  assert.equal(await c.digestOf(app, "v1"), digest);
+});
+
+for (const type of ["manual", "event_based"] as const) {
+  test(`a policy without deletion forgets what the source deletes (${type})`, async (t) => {
+    const [a, b] = await Promise.all([openSite(t), openPlainPeer(t)]);
+    const [gone, kept] = [await a.push(`${app}:v1`, "one"), await a.push(`${app}:v2`, "two")];
+    const { id } = await a.link(b, { deletion: false, trigger: { type } });
+    const replicate = () => (type === "manual" ? runPolicy(a, id) : caughtUp(a, id));
+    await replicate();
+    await a.remove(app, gone.digest);
+    await replicate();
+    await until(async () => (await recorded(a, id)).length <= 2);
+    assert.deepEqual(await recorded(a, id), [kept.digest, "v2"]);
+    assert.equal(await b.digestOf(app, "v1"), gone.digest);
+  });
+}
+
+async function recorded({ store }: Site, policyId: number): Promise<string[]> {
+  const records = await withSnapshot(store, (at) =>
+    listRecords<{ reference: string }>(at, copiesRange(policyId)),
+  );
+  return records.map(({ reference }) => reference).sort();
 }

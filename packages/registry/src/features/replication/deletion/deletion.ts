@@ -10,15 +10,16 @@ import { type DeletionItem, isDigest, referenceOf } from "../transfer/item.core.
 import { type Answer, lookUp, readManifest } from "../transfer/lookups.ts";
 import type { CopyRecords } from "./copy-records.ts";
 import { type CopyRecord, type Found, mayDelete } from "./ownership.core.ts";
-import type { TagSurvey } from "./tag-survey.ts";
+import type { Surveyed, TagSurvey } from "./tag-survey.ts";
 
-export interface Deletion {
+export interface Deletion extends Surveyed {
   readonly policy: Policy;
   readonly source: RemoteRepository;
-  readonly target: RemoteRepository;
   readonly records: CopyRecords;
   readonly survey: TagSurvey;
   readonly signal: AbortSignal;
+  /** When a manifest last arrived at the source, by its own clock. Null if it is not there. */
+  arrivedMs(digest: Digest): Promise<number | null>;
 }
 
 /** Accessories of accessories are deleted down to this depth. */
@@ -48,17 +49,23 @@ export async function replicateDeletion(
   // An accessory that is deleted with its subject has no event that names its digest.
   const deleted = depth === 0 ? item : { ...item, digest: found.digest };
   if (!mayDelete(policy, record, { item: deleted, found })) {
+    if (record !== null && record.digest !== found.digest) await records.save(reference, null);
     const spared = await spareTag(deletion, item, found);
     return spared.ok ? ok("skipped: the policy did not write it at the destination") : spared;
   }
   const need = await findNeed(deletion, item, found);
   if (!need.ok) return need;
-  if (need.value !== null) return ok(`skipped: ${need.value}`);
+  if (need.value !== null) {
+    // The deletion of an accessory's subject may follow, and then needs the record.
+    if (record !== null && !need.value.mayBeAccessory) await records.save(reference, null);
+    return ok(`skipped: ${need.value.reason}`);
+  }
   const isForced = record?.isForced === true && found.tagOrigin !== "local";
   const tagVersion = Math.max(item.version, isForced ? (found.tagVersion ?? 0) + 1 : 0);
   const removed = await target.deleteManifest(referenceOf(reference), signal, { tagVersion });
   if (!removed.ok && isSuperseded(removed.error)) {
     const cause = isDigest(reference) ? "a tag or an index that references it" : "a newer tag";
+    if (record !== null && isDigest(reference)) await records.save(reference, null);
     return ok(`skipped: the destination has ${cause}`);
   }
   if (!removed.ok && removed.error.code !== "not-found") return removed;
@@ -118,32 +125,36 @@ async function findNeed(
   deletion: Deletion,
   item: DeletionItem,
   found: Found,
-): Answer<string | null> {
-  const { source, target, survey, signal } = deletion;
+): Answer<{ readonly reason: string; readonly mayBeAccessory: boolean } | null> {
+  const { target, survey, signal } = deletion;
   const { reference } = item;
   let subject = subjectOfTag(reference);
   if (isDigest(reference)) {
     const manifest = await readManifest(target, reference, signal);
     if (!manifest.ok) return manifest;
     subject = manifest.value?.subject?.digest ?? null;
-    if (item.when === "accessory" && subject === null) return ok("the tag filter excludes it");
+    if (item.when === "accessory" && subject === null) {
+      return ok({ reason: "the tag filter excludes it", mayBeAccessory: true });
+    }
   }
   const there = subject === null ? ok(null) : await lookUp(target, subject, signal);
   if (!there.ok) return there;
   if (subject !== null && subject !== found.digest && there.value !== null) {
     // The accessory was deleted on purpose only if the source has had its subject ever since.
-    const here = await lookUp(source, subject, signal);
-    if (!here.ok) return here;
+    const arrivedMs = await deletion.arrivedMs(subject);
     const listsReferrers = reference === referrersTag(subject) && found.tagVersion === undefined;
-    if (here.value === null || (here.value.pushedMs ?? 0) > item.deletedMs || listsReferrers) {
-      return ok(`it belongs to ${subject}, which the destination retains`);
+    if (arrivedMs === null || arrivedMs > item.deletedMs || listsReferrers) {
+      const reason = `it belongs to ${subject}, which the destination retains`;
+      return ok({ reason, mayBeAccessory: true });
     }
   }
   if (!isDigest(reference) || isSampan(found)) return ok(null);
   const ignored = subject === null ? null : referrersTag(subject);
-  const tag = await survey.findTagOf(target, { digest: reference, ignored }, signal);
+  const tag = await survey.findTagOf(deletion, { digest: reference, ignored }, signal);
   if (!tag.ok) return tag;
-  return ok(tag.value === null ? null : `the destination's tag ${tag.value} references it`);
+  if (tag.value === null) return ok(null);
+  const reason = `the destination's tag ${tag.value} references it`;
+  return ok({ reason, mayBeAccessory: (subject ?? subjectOfTag(tag.value)) !== null });
 }
 
 /** Deletes the policy's copies of the accessories of a manifest that the destination no longer has. */

@@ -4,6 +4,7 @@
 import { type Clock, ok } from "@sampan/env";
 import { type Digest, mediaTypes, requiredManifests, type Tag } from "@sampan/oci/model";
 import type { RemoteRepository } from "@sampan/oci/remote";
+import type { ListedArtifact } from "../../registries/connection.ts";
 import { forEachAtOnce, Semaphores } from "../transfer/concurrency.ts";
 import { referenceOf } from "../transfer/item.core.ts";
 import { type Answer, lookUp, readManifest } from "../transfer/lookups.ts";
@@ -14,6 +15,12 @@ const requestsAtOnce = 8;
 /** An index that references more manifests is taken to need every manifest. */
 const manifestsMax = 5_000;
 const imageTypes: readonly string[] = [mediaTypes.ociManifest, mediaTypes.dockerManifest];
+
+export interface Surveyed {
+  readonly target: RemoteRepository;
+  /** Set for a Harbor, whose vulnerability and signature checks answer a HEAD with 412. */
+  readonly listArtifacts: (() => Answer<ListedArtifact[]>) | null;
+}
 
 export class TagSurvey {
   readonly #clock: Clock;
@@ -28,7 +35,7 @@ export class TagSurvey {
 
   /** Returns a tag other than `ignored` that points to the digest or to an index above it, or null. */
   findTagOf(
-    target: RemoteRepository,
+    { target, listArtifacts }: Surveyed,
     { digest, ignored }: { readonly digest: Digest; readonly ignored: Tag | null },
     signal: AbortSignal,
   ): Answer<Tag | null> {
@@ -39,9 +46,19 @@ export class TagSurvey {
       if (isOld) this.#needs = new Map();
       const failures: Awaited<Answer<never>>[] = [];
       const unknown = tags.value.filter((tag) => !this.#needs.has(tag));
+      let listed: Answer<ReadonlyMap<string, Digest | null>> | undefined;
       await forEachAtOnce(unknown, requestsAtOnce, async (tag) => {
         if (failures.length > 0) return;
-        const needs = await readNeeds(target, tag, signal);
+        let needs = await readNeeds(target, tag, signal);
+        if (!needs.ok && needs.error.status === 412 && listArtifacts !== null) {
+          // The children of a blocked index stay unknown, but Harbor refuses to delete them.
+          listed ??= listArtifacts().then((all) =>
+            all.ok ? ok(new Map(all.value.map((each) => [each.reference, each.digest]))) : all,
+          );
+          const digests = await listed;
+          const root = digests.ok ? digests.value.get(tag) : null;
+          if (root) needs = ok(new Set([root]));
+        }
         if (needs.ok) this.#needs.set(tag, needs.value);
         else failures.push(needs);
       });

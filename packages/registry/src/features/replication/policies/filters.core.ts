@@ -4,7 +4,6 @@ import type { Result } from "@sampan/env";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { parseRepositoryName } from "@sampan/oci/model";
 import { selects } from "../../../core/doublestar.ts";
-import { patternProblem } from "../../../core/pattern-check.ts";
 import type { PolicyFields, PolicyFilter } from "./policy.core.ts";
 
 /** An artifact is selected if it passes all filters. An empty filter passes everything. */
@@ -41,29 +40,6 @@ export function compileFilters(filters: readonly PolicyFilter[]): Filters {
         return hasAll !== (decoration === "excludes");
       }),
   };
-}
-
-/**
- * Returns the problem of the first wrong pattern, or null. `host` is that of the source. A policy
- * with such a pattern must not run: an exclusion that excludes nothing copies and deletes too much.
- */
-export function filtersProblem(
-  { direction, filters }: Pick<PolicyFields, "direction" | "filters">,
-  host?: string,
-): string | null {
-  const names = { kind: direction === "push" ? "full-name" : "repository", host } as const;
-  for (const { type, value } of filters) {
-    if ((type !== "name" && type !== "tag") || value === "") continue;
-    const problem = patternProblem(value, type === "tag" ? { kind: "tag" } : names);
-    if (problem !== null) return `invalid ${type} filter: ${problem}`;
-  }
-  return null;
-}
-
-/** Returns why a stored policy must not list, copy or delete anything, or null. */
-export function whyStopped(policy: Pick<PolicyFields, "direction" | "filters">): string | null {
-  const problem = filtersProblem(policy);
-  return problem === null ? null : `the policy is stopped until it is corrected: ${problem}`;
 }
 
 const imageConfigTypes: readonly string[] = [

@@ -1,5 +1,6 @@
 // The routes of replication policies: Harbor's five, and Sampan's status and dry run.
 
+import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import { parseProjectName } from "../../../core/project-name.ts";
@@ -29,6 +30,7 @@ import { findProject } from "../../projects/projects.store.ts";
 import { findRemoteRegistry } from "../../registries/remote-registries.store.ts";
 import type { Replication } from "../replication.ts";
 import { apiDryRun, apiPolicy, apiStatus, replicationFailed } from "../replies.api.ts";
+import { findFiltersProblem } from "./filter-problems.store.ts";
 import type { Policy, PolicyFields } from "./policy.core.ts";
 import { parsePolicyRequest } from "./policy-request.api.ts";
 
@@ -196,9 +198,15 @@ async function checkRequest(
 ): Promise<Result<PolicyFields, ApiReply>> {
   const sourceId = body.src_registry?.id;
   const source = sourceId ? await read(context, (at) => findRemoteRegistry(at, sourceId)) : null;
-  const fields = parsePolicyRequest(body, before, source?.url ?? context.originOf(headers));
+  const fields = parsePolicyRequest(body, before);
   if (!fields.ok) return err(failed("bad-request", fields.error));
-  const { direction, filters, destNamespace } = fields.value;
+  const { direction, filters, destNamespace, enabled } = fields.value;
+  // A stored policy with a wrong pattern can still be disabled.
+  if (enabled || !isDeepStrictEqual(before?.filters, filters)) {
+    const url = source?.url ?? context.originOf(headers);
+    const problem = await read(context, (at) => findFiltersProblem(at, fields.value, url));
+    if (problem !== null) return err(failed("bad-request", problem));
+  }
   if (direction === "pull" && filters.some(({ type }) => type === "label")) {
     if (source !== null && source.type !== "harbor") {
       const cause = `registry ${source.name} has the type ${source.type}`;
@@ -206,7 +214,7 @@ async function checkRequest(
     }
   }
   // The project may be newer than the policy, which can then still be disabled.
-  const isDisabling = !fields.value.enabled && before?.destNamespace === destNamespace;
+  const isDisabling = !enabled && before?.destNamespace === destNamespace;
   const name = parseProjectName(destNamespace.split("/")[0] ?? "");
   if (direction === "pull" && name !== null && !isDisabling) {
     const project = await read(context, (reader) => findProject(reader, name));

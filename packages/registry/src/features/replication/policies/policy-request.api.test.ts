@@ -2,24 +2,44 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { withSnapshot } from "../../../meta/snapshot.ts";
 import { by, openPeer, openSite, runPolicy, until } from "../testing/sites.ts";
+import { findFiltersProblem } from "./filter-problems.store.ts";
 import type { PolicyFilter } from "./policy.core.ts";
-import { parsePolicyRequest } from "./policy-request.api.ts";
 
 const excluding = (value: string): PolicyFilter[] => [
   { type: "tag", value, decoration: "excludes" },
 ];
 
-test("a name filter is judged by the names that its source can have", () => {
-  const problemOf = (side: "src_registry" | "dest_registry", value: string) => {
-    const request = { name: "p", [side]: { id: 1 }, filters: [{ type: "name", value }] };
-    const parsed = parsePolicyRequest(request, null, "https://hub.docker.com");
-    return parsed.ok ? "" : parsed.error;
-  };
-  assert.equal(problemOf("src_registry", "alpine"), "");
-  assert.equal(problemOf("src_registry", "quay.io/acme/*"), "");
-  assert.match(problemOf("src_registry", "docker.io/library/*"), /use "library\/\*"/);
-  assert.match(problemOf("dest_registry", "alpine"), /starts with its project/);
+test("a filter is judged by the names that its source has or can have", async (t) => {
+  const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
+  const problemOf = (fields: Parameters<typeof findFiltersProblem>[1]) =>
+    withSnapshot(
+      a.store,
+      async (at) => (await findFiltersProblem(at, fields, "https://hub.docker.com")) ?? "",
+    );
+  const named = (direction: "push" | "pull", value: string) =>
+    problemOf({ direction, filters: [{ type: "name", value }] });
+  assert.equal(await named("pull", "alpine"), "");
+  assert.equal(await named("pull", "quay.io/acme/*"), "");
+  assert.match(await named("pull", "docker.io/library/*"), /use "library\/\*"/);
+  assert.match(await named("push", "alpine"), /starts with its project/);
+
+  await a.push("library/app:dev-1", "dev");
+  const { digest } = await a.push("library/app:v.1", "release");
+  const filters = [{ type: "tag", value: "v.*", decoration: "matches" }] as const;
+  const { id, registryId } = await a.link(b, {
+    filters,
+    trigger: { type: "manual" },
+    deletion: false,
+  });
+  assert.equal((await runPolicy(a, id)).status, "Succeed");
+  assert.equal(await b.digestOf("library/app", "v.1"), digest);
+  const request = { name: "p", dest_registry: { id: registryId } };
+  const create = (given: readonly PolicyFilter[]) =>
+    a.api("POST", "/replication/policies", { ...request, filters: given });
+  await assert.rejects(create(excluding("dev.*")), /regular expression/);
+  await create(filters);
 });
 
 test("a stored exclusion that excludes nothing stops its policy, which can be disabled", async (t) => {
@@ -41,9 +61,16 @@ test("a stored exclusion that excludes nothing stops its policy, which can be di
   assert.equal(await b.digestOf("library/app", "v1"), null);
   assert.equal(await b.digestOf("library/app", "keep-1"), kept.digest);
 
-  const request = { name: "p", dest_registry: { id: 1 }, filters: [...stored.filters] };
-  assert.ok(parsePolicyRequest({ ...request, enabled: false }, stored, a.url).ok);
-  assert.ok(!parsePolicyRequest({ ...request, enabled: true }, stored, a.url).ok);
+  const request = {
+    name: "p",
+    dest_registry: { id: 1 },
+    filters: stored.filters,
+    trigger: stored.trigger,
+  };
+  const save = (enabled: boolean) =>
+    a.api("PUT", `/replication/policies/${policy.id}`, { ...request, enabled });
+  await assert.rejects(save(true), /invalid tag filter/);
+  await save(false);
 
   assert.ok((await a.replication.updatePolicy(policy.id, policy, by())).ok);
   await until(async () => (await a.replication.status(policy.id))?.pending === 0);

@@ -1,11 +1,9 @@
 // Validates the body that creates or replaces a policy. A field that would have no effect is an
 // error. The checks that need stored data, and the cron expression, are left to replication.ts.
 
-import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import { parseRepositoryName } from "@sampan/oci/model";
 import type { ApiReplicationPolicyRequest } from "../../../schema/index.ts";
-import { filtersProblem } from "./filters.core.ts";
 import type { PolicyFields, PolicyFilter, PolicyTrigger } from "./policy.core.ts";
 
 type Request = ApiReplicationPolicyRequest;
@@ -18,7 +16,6 @@ const labelCharsMax = 128;
 export function parsePolicyRequest(
   request: Request,
   before: PolicyFields | null,
-  sourceUrl: string,
 ): Result<PolicyFields, string> {
   const name = request.name?.trim() ?? "";
   if (name === "") return err("name must not be empty");
@@ -50,11 +47,6 @@ export function parsePolicyRequest(
 
   const direction = sourceId === 0 ? "push" : "pull";
   const enabled = request.enabled ?? false;
-  // A stored policy with a wrong pattern can still be disabled.
-  if (enabled || !isDeepStrictEqual(before?.filters, filters)) {
-    const problem = filtersProblem({ direction, filters }, hostOf(sourceUrl));
-    if (problem !== null) return err(problem);
-  }
 
   const trigger = parseTrigger(request.trigger);
   if (!trigger.ok) return trigger;
@@ -86,14 +78,6 @@ export function parsePolicyRequest(
     copyByChunk: request.copy_by_chunk ?? false,
     singleActiveReplication,
   });
-}
-
-/** Returns the host as an image reference has it. */
-function hostOf(url: string): string | undefined {
-  const host = URL.canParse(url) ? new URL(url).host : undefined;
-  // Without a dot or a port, the first part of a reference is not a host.
-  if (host === undefined || !/[.:]/.test(host)) return undefined;
-  return /(?:^|\.)docker\.(?:io|com)$/.test(host) ? "docker.io" : host;
 }
 
 /** The flag has two names. A client that reads a policy and sends it back may change only one. */

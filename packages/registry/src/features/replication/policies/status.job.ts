@@ -1,7 +1,7 @@
 // How far a policy is behind, for the API and the metrics.
 
 import { type Env, errorMessage } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { findCursor, readLag } from "../../../events/cursors.ts";
 import { readEvents } from "../../../events/log.ts";
 import { isStoreFailure } from "../../../meta/outcome.ts";
@@ -14,6 +14,7 @@ import { type Change, findComparison } from "../workers/changes.store.ts";
 import { wantsEvent } from "../workers/consumer.ts";
 import { findLease } from "../workers/lease.ts";
 import { isQueuePaused } from "../workers/queue.ts";
+import { whyStopped } from "./filter-problems.store.ts";
 import { compileFilters } from "./filters.core.ts";
 import { cursorName, listPolicies } from "./policies.store.ts";
 import { followsEvents, type Policy } from "./policy.core.ts";
@@ -23,7 +24,7 @@ const unreadEventsMax = 100;
 const metricsMs = 5_000;
 
 export async function readStatus(
-  reader: Reader,
+  reader: Snapshot,
   policy: Policy,
   nowMs: number,
 ): Promise<PolicyStatus> {
@@ -55,6 +56,7 @@ export async function readStatus(
     unreadEvents: unread.count,
     isComparing: comparison !== null,
     isPaused: await isQueuePaused(reader),
+    stopped: await whyStopped(reader, policy),
     error: (await findLease(reader, id))?.error ?? "",
     lastExecution,
   };
@@ -120,7 +122,7 @@ export function createLagMetrics(
   ];
   let published: readonly string[] = [];
 
-  async function publish(reader: Reader): Promise<void> {
+  async function publish(reader: Snapshot): Promise<void> {
     const policies = (await listPolicies(reader)).filter(followsEvents);
     const names = policies.map(({ name }) => name);
     for (const policy of published.filter((name) => !names.includes(name))) {

@@ -11,12 +11,8 @@ import { readConfiguration } from "../../configuration/configuration.store.ts";
 import { createProject, findProject } from "../../projects/projects.store.ts";
 import { proxyNamesOf } from "../../proxy-cache/names.core.ts";
 import type { Connect, RegistryConnection } from "../../registries/connection.ts";
-import {
-  compileFilters,
-  type Filters,
-  subjectOfTag,
-  whyStopped,
-} from "../policies/filters.core.ts";
+import { whyStopped } from "../policies/filter-problems.store.ts";
+import { compileFilters, type Filters, subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
 import { type CopyItem, compareTags, isDigest } from "./item.core.ts";
 import { listLocalItems, listLocalRepositories } from "./local-source.store.ts";
@@ -41,13 +37,21 @@ export class Sides {
   readonly #env: Env;
   readonly #deps: ReplicationDeps;
 
-  constructor(env: Env, deps: ReplicationDeps, policy: Policy) {
+  static async open(env: Env, deps: ReplicationDeps, policy: Policy): Promise<Sides> {
+    const stopped = await withSnapshot(deps.store, (reader) => whyStopped(reader, policy));
+    return new Sides(env, deps, { policy, stopped });
+  }
+
+  private constructor(
+    env: Env,
+    deps: ReplicationDeps,
+    { policy, stopped }: { readonly policy: Policy; readonly stopped: string | null },
+  ) {
     this.#env = env;
     this.#deps = deps;
     this.policy = policy;
     this.filters = compileFilters(policy.filters);
-    const message = whyStopped(policy);
-    this.refusal = message === null ? null : { code: "refused", status: 400, message };
+    this.refusal = stopped === null ? null : { code: "refused", status: 400, message: stopped };
   }
 
   /** Connects again for each use, so that a changed address or password applies at once. */
@@ -170,8 +174,13 @@ export class Sides {
     const references = listed.value.map(({ reference }) => reference);
     const accessoryTags = new Set(references.filter((tag) => /^sha\d+-/.test(tag)));
     const latestMs = this.#env.clock.now() + tagVersionAheadMsMax;
+    // Except at a Harbor, the untagged manifests include the platforms of every index, excluded or not.
+    const mayBeExcluded =
+      remote.registry.type !== "harbor" &&
+      references.some((reference) => !isDigest(reference) && !filters.tag(reference));
+    const withUntagged = filters.tag("") && !mayBeExcluded;
     const items = listed.value
-      .filter(({ reference }) => filters.tag(isDigest(reference) ? "" : reference))
+      .filter(({ reference }) => (isDigest(reference) ? withUntagged : filters.tag(reference)))
       .filter(({ labels }) => filters.labels(labels))
       .map(
         ({ reference, digest, pushedMs }): CopyItem => ({

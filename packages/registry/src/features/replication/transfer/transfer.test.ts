@@ -184,3 +184,26 @@ test("a source without the referrers API gives its referrers, and then costs no 
     [],
   );
 });
+
+test("the platforms of an excluded index are not copied as untagged images", async (t) => {
+  const [a, b] = await Promise.all([openSite(t), openPlainPeer(t)]);
+  const child = await b.push(app, "child");
+  const index = await b.pushIndex(`${app}:dev-1`, [child]);
+  const release = await b.push(`${app}:v1`, "release");
+  const manifest = {
+    [child.digest]: { tag: [] },
+    [index.digest]: { tag: ["dev-1"] },
+    [release.digest]: { tag: ["v1"] },
+  };
+  b.faults.intercept = ({ url = "" }, response) =>
+    url.includes("/tags/list") &&
+    Boolean(response.end(JSON.stringify({ tags: ["dev-1", "v1"], manifest })));
+  const filters = [
+    { type: "name", value: app },
+    { type: "tag", value: "dev-*", decoration: "excludes" },
+  ] as const;
+  const source = { url: b.url, type: "google-gcr" };
+  await runPolicy(a, (await a.link(source, { trigger, direction: "pull", filters })).id);
+  const copied = await Promise.all([child, release].map(({ digest }) => a.digestOf(app, digest)));
+  assert.deepEqual(copied, [null, release.digest]);
+});

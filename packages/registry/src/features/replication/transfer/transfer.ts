@@ -11,6 +11,7 @@ import type {
   UploadSessionStore,
 } from "@sampan/oci/remote";
 import { copyArtifact, createBandwidthLimiter, createMountCache } from "@sampan/oci/remote";
+import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import type { RegistryConnection } from "../../registries/connection.ts";
 import { CopyRecords } from "../deletion/copy-records.ts";
@@ -198,7 +199,7 @@ export class Transfers {
     const { remote, destination, signal } = transfer;
     const read = new Map<string, Found>();
     const plain = remote.repository(destination);
-    const target = this.#recordsOf(destination).recording(
+    const target = this.#recordsOf(item, transfer).recording(
       this.#inOrder(plain, item, transfer),
       read,
     );
@@ -351,11 +352,10 @@ export class Transfers {
     };
   }
 
-  async #delete(
-    item: DeletionItem,
-    { remote, destination, signal }: Transfer,
-  ): Attempted<Transferred> {
-    const { sides } = this.#deps;
+  async #delete(item: DeletionItem, transfer: Transfer): Attempted<Transferred> {
+    const { store, sides } = this.#deps;
+    const { remote, destination, signal } = transfer;
+    const { repository } = item;
     const surveys = this.#surveys.get(signal) ?? new Map<RepositoryName, TagSurvey>();
     const survey = surveys.get(destination) ?? new TagSurvey(this.#env.clock);
     this.#surveys.set(signal, surveys.set(destination, survey));
@@ -363,17 +363,22 @@ export class Transfers {
       policy: sides.policy,
       source: sides.source(remote, item.repository),
       target: sides.destination(remote, destination),
-      records: this.#recordsOf(destination),
+      records: this.#recordsOf(item, transfer),
       survey,
+      listArtifacts:
+        remote.registry.type === "harbor" ? () => remote.listArtifacts(destination, signal) : null,
+      arrivedMs: (digest: Digest) =>
+        withSnapshot(store, (reader) => lastPushMs(reader, { repository, digest })),
       signal,
     };
     const deleted = await replicateDeletion(deletion, item);
     return deleted.ok ? done(deleted.value) : deleted;
   }
 
-  #recordsOf(destination: RepositoryName): CopyRecords {
+  #recordsOf(item: Item, { remote, destination }: Transfer): CopyRecords {
     const { store, lease, sides } = this.#deps;
-    return new CopyRecords({ store, lease, policy: sides.policy }, destination);
+    const route = { source: item.repository, host: new URL(remote.registry.url).host, destination };
+    return new CopyRecords({ store, lease, policy: sides.policy }, route);
   }
 
   #sessions(remote: RegistryConnection, destination: RepositoryName): UploadSessionStore {

@@ -7,6 +7,7 @@ import { listTagsOf } from "../../../content/tags/tags.ts";
 import type { EventConsumer, EventConsumerGroup } from "../../../events/consumer.ts";
 import type { LogEvent } from "../../../events/event.ts";
 import { proxyCacheActor } from "../../proxy-cache/names.core.ts";
+import { forgetCopy } from "../deletion/copy-records.ts";
 import { compileFilters, type Filters, subjectOfTag } from "../policies/filters.core.ts";
 import { cursorName, listPolicies } from "../policies/policies.store.ts";
 import { followsEvents, type Policy } from "../policies/policy.core.ts";
@@ -28,14 +29,20 @@ function consumerOf(env: Env, policy: Policy, onQueued: () => void): EventConsum
   const filters = compileFilters(policy.filters);
   const compare = (transaction: Transaction, withDeletions: boolean) =>
     queueComparison(transaction, policy.id, { nowMs: env.clock.now(), withDeletions });
+  const isUnreplicated = (event: LogEvent): boolean =>
+    (event.type === "artifact.deleted" || event.type === "tag.deleted") &&
+    !policy.deletion &&
+    filters.repository(event.repository);
   return {
     name: cursorName(policy.id),
-    wants: (event) => wantsEvent({ policy, filters }, event),
+    wants: (event) => wantsEvent({ policy, filters }, event) || isUnreplicated(event),
     async handle(transaction, events) {
       const changes: NewChange[] = [];
       for (const event of events) {
         const found = await changesOf(transaction, event);
         if (found === "too-many") await compare(transaction, false);
+        else if (isUnreplicated(event))
+          for (const each of found) forgetCopy(transaction, policy, each);
         else changes.push(...found.filter(({ reference }) => maySelect(filters, reference)));
       }
       await queueChanges(transaction, policy.id, changes);

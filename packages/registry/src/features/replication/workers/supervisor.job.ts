@@ -132,7 +132,7 @@ export class Supervisor {
     for (;;) {
       const policy = await withSnapshot(store, (reader) => findPolicy(reader, policyId));
       if (policy === null) break;
-      const worker = new PolicyWorker(this.#contextOf(policy, lease), alarm);
+      const worker = new PolicyWorker(await this.#contextOf(policy, lease), alarm);
       if ((await worker.run(signal)) === "idle") return;
     }
     await purgePolicy({ store, lease }, policyId);
@@ -142,9 +142,9 @@ export class Supervisor {
     });
   }
 
-  #contextOf(policy: Policy, lease: PolicyLease): PolicyContext {
+  async #contextOf(policy: Policy, lease: PolicyLease): Promise<PolicyContext> {
     const env = this.#env;
-    const sides = new Sides(env, this.#deps, policy);
+    const sides = await Sides.open(env, this.#deps, policy);
     lease.error = "";
     const retries = new Retries(env, sides, (error) => {
       if (error !== "" && lease.error === "") {

@@ -4,6 +4,7 @@
 import { setMaxListeners } from "node:events";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import { sweepCopies } from "../deletion/copy-records.ts";
 import { retryBatch, runBatch, runComparison } from "../executions/event-run.ts";
 import type { ReplicationExecution } from "../executions/execution.core.ts";
 import { listExecutions } from "../executions/executions.store.ts";
@@ -19,6 +20,7 @@ import type { Alarm } from "../transfer/concurrency.ts";
 import { isDigest, nameOf } from "../transfer/item.core.ts";
 import type { Activity, Change, Comparison } from "./changes.store.ts";
 import { findComparison, settleChange, signalWork } from "./changes.store.ts";
+import { Oldest } from "./oldest.core.ts";
 import { isQueuePaused, type QueueStop } from "./queue.ts";
 
 /** Work that another process has queued is found within this time. */
@@ -93,12 +95,19 @@ export class PolicyWorker {
   }
 
   #reap(): void {
+    const { store, lease, sides } = this.#context;
+    const { policy } = sides;
     for (const change of this.#settled.splice(0)) this.#active.delete(nameOf(change));
     for (const run of this.#ended.splice(0)) {
       this.#runs.delete(run);
       this.#seenStamp = null;
       if (run.executionId !== null) this.#unswept += 1;
       if (run.kind !== "cleanup") this.#retryAtMs = 0;
+      if (run.kind === "full" && !policy.deletion) {
+        this.#start("cleanup", null, ({ abort }) =>
+          sweepCopies({ store, lease, policy }, abort.signal),
+        );
+      }
     }
     if (this.#unswept >= (this.#runs.size === 0 ? 1 : sweepEveryRuns)) {
       this.#unswept = 0;
@@ -220,11 +229,11 @@ export class PolicyWorker {
     for (const { repository, reference } of this.#active.values()) {
       if (!isDigest(reference)) busy.add(repository);
     }
-    const picked: Change[] = [];
+    const picked = new Oldest<Change>(room, ({ pushedMs, changedMs }) => pushedMs ?? changedMs);
     let retryAtMs = Number.POSITIVE_INFINITY;
     for await (const change of scanRecords<Change>(reader, changesRange(this.#id, queue))) {
       // The oldest pushes of a repository can be anywhere in its range, so that is read to its end.
-      if (picked.length >= room && change.repository !== picked.at(-1)?.repository) {
+      if (picked.count >= room && change.repository !== picked.last?.repository) {
         this.#seenStamp = null;
         break;
       }
@@ -236,14 +245,13 @@ export class PolicyWorker {
       if (dueMs === null) continue;
       if (dueMs <= nowMs && !isDigest(change.reference)) busy.add(change.repository);
       if (dueMs > nowMs) retryAtMs = Math.min(retryAtMs, dueMs);
-      else if (!isBlocked) picked.push(change);
+      else if (!isBlocked) picked.add(change);
       // It may become available before any run ends.
       else if (this.#active.get(nameOf(change))?.stamp !== change.stamp) this.#seenStamp = null;
     }
-    if (picked.length > room) this.#seenStamp = null;
+    if (picked.count > room) this.#seenStamp = null;
     if (queue === "failing") this.#retryAtMs = retryAtMs;
-    const timeOf = ({ pushedMs, changedMs }: Change) => pushedMs ?? changedMs;
-    return picked.sort((a, b) => timeOf(a) - timeOf(b)).slice(0, room);
+    return picked.list();
   }
 
   /** Parks the changes up to a stop of the job queue, once nothing else is working on them. */
