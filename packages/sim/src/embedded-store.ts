@@ -10,7 +10,8 @@ import { isDiskError } from "./faults/disk-errors.ts";
 
 export interface StoreSettings {
   readonly retentionMs: number;
-  readonly collectPauseMsMax: number;
+  /** Null if garbage collection is never forced. */
+  readonly collectPauseMsMax: number | null;
   /** Null if clients use the store directly. */
   readonly strict: StrictRates | null;
 }
@@ -45,10 +46,10 @@ export async function openSimulatedStore(
   const store = await openEmbeddedStore(env, { engine }, { retentionMs, collectEveryMs: 5_000 });
   const stopping = new AbortController();
   const { signal } = stopping;
-  const running = [
-    store.run(signal),
-    collectNowAndThen(env, store, { pauseMsMax: collectPauseMsMax, signal }),
-  ];
+  const running = [store.run(signal)];
+  if (collectPauseMsMax !== null) {
+    running.push(collectNowAndThen(env, store, { pauseMsMax: collectPauseMsMax, signal }));
+  }
   const api = strict === null ? store : createStrictStore(env, store, strict);
   return {
     api,

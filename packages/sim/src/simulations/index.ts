@@ -1,6 +1,7 @@
 // The simulations by name.
 
 import type { Simulation } from "../simulation.ts";
+import { features } from "./features.ts";
 import { jobs } from "./jobs.ts";
 import { kv } from "./kv.ts";
 import { kvCluster } from "./kv-cluster.ts";
@@ -19,6 +20,7 @@ export const simulations: readonly Simulation[] = [
   jobs,
   quota,
   replication,
+  features,
 ];
 
 export function findSimulation(name: string): Simulation | null {

@@ -1,0 +1,60 @@
+// Proves that the features simulation can fail, and that its seeds do what the invariant is about.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runSeed } from "../run-seed.ts";
+import { features } from "./features.ts";
+
+const { name } = features;
+const seedsMax = 15;
+
+const losses = {
+  "agent-pulls": /has lost a tag of .* \(pulled recently\)/,
+  "proxy-pulls": /^build has lost a tag of .* \(pulled recently\)/,
+  "push-order": /^production has lost a tag of .* \(pushed recently\)/,
+  signatures: /^production has lost a cosign signature/,
+  "local-tags": /^production has lost a tag of .* \(promoted\)/,
+};
+
+for (const [fault, loss] of Object.entries(losses)) {
+  test(`the checker catches the planted fault ${fault}`, async () => {
+    const run = await features.prepare(fault);
+    for (let seed = 1; seed <= seedsMax; seed += 1) {
+      const { problems } = await runSeed({ name, run }, seed);
+      if (problems.some((problem) => loss.test(problem))) return;
+    }
+    assert.fail(`${seedsMax} seeds have not shown the loss`);
+  });
+}
+
+const expected = [
+  "push index to build",
+  "push image to production",
+  "sign with a referrer at production",
+  "delete one of two tags 202",
+  "pull from the proxy cache ok",
+  "pull from an agent of build ok",
+  "pull from an agent of the proxy cache ok",
+  "checked at build: pulled recently",
+  "checked at production: pushed recently",
+  "checked at production: promoted",
+  "checked at production: immutable",
+  "checked at production: cosign signature",
+  "checked at production: referrer signature",
+  "deleted at build: manifest by retention",
+  "deleted at build: manifest by garbage collection",
+  "deleted at production: manifest by retention",
+  "deleted at production: manifest by request",
+  "deleted at production: blob",
+];
+
+test("without a planted fault, a few seeds pass and cover every rule, route and deletion", async () => {
+  const run = await features.prepare(null);
+  const missing = new Set(expected);
+  for (let seed = 1; seed <= seedsMax && missing.size > 0; seed += 1) {
+    const { operations, problems } = await runSeed({ name, run }, seed);
+    assert.deepEqual(problems, [], `npm run sim -- ${name} --seed ${seed}`);
+    for (const operation of operations.keys()) missing.delete(operation);
+  }
+  assert.deepEqual([...missing], []);
+});

@@ -1,0 +1,113 @@
+// The features meet: two sites with replication, a proxy cache, agents, retention, immutable tags,
+// signatures and garbage collection. An image that the rules say to keep can be pulled, with its
+// signatures.
+//
+// A run has several days. In the morning, users work and faults happen while the scheduled jobs run. In
+// the evening the jobs run again, and then the checker. In between, all processes are suspended.
+
+import "@sampan/registry/preload";
+import { assert, type Env } from "@sampan/env";
+import type { SimulatedWorld } from "@sampan/env/simulated";
+import { diskErrorLines } from "../faults/disk-errors.ts";
+import { Checker } from "../features/checker.ts";
+import { Deletions } from "../features/deletions.ts";
+import { Images } from "../features/images.ts";
+import { installSite } from "../features/install.ts";
+import { Model } from "../features/model.ts";
+import { plantedFaults } from "../features/planted.ts";
+import { pulledRepository, repositories } from "../features/rules.ts";
+import { Topology, type TopologyParts } from "../features/topology.ts";
+import { Workload } from "../features/workload.ts";
+import { Count, type Simulation, type SimulationReport } from "../simulation.ts";
+
+export const features: Simulation = {
+  name: "features",
+  summary: "replication, caches, agents, retention, immutability, signatures and GC together",
+  checks: Object.fromEntries(
+    Object.entries(plantedFaults).map(([name, { effect }]) => [name, effect]),
+  ),
+  prepare: async (without) => {
+    const planted = plantedFaults[without ?? ""] ?? null;
+    const installed = {
+      build: await installSite("build"),
+      production: await installSite("production"),
+    };
+    return (world, faults) => run(world, { installed, faults, planted });
+  },
+};
+
+const minuteMs = 60_000;
+const hourMs = 60 * minuteMs;
+const days = 4;
+const workMs = 6_000;
+/** After this pause, retention, garbage collection and the reports of the caches are all due. */
+const afternoonMs = 10 * minuteMs;
+/** The time that they get before the check. */
+const eveningMs = 3_000;
+/** Garbage collection waits for the grace period between its phases, so it needs more pauses. */
+const collectionPhases = 2;
+const collectionPhaseMs = 1_000;
+/** One night is shorter than the rule about pulls, and two are longer. */
+const nightMsMin = 13 * hourMs;
+const nightMsMax = 21 * hourMs;
+
+async function run(
+  world: SimulatedWorld,
+  parts: Omit<TopologyParts, "problem">,
+): Promise<SimulationReport> {
+  const { env } = world;
+  const { clock, random } = env;
+  const operations = new Count();
+  const problems: string[] = [];
+  const problem = (text: string): void => {
+    env.log.info("problem", { text });
+    problems.push(text);
+  };
+  const topology = new Topology(world, { ...parts, problem });
+  const images = new Images(random);
+  const teams = repositories.map((repository) => {
+    const model = new Model(clock, repository);
+    const workload = new Workload(env, { model, images, topology, operations });
+    return { repository, workload, checker: new Checker({ clock, model, operations, problem }) };
+  });
+  const deployed = teams.find(({ repository }) => repository === pulledRepository);
+  assert(deployed !== undefined, "one repository has deployments");
+  const deletions = Object.values(topology.sites).map((site) => new Deletions(site));
+  const { direct, routes } = topology;
+
+  world.expectError(diskErrorLines);
+  topology.start();
+  for (let day = 1; day <= days && problems.length === 0; day += 1) {
+    if (day > 1) await topology.suspend(drawNightMs(env));
+    env.log.info("morning", { day });
+    const working = teams.map(({ workload }) => workload.work(workMs));
+    await Promise.all([topology.injectFaults(workMs), ...working]);
+    await Promise.all(teams.map(({ checker }) => checker.awaitArrivals(direct.production)));
+    if (problems.length > 0) break;
+    await deployed.workload.redeploy();
+    for (const each of deletions) await each.listBlobs();
+
+    await topology.suspend(afternoonMs);
+    env.log.info("evening", { day });
+    await clock.sleep(eveningMs);
+    deployed.workload.countCachedPulls();
+    const sites = Object.values(direct);
+    await Promise.all(teams.flatMap(({ checker }) => sites.map((site) => checker.inspect(site))));
+  }
+  if (problems.length === 0) {
+    for (let phase = 0; phase < collectionPhases; phase += 1) {
+      await topology.suspend(afternoonMs);
+      await clock.sleep(collectionPhaseMs);
+    }
+    await deployed.checker.pull(routes, random);
+    for (const each of deletions) problems.push(...(await each.report(operations)));
+  }
+  return { operations: operations.tally, problems };
+}
+
+/** Half of the nights end so that the next minute, and with it the jobs, begins while the users work. */
+function drawNightMs({ clock, random }: Env): number {
+  const nightMs = nightMsMin + random.int(nightMsMax - nightMsMin);
+  if (random.int(2) === 0) return nightMs;
+  return nightMs - ((clock.now() + nightMs) % minuteMs) - random.int(workMs);
+}
