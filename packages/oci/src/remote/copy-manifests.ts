@@ -111,7 +111,8 @@ export async function putManifests(
 ): Promise<Result<"done" | "superseded", RemoteFailure>> {
   for (const write of writes) {
     if (write.planned === plan.root) continue;
-    const put = await putManifest(target, write, signal);
+    let put = await putManifest(target, write, signal);
+    if (put.ok && put.value === "superseded") put = await restoreTag(target, plan, write, signal);
     if (!put.ok) return put;
   }
   // The accessories are listed before the tag appears, so a signed image is never seen unsigned.
@@ -127,6 +128,24 @@ export async function putManifests(
   const own = subjects.filter((digest) => digest === subject);
   const added = await listReferrers(target, { plan, subjects: own }, signal);
   return added.ok ? put : added;
+}
+
+/**
+ * A target that deletes an image also leaves tombstones for its accessory tags. If the source has tagged
+ * the image again since, and so brings it back, they must not strip it of its signatures.
+ */
+async function restoreTag(
+  target: CopyTarget,
+  { root }: CopyPlan,
+  write: ManifestWrite,
+  signal: AbortSignal | undefined,
+): Promise<Result<"done" | "superseded", RemoteFailure>> {
+  if ((root.content.tagVersion ?? 0) <= (write.tagVersion ?? 0)) return ok("superseded");
+  const image = await readState(target, { type: "digest", digest: root.digest }, signal);
+  // If the image is there, the accessory was deleted on purpose.
+  if (image.ok) return ok("superseded");
+  if (image.error.code !== "not-found") return image;
+  return await putManifest(target, { ...write, tagVersion: undefined }, signal);
 }
 
 async function putManifest(

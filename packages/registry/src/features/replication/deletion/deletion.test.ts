@@ -78,6 +78,21 @@ for (const [product, open] of [
     assert.deepEqual(await left(["v1", ...kept]), kept);
   });
 
+  test(`${product}: an image that was deleted there returns with its accessory tag`, async (t) => {
+    const { a, b, left } = await openSites(t);
+    const image = await a.push(`${app}:v1`, "image");
+    await a.push(`${app}:${signatureTag(image)}`, "attestation");
+    const { id } = await a.link(b);
+    await caughtUp(a, id);
+    await b.remove(app, image.digest);
+    await a.push(`${app}:v2`, "image");
+    await caughtUp(a, id);
+    assert.deepEqual(await left(["v2", signatureTag(image)]), ["v2", signatureTag(image)]);
+    await a.remove(app, signatureTag(image));
+    await caughtUp(a, id);
+    assert.deepEqual(await left(["v2", signatureTag(image)]), ["v2"]);
+  });
+
   test(`${product}: what was there before stays, and so does a replaced tag`, async (t) => {
     const { a, b, left } = await openSites(t);
     const untagged = await b.push(app, "untagged");
