@@ -26,3 +26,15 @@ test("a changed passphrase is reported, and the backups with the old one are kep
 
   assert.match((await backUp(null)).warnings.join(), /is encrypted, but no passphrase was given/);
 });
+
+test("backups with a mistyped passphrase do not replace good ones once it is corrected", async () => {
+  const env = createTestEnv();
+  const deps = { source: createMemorySource({}), destination: createMemoryDestination() };
+  const backUp = (passphrase: string) => createBackup(env, deps, { passphrase, keep: 2 }, signal);
+  const oldest = await backUp("right");
+  await backUp("right");
+  const mistyped = await backUp("rihgt");
+  const corrected = await backUp("right");
+  assert.deepEqual([mistyped.deleted, corrected.deleted], [[], [oldest.backup.id]]);
+  assert.ok(corrected.warnings.join().includes(`another passphrase (${mistyped.backup.id})`));
+});

@@ -54,8 +54,8 @@ interface Retention {
 }
 
 /**
- * Backups with another passphrase stay. If the passphrase was changed by mistake, they may be the only
- * ones that the operator can restore.
+ * Backups with another passphrase stay, and do not count towards `keep`. Either passphrase may be the
+ * mistyped one, so the backups made with one never replace those made with the other.
  */
 export async function pruneBackups(
   env: Env,
@@ -66,31 +66,35 @@ export async function pruneBackups(
   const { passphrase } = retention;
   const kept: string[] = [];
   const choose = async (backups: readonly ListedBackup[]): Promise<string[]> => {
-    const chosen: string[] = [];
-    for (const id of expired(backups, retention)) {
+    const candidates = expired(backups, retention);
+    // Checking a passphrase is slow by design.
+    if (passphrase === null || candidates.length === 0) return candidates;
+    for (const { id } of counted(backups, retention.origin)) {
       signal.throwIfAborted();
-      const isKept = passphrase !== null && (await hasOtherPassphrase(destination, id, passphrase));
-      (isKept ? kept : chosen).push(id);
+      if (await hasOtherPassphrase(destination, id, passphrase)) kept.push(id);
     }
-    return chosen;
+    const others = backups.filter(({ id }) => !kept.includes(id));
+    return expired(others, retention);
   };
   const result = await deleteChosen(env, destination, choose, signal);
   if (kept.length === 0) return result;
   const warning =
     `kept the backups that have another passphrase (${kept.join(", ")}); delete them with ` +
-    "`sampan backup delete` once you have stored the new passphrase";
+    "`sampan backup delete` once you are sure of the current passphrase";
   return { ...result, warnings: [...result.warnings, warning] };
 }
 
-/**
- * Only complete backups count, and the newest one that lacks no blob always stays. A restored copy
- * has another incarnation, so a restore drill never deletes the backups of the original.
- */
-function expired(backups: readonly ListedBackup[], { keep, origin }: Retention): string[] {
-  if (keep === null) return [];
-  const complete = backups
+/** A restored copy has another incarnation, so a restore drill never deletes the original's backups. */
+function counted(backups: readonly ListedBackup[], origin: Origin) {
+  return backups
     .filter((backup) => backup.status === "complete")
     .filter((backup) => backup.origin.incarnation === origin.incarnation);
+}
+
+/** The newest backup that lacks no blob always stays. */
+function expired(backups: readonly ListedBackup[], { keep, origin }: Retention): string[] {
+  if (keep === null) return [];
+  const complete = counted(backups, origin);
   const lastWhole = complete.findLast(({ missingBlobs }) => missingBlobs.length === 0);
   return complete.slice(0, -keep).flatMap((backup) => (backup === lastWhole ? [] : [backup.id]));
 }
