@@ -8,7 +8,12 @@ import type { Counter, Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { readConfiguration } from "../features/configuration/configuration.store.ts";
-import { findLogin, type User, userNameCharsMax } from "../features/users/users.store.ts";
+import {
+  findLogin,
+  isExternal,
+  type User,
+  userNameCharsMax,
+} from "../features/users/users.store.ts";
 import { clientOf, shownAddress } from "../http/client-address.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
@@ -181,7 +186,8 @@ async function checkPassword(
   const { passwords } = state;
   const account = await readAccount(state, name);
   // The name of a local account or a robot never reaches the directory, and neither does its password.
-  const current = account === null ? await state.external.active() : null;
+  const mayAskDirectory = account === null || account.isExternalAddress === true;
+  const current = mayAskDirectory ? await state.external.active() : null;
   if (
     current?.provider.checkPassword !== undefined &&
     !name.startsWith(current.configuration.robot_name_prefix)
@@ -265,6 +271,8 @@ interface Account {
   readonly passwordHash: string;
   readonly identity: Identity;
   readonly ended: RobotEnded | UserDisabled | null;
+  /** The name is only the email address of an external user, so it may be a directory user's name. */
+  readonly isExternalAddress?: boolean;
 }
 
 function accountOf(user: User): Account {
@@ -279,8 +287,15 @@ function accountOf(user: User): Account {
 /** Finds a user whose secret is stored here, or a robot whose secret was chosen instead of generated. */
 async function readAccount({ env, store }: LoginState, name: string): Promise<Account | null> {
   return withSnapshot(store, async (snapshot) => {
-    const user = await findLogin(snapshot, name.normalize("NFC"));
-    if (user !== null) return user.external?.provider === "ldap" ? null : accountOf(user);
+    const normalized = name.normalize("NFC");
+    const user = await findLogin(snapshot, normalized);
+    if (user?.external?.provider === "ldap") return null;
+    if (user !== null) {
+      return {
+        ...accountOf(user),
+        isExternalAddress: isExternal(user) && user.name !== normalized,
+      };
+    }
     const { robot_name_prefix: prefix } = await readConfiguration(snapshot);
     const robot = name.startsWith(prefix)
       ? await findRobotAs(snapshot, name.slice(prefix.length))

@@ -107,6 +107,23 @@ check("directory users with similar names or one mailbox each get an account", a
   equal(holder?.id, local.id);
 });
 
+check("a directory user may have another account's address as a name", async (api) => {
+  const provider = await useMemoryProvider(api, "oidc");
+  await signIn(api, "oidc", provider.put("ann", { email: "ann@example.com" }));
+  const bob = await api.addUser("bob");
+  const directory = await useMemoryProvider(api, "ldap");
+  for (const name of ["ann@example.com", "bob@example.com"]) directory.put(name);
+  equal((await api.call(current, as("ann@example.com"))).json.username, "ann@example.com");
+
+  // A local account logs in with its address, until an administrator changes that.
+  deepEqual(await statuses(api, as("bob@example.com")), [401]);
+  deepEqual(directory.asked, ["ann@example.com"]);
+  const body = { email: "bob.local@example.com", realname: "Bob" };
+  equal((await api.call(`PUT ${users}/${bob.id}`, { body })).status, 200);
+  api.pass(recheckMsDefault);
+  equal((await api.call(current, as("bob@example.com"))).json.username, "bob@example.com");
+});
+
 check("an ID token creates nothing that outlasts it", async (api) => {
   const provider = await useMemoryProvider(api, "oidc");
   await signIn(api, "oidc", provider.put("ann", { admin: true }));
