@@ -16,9 +16,15 @@ export interface RestoreReport {
   readonly warnings: readonly string[];
 }
 
+interface ReportOptions {
+  readonly config: Config;
+  readonly disablePolicies: boolean;
+  readonly keepLogins: boolean;
+}
+
 export function restoreReport(
   restored: Restored,
-  { config, disablePolicies }: { readonly config: Config; readonly disablePolicies: boolean },
+  { config, disablePolicies, keepLogins }: ReportOptions,
 ): RestoreReport {
   const { backup, blobBytes, blobs, missingBlobs, records, skippedBlobs } = restored;
   const lines = [
@@ -57,20 +63,27 @@ export function restoreReport(
       );
     }
   }
-  if (restored.oidcUsers > 0 && disablePolicies) {
+  const forLoginsDrill = disablePolicies ? `${forDrill} and without --keep-logins` : forDrill;
+  if (restored.oidcUsers > 0 && !keepLogins) {
     lines.push(
       "OIDC users must first sign in to the portal: their refresh tokens stay with the original.",
     );
   } else if (restored.oidcUsers > 0) {
     warnings.push(
       "the registry will use the refresh tokens of its OIDC users, which can lock them out of the " +
-        `original; ${forDrill}`,
+        `original; ${forLoginsDrill}`,
     );
   }
   const syslog = restored.auditForwardEndpoint;
-  if (syslog !== "" && disablePolicies) lines.push(`Disabled audit log forwarding to ${syslog}.`);
+  if (syslog !== "" && !keepLogins) lines.push(`Disabled audit log forwarding to ${syslog}.`);
   else if (syslog !== "")
-    warnings.push(`the audit log will be forwarded to ${syslog}; ${forDrill}`);
+    warnings.push(`the audit log will be forwarded to ${syslog}; ${forLoginsDrill}`);
+  if (!keepLogins && (restored.oidcUsers > 0 || syslog !== "")) {
+    lines.push(
+      "If this registry replaces the original, restore to a new place and add --keep-logins, " +
+        "which keeps OIDC tokens and audit log forwarding.",
+    );
+  }
   if (missingBlobs.length > 0) {
     warnings.push(
       `these blobs were already lost when the backup was taken: ${some(missingBlobs)}; ` +

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { cp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { createBackup, openDestination } from "@sampan/backup";
@@ -40,10 +42,15 @@ test("a backup of a real registry", async (t) => {
     body: layer,
   });
   assert.equal(pushed.status, 201);
+  const sink = createServer((socket) => socket.on("error", () => {}).resume());
+  await once(sink.listen(0, "127.0.0.1"), "listening");
+  t.after(() => void sink.close());
+  const syslog = `127.0.0.1:${(sink.address() as AddressInfo).port}`;
   const older = await ask(url, "backup", "create", backups, "-q");
   await ask(url, "registry", "create", "east", url, "--type", "harbor");
   await ask(url, "replication", "create", "to-east", "--to", "east", "--trigger", "0 0 0 1 1 *");
   await ask(url, "preheat-policy", "create", "library", "warm", "--trigger", "event");
+  await ask(url, "config", "set", "audit_log_forward_endpoint", syslog);
   const newest = await ask(url, "backup", "create", backups, "-q");
   await original.stop();
   const blobFile = join("blobs", "sha256", digestHex(digest).slice(0, 2), digestHex(digest));
@@ -65,6 +72,16 @@ test("a backup of a real registry", async (t) => {
       assert.equal((await stat(file)).mode & 0o777, 0o600);
     }
     assertRefused(await restore(backups, at("a b")), /was already restored there/);
+  });
+
+  await t.test("keeps audit log forwarding with --keep-logins", async (t) => {
+    const alone = await restore(backups, at("kept"), "--keep-logins");
+    assert.match(alone.err, /--keep-logins has no effect without --disable-policies/);
+    const result = await restore(backups, at("kept"), "--disable-policies", "--keep-logins");
+    assert.match(result.out, /Disabled these replication policies: to-east/);
+    assert.match(result.err, /audit log will be forwarded/);
+    const { url } = await up(t, at("kept"), ports);
+    assert.ok((await ask(url, "config", "get", "audit_log_forward_endpoint")).includes(syslog));
   });
 
   await t.test("is not restored over a registry", async () => {
@@ -93,6 +110,7 @@ test("a backup of a real registry", async (t) => {
     await rm(join(at("rotten"), blobFile));
     const result = await restore(at("rotten"), at("partial"), ...flags);
     assert.match(result.err, new RegExp(`were not restored: ${digest}`));
+    assert.match(result.out, /Disabled audit log forwarding.*\n.*add --keep-logins/);
     const { url } = await up(t, at("partial"), ports);
     const environment = { SAMPAN_URL: url, SAMPAN_PASSWORD: password };
     const check = () => run(["store", "check"], { environment });

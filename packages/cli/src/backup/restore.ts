@@ -7,6 +7,7 @@ import { binarySize } from "../admin/client/sizes.ts";
 import { CommandFailure } from "../failure.ts";
 import { dataPath } from "../host/data-path.ts";
 import { addSettings, resolveSettings, type SettingsOptions } from "../host/settings-options.ts";
+import { rejectUnused } from "../input.ts";
 import { printJson } from "../output.ts";
 import { asCalledHere } from "../program-name.ts";
 import type { Terminal } from "../terminal.ts";
@@ -33,6 +34,7 @@ export function addRestore(group: Command, terminal: Terminal): void {
     )
     .option("--backup <ID>", "the backup to restore [default: the newest]")
     .option("--disable-policies", "for a drill: disable policies, audit forwarding and OIDC tokens")
+    .option("--keep-logins", "with --disable-policies: keep audit forwarding and OIDC tokens")
     .option("--allow-missing-blobs", "finish without the blobs that are missing or damaged")
     .option("--json", "print JSON")
     .addHelpText("after", examples)
@@ -54,6 +56,7 @@ Examples:
 type RestoreOptions = SettingsOptions & {
   readonly backup?: string;
   readonly disablePolicies?: boolean;
+  readonly keepLogins?: boolean;
   readonly allowMissingBlobs?: boolean;
   readonly json?: boolean;
 };
@@ -63,6 +66,10 @@ async function runRestore(
   location: string,
   options: RestoreOptions,
 ): Promise<void> {
+  const disablePolicies = options.disablePolicies === true;
+  if (!disablePolicies)
+    rejectUnused({ "--keep-logins": options.keepLogins }, "without --disable-policies");
+  const keepLogins = !disablePolicies || options.keepLogins === true;
   const { config } = await resolveSettings(terminal, options);
   if (config.data === null) {
     throw new CommandFailure("specify the new installation's data directory with --data", 2);
@@ -75,7 +82,6 @@ async function runRestore(
     service: "restore",
     log: { level: "warn", format: "pretty", ...stream },
   });
-  const disablePolicies = options.disablePolicies === true;
   const progress = createProgressLine(terminal, env.clock);
   const restored = await restoreBackup(
     env,
@@ -86,6 +92,7 @@ async function runRestore(
       backup: options.backup?.trim() ?? null,
       allowMissingBlobs: options.allowMissingBlobs === true,
       disablePolicies,
+      keepLogins,
       onProgress: (done, total) =>
         progress.show(
           `restored ${done.records} of ${total.records} records, ${done.blobs} of ${total.blobs} ` +
@@ -99,9 +106,13 @@ async function runRestore(
   });
   if (!restored.ok) throw new CommandFailure(restored.error);
   if (options.json === true) {
-    return printJson(terminal, { ...restored.value, policiesDisabled: disablePolicies });
+    return printJson(terminal, {
+      ...restored.value,
+      policiesDisabled: disablePolicies,
+      loginsKept: keepLogins,
+    });
   }
-  const report = restoreReport(restored.value, { config, disablePolicies });
+  const report = restoreReport(restored.value, { config, disablePolicies, keepLogins });
   for (const warning of report.warnings)
     terminal.err(`warning: ${asCalledHere(warning, terminal)}\n`);
   terminal.out(asCalledHere(report.text, terminal));

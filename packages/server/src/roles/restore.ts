@@ -44,6 +44,8 @@ export interface RestoreRole {
   /** Null selects the newest backup. */
   readonly backup: string | null;
   readonly disablePolicies: boolean;
+  /** `disablePolicies` leaves the OIDC tokens and audit log forwarding. */
+  readonly keepLogins?: boolean;
   /** Finishes without the blobs that are missing from the backup or damaged there. */
   readonly allowMissingBlobs: boolean;
   readonly onProgress: (done: RestoreCounts, total: RestoreCounts) => void;
@@ -119,7 +121,7 @@ export async function restoreBackup(
     const skipped = await copyBackup(copy, marker, signal);
     await writeKeys(directory, checked.files);
     const restored = await describe(records, reader, { ...checked, skipped });
-    if (role.disablePolicies) await disablePolicies(store, env.clock.now());
+    if (role.disablePolicies) await disablePolicies(store, env.clock.now(), role);
     await finishRestore(store, marker, checked.formatRecord);
     return ok({ ...restored, wasResumed });
   } catch (error) {

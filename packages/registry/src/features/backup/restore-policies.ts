@@ -38,17 +38,24 @@ export async function listEnabledPolicies(store: Store): Promise<EnabledPolicies
 }
 
 /**
- * Disables them as the API does, so their schedules end and the audit log shows the change. It also ends
- * audit log forwarding and deletes the OIDC grants: a refresh token may work only once, so a copy that
- * uses one ends that user's access to the original.
+ * Disables them as the API does, so their schedules end and the audit log shows the change. Without
+ * `keepLogins`, it also ends audit log forwarding and deletes the OIDC grants: a refresh token may work
+ * only once, so a copy that uses one ends that user's access to the original.
  */
-export async function disablePolicies(store: Store, nowMs: number): Promise<void> {
+export async function disablePolicies(
+  store: Store,
+  nowMs: number,
+  { keepLogins = false }: { readonly keepLogins?: boolean } = {},
+): Promise<void> {
   const by = { actor: "host", nowMs };
-  const deleted = await deleteGrants(store);
-  if (!deleted.ok) throw new IoError("io", `cannot delete the OIDC tokens (${deleted.error.code})`);
-  const change = { audit_log_forward_endpoint: "" };
-  const changed = await changeConfiguration(store, { change, ...by });
-  if (!changed.ok) throw notDisabled("audit_log_forward_endpoint", changed.error.code);
+  if (!keepLogins) {
+    const deleted = await deleteGrants(store);
+    if (!deleted.ok)
+      throw new IoError("io", `cannot delete the OIDC tokens (${deleted.error.code})`);
+    const change = { audit_log_forward_endpoint: "" };
+    const changed = await changeConfiguration(store, { change, ...by });
+    if (!changed.ok) throw notDisabled("audit_log_forward_endpoint", changed.error.code);
+  }
   const { replication, webhook, preheat } = await readEnabled(store);
   for (const policy of replication) {
     const fields = { ...policy, enabled: false };
