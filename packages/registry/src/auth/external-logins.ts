@@ -7,11 +7,12 @@ import type { Configuration } from "../features/configuration/configuration.core
 import { ensureGroups } from "../features/groups/groups.store.ts";
 import {
   type Confirmation,
+  type ExternalSaveFailure,
   findExternalUser,
   saveExternalUser,
 } from "../features/users/external-users.store.ts";
 import { usableProfile, userNameProblem } from "../features/users/user-profile.core.ts";
-import type { ExternalUser, UserCreationFailure } from "../features/users/users.store.ts";
+import type { ExternalUser } from "../features/users/users.store.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
@@ -124,7 +125,7 @@ export function createExternalLogins(env: Env, deps: ExternalLoginsDeps): Extern
       passwordHash: passwords.unusable(),
       actor,
     });
-    return saved.ok ? saved : err(creationFailure(saved.error, name));
+    return saved.ok ? saved : err(saveFailure(saved.error, name));
   }
 
   return {
@@ -184,11 +185,18 @@ function refused(field: AccountRefused["field"], message: string): AccountRefuse
   return { code: "account-refused", field, message };
 }
 
-function creationFailure(
-  failure: UserCreationFailure | CommitFailure,
+function saveFailure(
+  failure: ExternalSaveFailure | CommitFailure,
   name: string,
 ): AccountRefused | CommitFailure {
   if (failure.code === "contended" || failure.code === "undetermined") return failure;
+  if (failure.code === "other-person") {
+    return refused(
+      "provider",
+      `the account ${failure.account} was moved from another issuer and has this person's subject, ` +
+        "but neither their name nor their email address; an administrator must delete that account",
+    );
+  }
   return refused(
     "name",
     `cannot create the account ${name}: another account has this name or one that looks like it; ` +

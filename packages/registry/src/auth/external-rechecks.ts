@@ -6,7 +6,7 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import { type Store, StoreError } from "@sampan/kv/txn";
 import { LRUCache } from "lru-cache";
 import { atMost } from "../core/cache-limit.ts";
-import { saveRecheck } from "../features/users/external-users.store.ts";
+import { isOtherPerson, saveRecheck } from "../features/users/external-users.store.ts";
 import { type ExternalUser, findUserById, isExternal } from "../features/users/users.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import {
@@ -17,7 +17,7 @@ import {
   type ProviderUnavailable,
 } from "./external-logins.ts";
 import type { UserDisabled } from "./identity.ts";
-import type { RecheckVerdict } from "./login-provider.ts";
+import type { ExternalProfile, RecheckVerdict } from "./login-provider.ts";
 import type { Passwords } from "./passwords.ts";
 
 export const recheckMsDefault = 5 * 60_000;
@@ -103,6 +103,10 @@ export function createRechecks(env: Env, deps: Deps, intervalMs: number): Rechec
   };
 }
 
+function isAbout(profile: ExternalProfile, user: ExternalUser): boolean {
+  return profile.subject === user.external.subject && !isOtherPerson(user, profile);
+}
+
 /** Asks the provider and stores its answer. A confirmation counts only if it was stored. */
 async function recheck(
   env: Env,
@@ -116,7 +120,7 @@ async function recheck(
     const verdict = await current.provider.recheck(current.configuration, user);
     if (verdict.status === "unavailable") {
       warn(verdict.reason);
-    } else if (verdict.status === "active" && verdict.profile.subject === user.external.subject) {
+    } else if (verdict.status === "active" && isAbout(verdict.profile, user)) {
       const { profile } = verdict;
       const confirmation = await confirmationOf(env, store, { profile, actor: user.name });
       const saved = confirmation.ok

@@ -10,6 +10,7 @@ import type { ApiOidcMoveResult } from "../../schema/index.ts";
 import {
   changeIssuer,
   findExternalUser,
+  isSamePerson,
   scanExternalUsers,
 } from "../users/external-users.store.ts";
 import type { ExternalUser } from "../users/users.store.ts";
@@ -18,8 +19,6 @@ import { openJson, sealJson } from "./sealed-json.ts";
 
 /** Further conflicts are only counted. */
 const conflictsListedMax = 100;
-/** Two providers may both have a shorter subject, such as a serial number. */
-const uniqueSubjectCharsMin = 16;
 
 export interface Move {
   readonly from: string;
@@ -42,13 +41,10 @@ export async function countAccountsByIssuer(store: Store): Promise<Map<string, n
  */
 export async function findUnmovedAccount(
   store: Store,
-  { subject, name, email, realName }: ExternalProfile,
+  profile: ExternalProfile,
 ): Promise<ExternalUser | null> {
-  const isSame = (a: string, b: string) => a !== "" && a.toLowerCase() === b.toLowerCase();
   for await (const user of scanExternalUsers(store, "oidc")) {
-    if (user.external.subject !== subject) continue;
-    if (subject.length >= uniqueSubjectCharsMin || isSame(user.email, email)) return user;
-    if (isSame(user.name, name) || isSame(user.realName, realName)) return user;
+    if (user.external.subject === profile.subject && isSamePerson(user, profile)) return user;
   }
   return null;
 }

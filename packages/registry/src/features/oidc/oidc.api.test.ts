@@ -271,6 +271,13 @@ checkOidc("a drill sends no refresh token to the provider", async (world) => {
   equal((await world.call(current, cli)).status, 200);
 });
 
+checkOidc("a recovery that disables policies can keep the refresh tokens", async (world) => {
+  const cli = await cliLogin(await world.signedIn());
+  await disablePolicies(world.store, world.env.clock.now(), { keepLogins: true });
+  world.pass(6 * minuteMs);
+  equal((await world.call(current, cli)).status, 200);
+});
+
 checkOidc("an administrator moves accounts to the provider's new URL", async (world) => {
   const { call, provider: old } = world;
   const cli = await cliLogin(await world.signedIn());
@@ -307,6 +314,40 @@ checkOidc("an administrator moves accounts to the provider's new URL", async (wo
       { url: next.issuer, accounts: 2, current: true },
       { url: old.issuer, accounts: 1, current: false },
     ]);
+  } finally {
+    await next.close();
+  }
+});
+
+checkOidc("a moved account does not go to another person with its serial number", async (world) => {
+  const { call, provider: old } = world;
+  old.accounts.set("17", { name: "bob", email: "bob@example.com" }).set("18", { name: "dora" });
+  const bob = world.visitor();
+  await bob.signIn("17");
+  const cli = await cliLogin(bob);
+  await world.visitor().signIn("18");
+  const next = await startProvider(world.origin);
+  try {
+    next.accounts.set("17", { name: "carl", email: "carl@example.com" });
+    next.accounts.set("18", { name: "dora" });
+    await world.configure({ oidc_endpoint: next.issuer, oidc_client_secret: clientSecret });
+    const body = { from: old.issuer };
+    equal((await call("POST /api/v2.0/system/oidc/move-accounts", { body })).json.moved, 2);
+
+    equal(errorOf(await world.visitor().signIn("17")), "rejected");
+    // That sign-in stored Carl's tokens, so these rechecks are answered with his profile.
+    const authorization = `Bearer ${await next.sign({ sub: "17" })}`;
+    equal((await call(current, { authorization })).status, 401);
+    equal((await call(current, cli)).status, 401);
+    equal(errorOf(await world.visitor().signIn("17")), "rejected");
+
+    // Only the first confirmation has to match.
+    for (const name of ["dora", "renamed"]) {
+      next.accounts.set("18", { name });
+      const dora = world.visitor();
+      await dora.signIn("18");
+      equal(await dora.userName(), "dora");
+    }
   } finally {
     await next.close();
   }

@@ -53,14 +53,39 @@ export async function* scanExternalUsers(
   }
 }
 
-/** The transaction must have checked that the subject has no account at the new issuer. */
+/** Two issuers may both have a shorter subject, such as a serial number. */
+const uniqueSubjectCharsMin = 16;
+
+type Person = Pick<User, "name" | "email" | "realName">;
+
+/** Returns true if a person with the user's subject at another issuer seems to be that user. */
+export function isSamePerson(user: ExternalUser, person: Person): boolean {
+  if (user.external.subject.length >= uniqueSubjectCharsMin) return true;
+  const folded = (text: string) => text.normalize("NFC").toLowerCase();
+  return (["email", "name", "realName"] as const).some(
+    (field) => user[field] !== "" && folded(user[field]) === folded(person[field]),
+  );
+}
+
+/** Returns true if the user was moved to an issuer that has given its subject to someone else. */
+export function isOtherPerson(user: ExternalUser, person: Person): boolean {
+  return user.external.unverifiedMove === true && !isSamePerson(user, person);
+}
+
+/**
+ * The transaction must have checked that the subject has no account at the new issuer. An account with
+ * a short subject loses its confirmation, so that no credential works until the new issuer has
+ * described the same person.
+ */
 export function changeIssuer(
   transaction: Transaction,
   user: ExternalUser,
   change: { readonly issuer: string; readonly actor: string; readonly nowMs: number },
 ): void {
   const { issuer, actor, nowMs } = change;
-  const moved = { ...user, external: { ...user.external, issuer }, updatedMs: nowMs };
+  const isShort = user.external.subject.length < uniqueSubjectCharsMin;
+  const mark = isShort ? ({ unverifiedMove: true, confirmedMs: 0 } as const) : {};
+  const moved = { ...user, external: { ...user.external, issuer, ...mark }, updatedMs: nowMs };
   transaction.delete(externalUserKey(user.external));
   putExternalKey(transaction, moved);
   putUser(transaction, moved);
@@ -79,19 +104,26 @@ export interface Confirmation {
 
 export interface ExternalUserSave extends Confirmation {
   readonly id: ExternalId;
-  /** These three are used only if the user is new. */
+  /** These three are stored only if the user is new. */
   readonly name: string;
   readonly passwordHash: string;
   readonly actor: string;
 }
 
+export type ExternalSaveFailure =
+  | UserCreationFailure
+  | { readonly code: "other-person"; readonly account: string };
+
 /** Creates the user, or updates the one with this subject. */
 export function saveExternalUser(
   store: Store,
   save: ExternalUserSave,
-): Promise<Result<ExternalUser, UserCreationFailure | CommitFailure>> {
-  return runTransaction<ExternalUser, UserCreationFailure>(store, async (transaction, attempt) => {
+): Promise<Result<ExternalUser, ExternalSaveFailure | CommitFailure>> {
+  return runTransaction<ExternalUser, ExternalSaveFailure>(store, async (transaction, attempt) => {
     const known = await findExternalUser(transaction, save.id);
+    if (known !== null && isOtherPerson(known, save)) {
+      return err({ code: "other-person", account: known.name });
+    }
     if (known !== null) return ok(await confirm(transaction, known, save));
     const { id, admin, ...given } = save;
     const external = { ...id, admin, confirmedMs: save.nowMs };
@@ -110,7 +142,7 @@ async function confirm(
   const isMoved =
     wanted !== user.email && (await findTaken(transaction, { ...user, email: wanted })) === null;
   if (isMoved) moveEmail(transaction, user, wanted);
-  const { removed: _, ...kept } = user.external;
+  const { removed: _, unverifiedMove: __, ...kept } = user.external;
   const email = isMoved ? wanted : user.email;
   const changed = { ...user, email, realName, groupIds, external: { ...kept, admin } };
   const isSame = isDeepStrictEqual(changed, user);

@@ -72,6 +72,8 @@ export interface External extends ExternalId {
   readonly confirmedMs: number;
   /** The provider no longer confirms the user. */
   readonly removed?: true;
+  /** The account was moved to this issuer, where its subject may be another person's. */
+  readonly unverifiedMove?: true;
   readonly cliSecret?: CliSecret;
   /** ID tokens issued at or before this time, on the provider's clock, are refused. */
   readonly idTokensEndedMs?: number;
