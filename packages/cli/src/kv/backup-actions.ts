@@ -2,7 +2,9 @@
 
 import { createBackup, openBackup } from "@sampan/backup";
 import { type Env, errorCode, errorMessage } from "@sampan/env";
+import { createNodeEnv } from "@sampan/env/node";
 import {
+  abandonRestore,
   type ClusterAccess,
   createClusterSource,
   openClusterAccess,
@@ -10,6 +12,7 @@ import {
   type RestoreProgress,
   restoreCluster,
 } from "@sampan/kv/backup";
+import { confirm } from "../admin/client/results.ts";
 import { binarySize } from "../admin/client/sizes.ts";
 import { backupJson, timeOf } from "../backup/stored.ts";
 import {
@@ -28,6 +31,10 @@ import { type ClusterOptions, openMs, pdAddresses, transportOf } from "./cluster
 import { callPd } from "./pd-api.ts";
 
 export type RestoreOptions = StoredOptions & ClusterOptions;
+export type AbandonOptions = ClusterOptions & {
+  readonly abandon?: boolean;
+  readonly yes?: boolean;
+};
 export type BackupOptions = RestoreOptions & {
   readonly keep?: number;
   readonly txn?: boolean;
@@ -124,6 +131,25 @@ export async function restore(
   });
 }
 
+export async function abandon(terminal: Terminal, options: AbandonOptions): Promise<void> {
+  const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
+  const env = createNodeEnv({
+    service: "kv",
+    log: { level: "error", format: "pretty", ...stream },
+  });
+  const ask = (id: string) =>
+    confirm(
+      { terminal, options },
+      `The cluster will serve only a part of backup ${id}, and that restore can never be resumed.`,
+    );
+  const id = await withCluster(env, terminal, options, (cluster) =>
+    abandonRestore(env, cluster, ask),
+  );
+  if (id === null) throw new CommandFailure("the cluster has no unfinished restore");
+  if (options.json === true) return printJson(terminal, { abandoned: id });
+  terminal.out(`abandoned the restore of backup ${id}; some of its keys may be missing\n`);
+}
+
 /** Omits the cluster's options, so that none is taken for a setting of the same name. */
 function storageOptions({ pd, ca, cert, key, ...others }: RestoreOptions): StoredOptions {
   return others;
@@ -156,7 +182,7 @@ async function withCluster<Value>(
     return await body(cluster);
   } catch (error) {
     const code = errorCode(error);
-    if (code === null) throw error;
+    if (code === null || error instanceof CommandFailure) throw error;
     const isTransient = code === "unavailable" || code === "undetermined";
     const remedy = isTransient ? "; run the command again once that is fixed" : "";
     throw new CommandFailure(`${errorMessage(error)}${remedy}`, isTransient ? 3 : 1);

@@ -3,8 +3,10 @@
 import type { Command } from "commander";
 import { addAccess, addKeep } from "../backup/backup.ts";
 import { locationHelp } from "../backup/location.ts";
+import { CommandFailure } from "../failure.ts";
+import { rejectUnused } from "../input.ts";
 import type { Terminal } from "../terminal.ts";
-import type { BackupOptions, RestoreOptions } from "./backup-actions.ts";
+import type { AbandonOptions, BackupOptions, RestoreOptions } from "./backup-actions.ts";
 import { addClusterOptions } from "./cluster.ts";
 
 export function addKvBackup(kv: Command, terminal: Terminal): void {
@@ -30,19 +32,27 @@ export function addKvBackup(kv: Command, terminal: Terminal): void {
 
   const restore = kv
     .command("restore")
-    .argument("<SOURCE>", locationHelp)
+    .argument("[SOURCE]", locationHelp)
     .summary("restore a backup into an empty cluster")
     .description(
       "Restore a backup into a running, empty cluster of any size. The cluster rejects other " +
         "clients until the restore has finished. To resume an interrupted restore, run it " +
         "again.",
     )
-    .option("--backup <ID>", "the backup to restore [default: the newest]");
+    .option("--backup <ID>", "the backup to restore [default: the newest]")
+    .option("--abandon", "give up an unfinished restore, and serve the keys written so far")
+    .option("--yes", "with --abandon: skip the confirmation prompt");
   addAccess(addClusterOptions(restore, { withKeyspace: false }), { withPassphrase: true })
     .addHelpText("after", "\nExamples:\n  sampan kv restore /mnt/kv-backups --pd 10.0.1.5:2379")
-    .action(async (location: string, options: RestoreOptions) => {
-      const { restore } = await import("./backup-actions.ts");
-      await restore(terminal, location, options);
+    .action(async (location: string | undefined, options: RestoreOptions & AbandonOptions) => {
+      if ((location === undefined) !== (options.abandon === true)) {
+        throw new CommandFailure("specify either a source or --abandon", 2);
+      }
+      if (location === undefined) rejectUnused({ "--backup": options.backup }, "with --abandon");
+      else rejectUnused({ "--yes": options.yes }, "without --abandon");
+      const { abandon, restore } = await import("./backup-actions.ts");
+      if (location === undefined) await abandon(terminal, options);
+      else await restore(terminal, location, options);
     });
 }
 

@@ -17,6 +17,7 @@ import { Op } from "../proto/kvrpcpb.ts";
 import { openClusterAccess } from "./cluster-access.ts";
 import { readRawRows, writeRawRows } from "./raw-rows.ts";
 import { type RestoreOptions, restoreCluster } from "./restore.ts";
+import { abandonRestore } from "./restore-target.ts";
 import { createClusterSource, type SourceOptions } from "./source.ts";
 import { readTransactionalRows, writeTransactionalRows } from "./transactional-rows.ts";
 
@@ -309,6 +310,26 @@ scenario(
     await assert.rejects(target.restore(destination), /it is not empty/);
   },
 );
+
+scenario("an abandoned restore leaves a cluster that serves", async ({ env, start }) => {
+  const source = await start();
+  await put(await source.connect(), { a: "1" });
+  const { destination, backup } = await source.backUp();
+  const target = await start();
+  const interrupting = target.restore(destination, {
+    onProgress: ({ phase }) => assert.notEqual(phase, "writing"),
+  });
+  await assert.rejects(interrupting, { code: "ERR_ASSERTION" });
+  const client = await target.connect();
+  const declined = abandonRestore(env, target.access, () => Promise.reject(new Error("declined")));
+  await assert.rejects(declined, /declined/);
+  await assert.rejects(dump(client), /sampan kv restore --abandon/);
+
+  const abandon = () => abandonRestore(env, target.access, async () => {});
+  assert.deepEqual([await abandon(), await abandon()], [backup.id, null]);
+  await put(client, { b: "2" });
+  assert.deepEqual(await dump(client), { a: "1", b: "2" });
+});
 
 scenario(
   "a restore that cannot succeed is refused before it changes the target",

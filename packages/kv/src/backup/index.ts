@@ -8,4 +8,5 @@ export {
   type RestoreResult,
   restoreCluster,
 } from "./restore.ts";
+export { abandonRestore } from "./restore-target.ts";
 export { createClusterSource, type SourceOptions } from "./source.ts";

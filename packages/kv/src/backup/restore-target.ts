@@ -34,6 +34,25 @@ export async function readProgress(
   );
 }
 
+/**
+ * Removes the marks of an unfinished restore, so that the cluster serves the keys that it has.
+ * `confirm` may throw to prevent that. Returns the backup's ID, or null if no restore is unfinished.
+ */
+export async function abandonRestore(
+  env: Env,
+  access: ClusterAccess,
+  confirm: (backupId: string) => Promise<void>,
+): Promise<string | null> {
+  const marks = await readRestoreMarks(env, access);
+  const [first] = marks;
+  if (first === undefined) return null;
+  await confirm(first.backupId);
+  for (const backupId of new Set(marks.map((mark) => mark.backupId))) {
+    await deleteMarks(env, access, { backupId, records: Number.POSITIVE_INFINITY });
+  }
+  return first.backupId;
+}
+
 export async function checkEmpty(
   env: Env,
   access: ClusterAccess,

@@ -15,7 +15,7 @@ export interface PlacementDriver {
    */
   safePoint(): Promise<Timestamp>;
   /** Returns the ID of a backup that has been restored into the cluster only in part, or null. */
-  unfinishedRestore?(): Promise<string | null>;
+  unfinishedRestore(): Promise<string | null>;
   /** Reports new or changed regions, or a new leader, so that PD routes clients to them. */
   report(regions: readonly Region[], leader: StoreId, leading?: Leading): Promise<void>;
   /** Reports the least safe timestamp of the store's replicas. */

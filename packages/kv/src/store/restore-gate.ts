@@ -60,7 +60,7 @@ export class RestoreGate {
   }
 
   readonly refresh = shareRefresh(async (): Promise<void> => {
-    const backup = (await this.#placement.unfinishedRestore?.()) ?? null;
+    const backup = await this.#placement.unfinishedRestore();
     if (backup === this.#backupId) return;
     this.#backupId = backup;
     if (backup === null) this.#env.log.info("the restore has ended; serving clients");
@@ -109,7 +109,9 @@ export class RestoreGate {
   #refusal(): Rejected | null {
     if (this.#backupId === null) return null;
     const remedy = `sampan kv restore SOURCE --backup ${this.#backupId}`;
-    const message = `${unfinishedRestoreMessage}; wait for it, or resume it with \`${remedy}\``;
+    const message =
+      `${unfinishedRestoreMessage}; wait for it, resume it with \`${remedy}\`, ` +
+      "or give it up with `sampan kv restore --abandon`";
     return { regionError: { message, recoveryInProgress: {} } };
   }
 }

@@ -38,7 +38,10 @@ export const yesOption = { flags: "--yes", means: "skip the confirmation prompt"
 /**
  * Throws unless the user confirms or passed --yes. `what` is a sentence that describes the loss.
  */
-export async function confirm(call: Call<{ yes?: boolean }>, what: string): Promise<void> {
+export async function confirm(
+  call: { readonly terminal: Call["terminal"]; readonly options: { readonly yes?: boolean } },
+  what: string,
+): Promise<void> {
   if (call.options.yes === true) return;
   const answer = await call.terminal.ask(`${linesOf(what)} Continue? [y/N] `, "text");
   if (answer === null) throw new CommandFailure(`${what} Pass --yes to confirm`, 2);

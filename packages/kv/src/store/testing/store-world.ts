@@ -54,6 +54,7 @@ export async function withStore(
     clusterId: 1n,
     timestamp: async () => timestampMax,
     safePoint: async () => safePoint,
+    unfinishedRestore: async () => null,
     allocateIds: async (count: number) => Array.from({ length: count }, () => ++lastId),
     report: async (regions: readonly Region[]) => {
       for (const region of regions) reported.set(region.id, region);

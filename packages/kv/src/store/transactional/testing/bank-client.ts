@@ -29,6 +29,7 @@ export function createOracle(env: Env): PlacementDriver & { now(): Timestamp } {
     timestamp: async () => now(),
     allocateIds: async () => [],
     safePoint: async () => 0n,
+    unfinishedRestore: async () => null,
     report: async () => undefined,
   };
 }

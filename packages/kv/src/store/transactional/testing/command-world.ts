@@ -66,6 +66,7 @@ export function createClockwork(last = 0n): PlacementDriver {
     },
     allocateIds: async () => [],
     safePoint: async () => 0n,
+    unfinishedRestore: async () => null,
     report: async () => undefined,
   };
 }
