@@ -3,6 +3,7 @@
 
 import type { Command, Option } from "commander";
 import { CommandFailure } from "./failure.ts";
+import { pathOf } from "./root-command.ts";
 import type { Terminal } from "./terminal.ts";
 
 /** The flags that release 0.1.0 accepted with several values, by command. The last value counts. */
@@ -54,14 +55,10 @@ export function checkSingleValue(terminal: Terminal, command: Command, option: O
   command.on(`option:${option.name()}`, (value: string) => {
     if (before !== undefined && before !== value) {
       const problem = `${long} accepts only one value`;
-      if (!lastValueCounts[pathOf(command)]?.includes(long)) throw new CommandFailure(problem, 2);
+      const words = pathOf(command).replace(/^\S+ /, "");
+      if (!lastValueCounts[words]?.includes(long)) throw new CommandFailure(problem, 2);
       warn(terminal, `${problem}; ${JSON.stringify(before)} is ignored`);
     }
     before = value;
   });
-}
-
-/** Returns the command's words without the program's name. */
-function pathOf(command: Command): string {
-  return command.parent === null ? "" : `${pathOf(command.parent)} ${command.name()}`.trim();
 }

@@ -14,10 +14,7 @@ export function addKeyspaces(kv: Command, terminal: Terminal): void {
       "Create and list keyspaces. In an API V2 cluster, each keyspace has its own raw and " +
         "transactional keys, so that several applications can share the cluster.",
     );
-  addPdOptions(
-    keyspace.command("create").argument("<NAME>", "1 to 20 letters, digits, - or _"),
-    terminal,
-  )
+  addPdOptions(keyspace.command("create").argument("<NAME>", "1 to 20 letters, digits, - or _"))
     .summary("create a keyspace")
     .description(
       "Create a keyspace. It cannot be renamed or deleted. Clients can use it only if the " +
@@ -25,7 +22,7 @@ export function addKeyspaces(kv: Command, terminal: Terminal): void {
     )
     .addHelpText("after", "\nExamples:\n  sampan kv keyspace create orders")
     .action((name: string, options: ClusterOptions) => create(terminal, name, options));
-  addPdOptions(keyspace.command("list"), terminal)
+  addPdOptions(keyspace.command("list"))
     .summary("list keyspaces")
     .description("List keyspaces with their IDs.")
     .addHelpText("after", "\nExamples:\n  sampan kv keyspace list")

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "@sampan/env";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
-import { warnUnused } from "../ignored-flags.ts";
+import { rejectUnused } from "../input.ts";
 import type { Terminal } from "../terminal.ts";
 import { userAgentHeaders } from "../version.ts";
 import {
@@ -36,13 +36,16 @@ export interface PdRequest {
 }
 
 /** --keyspace has no effect on these commands, so the help omits it. */
-export function addPdOptions(command: Command, terminal: Terminal): Command {
+export function addPdOptions(
+  command: Command,
+  onUnused: typeof rejectUnused = rejectUnused,
+): Command {
   addClusterOptions(command)
     .options.find(({ long }) => long === "--keyspace")
     ?.hideHelp();
   return command.hook("preAction", () => {
     const flags = { "--keyspace": command.opts<ClusterOptions>().keyspace };
-    warnUnused(terminal, flags, "here: stores and PD members serve all keyspaces");
+    onUnused(flags, "here: stores and PD members serve all keyspaces");
   });
 }
 

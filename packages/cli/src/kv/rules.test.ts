@@ -105,6 +105,12 @@ test("kv get: a keyspace on an API V1 cluster is explained", async () => {
   assert.match(err, /cannot use --keyspace: .* not started with --api-version v2/);
 });
 
+test("kv restore --abandon: a cluster without an unfinished restore is left alone", async () => {
+  const { code, err } = await kv("restore --abandon --yes");
+  assert.equal(code, 1);
+  assert.match(err, /has no unfinished restore/);
+});
+
 test("kv rule: wrong usage is explained", async () => {
   const cases = {
     "rule set": /either a rule name or --file/,
@@ -114,6 +120,13 @@ test("kv rule: wrong usage is explained", async () => {
     "rule set x --count 1 --label zone=": /invalid label condition/,
     "rule set x --count 1 --start b --end a": /--end must come after --start/,
     "rule set --file x --count 1": /--count has no effect with --file/,
+    "rule delete far --keyspace X": /--keyspace has no effect/,
+    "rule list --keyspace X": /--keyspace has no effect/,
+    "keyspace create a --keyspace X": /--keyspace has no effect/,
+    restore: /either a source or --abandon/,
+    "restore backups --abandon": /either a source or --abandon/,
+    "restore backups --yes": /--yes has no effect without --abandon/,
+    "restore --abandon --backup 1": /--backup has no effect with --abandon/,
   };
   for (const [line, message] of Object.entries(cases)) {
     const { code, err } = await kv(line);

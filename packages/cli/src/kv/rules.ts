@@ -31,7 +31,7 @@ export function addRules(kv: Command, terminal: Terminal): void {
       "Manage placement rules. A rule puts a number of replicas of a key range on stores with " +
         "certain labels. The rules that cover a key add up.",
     );
-  addPdOptions(rule.command("list"), terminal)
+  addPdOptions(rule.command("list"))
     .summary("list the rules, and how many regions do not fit them yet")
     .description(
       "List the placement rules. PENDING counts the regions whose replicas or leader are not " +
@@ -63,7 +63,7 @@ export function addRules(kv: Command, terminal: Terminal): void {
   addKeyOptions(set)
     .addHelpText("after", setExamples)
     .action((name: string | undefined, flags: RuleFlags) => setRules(terminal, name, flags));
-  addPdOptions(rule.command("delete").argument("<NAME>", nameHelp), terminal)
+  addPdOptions(rule.command("delete").argument("<NAME>", nameHelp))
     .summary("delete a rule")
     .description("Delete a placement rule. Replicas that no other rule requires are removed.")
     .addHelpText("after", "\nExamples:\n  sampan kv rule delete far-copy")

@@ -4,6 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
+import { warnUnused } from "../ignored-flags.ts";
 import { printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import type { ClusterOptions } from "./cluster.ts";
@@ -19,8 +20,13 @@ const evictionPollMs = 250;
 /** `evict` stops waiting if the store's leader count does not fall for this long. */
 const evictionStallMsMax = 30_000;
 
+/** Release 0.1.0 accepted --keyspace on these commands, so it is only a warning. */
+function addReleasedOptions(command: Command, terminal: Terminal): Command {
+  return addPdOptions(command, (flags, when) => warnUnused(terminal, flags, when));
+}
+
 export function addStores(cluster: Command, terminal: Terminal): void {
-  addPdOptions(cluster.command("status"), terminal)
+  addReleasedOptions(cluster.command("status"), terminal)
     .summary("show the state of each store and PD member")
     .description(
       "Show each store's state, region count and leader count, and the members of the " +
@@ -28,7 +34,7 @@ export function addStores(cluster: Command, terminal: Terminal): void {
     )
     .addHelpText("after", "\nExamples:\n  sampan kv cluster status")
     .action((options: ClusterOptions) => status(terminal, options));
-  addPdOptions(cluster.command("remove").argument("<NAME>", memberHelp), terminal)
+  addReleasedOptions(cluster.command("remove").argument("<NAME>", memberHelp), terminal)
     .summary("remove a store or a PD member from the cluster")
     .description(
       "Remove a store or a placement driver (PD) member. A store's regions move to other " +
@@ -42,7 +48,7 @@ export function addStores(cluster: Command, terminal: Terminal): void {
     .action((name: string, options: ClusterOptions) =>
       /^\d+$/.test(name) ? remove(terminal, name, options) : removeMember(terminal, name, options),
     );
-  addPdOptions(cluster.command("keep").argument("<STORE>", storeHelp), terminal)
+  addReleasedOptions(cluster.command("keep").argument("<STORE>", storeHelp), terminal)
     .summary("cancel the removal of a store")
     .description(
       "Cancel `sampan kv cluster remove` for a store, so that it receives regions again.",
@@ -53,7 +59,7 @@ export function addStores(cluster: Command, terminal: Terminal): void {
 }
 
 function addEviction(cluster: Command, terminal: Terminal): void {
-  addPdOptions(cluster.command("evict").argument("<STORE>", storeHelp), terminal)
+  addReleasedOptions(cluster.command("evict").argument("<STORE>", storeHelp), terminal)
     .summary("move all region leaders off a store, such as before a restart")
     .description(
       "Move all region leaders off a store, and wait until it has none. The store retains " +
@@ -62,7 +68,7 @@ function addEviction(cluster: Command, terminal: Terminal): void {
     )
     .addHelpText("after", "\nExamples:\n  sampan kv cluster evict 4")
     .action((store: string, options: ClusterOptions) => evict(terminal, store, options));
-  addPdOptions(cluster.command("unevict").argument("<STORE>", storeHelp), terminal)
+  addReleasedOptions(cluster.command("unevict").argument("<STORE>", storeHelp), terminal)
     .summary("allow a store to have region leaders again")
     .description("Undo `sampan kv cluster evict`, so that the store can have region leaders again.")
     .addHelpText("after", "\nExamples:\n  sampan kv cluster unevict 4")
