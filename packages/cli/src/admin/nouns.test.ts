@@ -3,7 +3,7 @@
 import { equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { pushImage, startAdminSession } from "../testing/admin-session.ts";
-import { password } from "../testing/running-server.ts";
+import { password, run } from "../testing/running-server.ts";
 
 test("projects and their contents", async (context) => {
   const { sampan, url } = await startAdminSession(context);
@@ -189,4 +189,22 @@ test("what happens is followed as it happens", async (context) => {
   terminal.stop();
   equal(await following, 0);
   match(terminal.output(), /^\S+ +admin +create +project +done +team-\d+$/m);
+});
+
+test("a schedule warns when an omitted option keeps a value other than its default", async (context) => {
+  const { url } = await startAdminSession(context);
+  const environment = { SAMPAN_URL: url, SAMPAN_PASSWORD: password };
+  const lines = [
+    ["gc schedule daily --delete-untagged", /^$/],
+    ["gc schedule weekly", /^warning: kept "untagged: deleted" .* default is "retained".*\n$/],
+    ["gc schedule daily --no-delete-untagged", /^$/],
+    ["gc schedule weekly", /^$/],
+    ["audit purge schedule daily --keep 7", /^$/],
+    ["audit purge schedule daily --dry-run", /^warning: kept "retention: 7 days" .*\n$/],
+  ] as const;
+  for (const [line, warning] of lines) {
+    const { code, err } = await run(line.split(" "), { environment });
+    equal(code, 0, err);
+    match(err, warning, line);
+  }
 });

@@ -139,6 +139,10 @@ function stopVerb<Options extends object>({ words, what, path }: Recurring<Optio
 }
 
 function scheduleVerb<Options extends object>({ words, what, path, ...work }: Recurring<Options>) {
+  const detailsOf = (parameters: JobParameters): Readonly<Record<string, string>> => ({
+    ...work.describe(parameters),
+    "dry run": parameters["dry_run"] === true ? "yes" : "no",
+  });
   return verb<Options>({
     name: "schedule",
     words: { "[WHEN]": `${whens.join(", ")}, or a cron expression` },
@@ -169,10 +173,7 @@ apply only to a new schedule.`,
       const found: Partial<ApiJobExecution> = response.body ?? {};
       const before = found.schedule ?? null;
       const parameters = { ...work.defaults, ...attributesOf(found.job_parameters), ...changes };
-      const details = {
-        ...work.describe(parameters),
-        "dry run": parameters["dry_run"] === true ? "yes" : "no",
-      };
+      const details = detailsOf(parameters);
       if (schedule === null) {
         const starts = scheduleText(before);
         const next = wholeSeconds(before?.next_scheduled_time);
@@ -185,6 +186,15 @@ apply only to a new schedule.`,
         schedule,
         parameters,
       });
+      const ifNew = detailsOf({ ...work.defaults, ...changes });
+      for (const [name, value] of Object.entries(isSet ? details : {})) {
+        if (value === ifNew[name]) continue;
+        const kept = `kept "${name}: ${value}" from the previous schedule`;
+        warn(
+          call.terminal,
+          `${kept}; the default is "${ifNew[name]}"; see sampan ${words} schedule --help`,
+        );
+      }
       const title = `set the ${what} schedule: ${scheduleText(schedule)}`;
       printObject(call, { title, facts: isSet ? details : {}, json: schedule });
     },
