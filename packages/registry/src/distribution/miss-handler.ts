@@ -4,7 +4,7 @@
 
 import { mediaTypes, type RepositoryName } from "@sampan/oci/model";
 import { projectOf } from "../core/project-name.ts";
-import type { DistributionContext } from "./context.ts";
+import type { DistributionAuth, DistributionContext } from "./context.ts";
 import { getReferrers, indexOf } from "./endpoints/referrers.ts";
 import type { ProjectCache } from "./project-cache.ts";
 import { failureReply, jsonReply, type Reply, tryAgainReply } from "./reply.ts";
@@ -48,13 +48,18 @@ async function handleDeleted(
   return afterDeletion(context, repository, () => handle(context, route, call));
 }
 
-/** Finishes the repository's deletion, if it has one, and then calls `respond`. */
+/** Finishes the repository's deletion, if it has one, and then calls `respond`. Read-only mode pauses it. */
 export async function afterDeletion(
-  context: DistributionContext,
+  context: Pick<DistributionContext, "deletions"> & {
+    readonly auth: Pick<DistributionAuth, "configuration"> | null;
+  },
   repository: RepositoryName,
   respond: () => Reply | Promise<Reply>,
 ): Promise<Reply> {
   if (!(await context.deletions.isBeingDeleted(repository))) return respond();
+  if ((await context.auth?.configuration())?.read_only === true) {
+    return tryAgainReply("the repository is being deleted, which read-only mode has paused");
+  }
   const finished = await context.deletions.finish(repository);
   if (finished.ok) return respond();
   return tryAgainReply("the repository is still being deleted; try again");

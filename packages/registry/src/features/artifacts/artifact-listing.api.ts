@@ -7,10 +7,17 @@ import {
   listByPushTime,
   readArtifacts,
 } from "../../content/manifests/push-times.ts";
+import { isBeingDeleted } from "../../content/repositories/repository-removal.ts";
 import { findTagged } from "../../content/tags/tags.ts";
-import { type Condition, type Filtered, matcherOf } from "../../management/filter.ts";
-import { type Listing, type ScanRequest, scanBatch } from "../../management/listing.ts";
+import { type Condition, comparatorOf, type Filtered, matcherOf } from "../../management/filter.ts";
+import {
+  type Listing,
+  type ScanRequest,
+  scanBatch,
+  scanMatching,
+} from "../../management/listing.ts";
 import { numberOf } from "../../management/number.ts";
+import { sortedPage } from "../../management/sorted-page.ts";
 import { readPullTimesOf } from "../pulls/pulls.store.ts";
 import { withoutAccessories } from "./accessories/accessories.store.ts";
 import { typeOf } from "./artifact.api.ts";
@@ -73,6 +80,25 @@ export function artifactsOf(
     },
     scan: (request) => scanArtifacts(reader, scope, request),
   };
+}
+
+/** Leaves out the repositories that are being deleted. Every page then takes a scan. */
+export function withoutDeletedRepositories(
+  reader: Snapshot,
+  listing: Listing<ListedArtifact>,
+): Listing<ListedArtifact> {
+  async function* scan(request: ScanRequest): AsyncGenerator<readonly ListedArtifact[]> {
+    for await (const batch of scanMatching(listing, request)) {
+      const deleted = new Set<RepositoryName>();
+      for (const name of new Set(batch.map(({ repository }) => repository))) {
+        if (await isBeingDeleted(reader, name)) deleted.add(name);
+      }
+      yield batch.filter(({ repository }) => !deleted.has(repository));
+    }
+  }
+  const scanAll = () => scan({ part: null, conditions: [], fields: new Set() });
+  const compare = comparatorOf(listing.order, listing.sorts);
+  return { ...listing, scan, page: (page) => sortedPage(scanAll, compare, page) };
 }
 
 async function* scanArtifacts(

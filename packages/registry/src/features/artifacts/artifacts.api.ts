@@ -5,7 +5,10 @@ import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import type { Artifact } from "../../content/manifests/push-times.ts";
-import { finishProjectDeletions } from "../../content/repositories/repository-removal.ts";
+import {
+  finishProjectDeletions,
+  listDeletions,
+} from "../../content/repositories/repository-removal.ts";
 import { commitFailed, failed, tagImmutable, unauthorized } from "../../management/failure.ts";
 import { parseFilter } from "../../management/filter.ts";
 import { jsonList } from "../../management/json-list.ts";
@@ -15,12 +18,13 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../management/rout
 import { projectIn, projectParams, read, reply } from "../../management/route.ts";
 import { type Page, sortedPage } from "../../management/sorted-page.ts";
 import { arrayOf, artifactSchema } from "../../schema/index.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
 import { reportTypeOf } from "../scanning/reports/scan-overview.api.ts";
 import type { Verdicts } from "../signing/verdicts.ts";
 import type { ArtifactOptions, ArtifactReadContext } from "./artifact.api.ts";
 import { artifactOptions, artifactsJson } from "./artifact.api.ts";
 import type { ArtifactDetailsReader } from "./artifact-details.api.ts";
-import { artifactsOf } from "./artifact-listing.api.ts";
+import { artifactsOf, withoutDeletedRepositories } from "./artifact-listing.api.ts";
 import { deleteArtifact, manifestInUseMessage } from "./deletion/artifact-removal.store.ts";
 import type { ArtifactParams, RepositoryParams } from "./path-params.api.ts";
 import {
@@ -110,10 +114,15 @@ async function listOfProject(
   const isLatest = query.latest_in_repository === true;
   const { id, name } = projectIn(request);
   // The project's index holds the artifacts of a deleted repository until they are removed.
-  const emptied = await finishProjectDeletions(context.store, name);
-  if (!emptied.ok) return commitFailed(emptied.error);
+  const hasDeletions = (await listDeletions(context.store, name, 1)).length > 0;
+  const isPaused = hasDeletions && (await isReadOnly(context.store));
+  if (hasDeletions && !isPaused) {
+    const emptied = await finishProjectDeletions(context.store, name);
+    if (!emptied.ok) return commitFailed(emptied.error);
+  }
   return read(context, async (reader) => {
-    const listing = artifactsOf(reader, { project: name }, id);
+    const all = artifactsOf(reader, { project: name }, id);
+    const listing = isPaused ? withoutDeletedRepositories(reader, all) : all;
     const page = await (isLatest ? listLatest(listing, query) : listed(listing, query));
     return page.ok ? pageReply(deps, reader, page.value, request) : page.error;
   });

@@ -14,6 +14,7 @@ import {
   isBeingDeleted,
 } from "../../content/repositories/repository-removal.ts";
 import { createDeletionGate } from "../../distribution/deletion-gate.ts";
+import { afterDeletion } from "../../distribution/miss-handler.ts";
 import { worldTest } from "../../distribution/testing/registry-world.ts";
 import { decodeEvent } from "../../events/outbox.ts";
 import { check } from "../../management/testing/api-world.ts";
@@ -264,4 +265,30 @@ check("the API neither copies nor lists the artifacts of a deleted repository", 
   const copy = `POST /api/v2.0/projects/library/repositories/copy/artifacts?from=${library}:v1`;
   assert.equal((await api.call(copy)).status, 404);
   assert.deepEqual((await api.call("GET /api/v2.0/projects/library/artifacts")).json, []);
+});
+
+check("a list in read-only mode omits a deleted repository, and deletes nothing", async (api) => {
+  const other = repository("library/other");
+  await pushImage(api.store, library, image(1), ["v1"]);
+  await pushImage(api.store, other, image(2), ["v1"]);
+  value(await condemnRepository(api.store, { ...deletion, repository: library }));
+  value(await changeConfiguration(api.store, { change: { read_only: true }, ...by }));
+  for (const query of ["", "sort=push_time", "sort=size", "q=tags%3Dv1"]) {
+    const { json } = await api.call(`GET /api/v2.0/projects/library/artifacts?${query}`);
+    const names = json.map((artifact: { repository_name: string }) => artifact.repository_name);
+    assert.deepEqual(names, [other], query);
+  }
+  assert.equal(await withSnapshot(api.store, (reader) => isBeingDeleted(reader, library)), true);
+});
+
+worldTest("a request that must wait for a deletion gets 503 in read-only mode", {}, async (w) => {
+  await w.pushImage(library, "old", "old");
+  value(await condemnRepository(w.store, { ...deletion, repository: library }));
+  const context = {
+    deletions: createDeletionGate(w.env, w.store),
+    auth: { configuration: () => ({ read_only: true }) },
+  };
+  const reply = await afterDeletion(context, library, () => assert.fail("it was served"));
+  assert.equal(reply.status, 503);
+  assert.equal(await withSnapshot(w.store, (reader) => isBeingDeleted(reader, library)), true);
 });
