@@ -91,6 +91,25 @@ test("a size has a unit; binary and decimal ones differ", () => {
   check(size, "1constructor", '!has the unknown unit "constructor"');
 });
 
+test("a point before three digits is a decimal point, with a warning", () => {
+  const size = kinds.orOff(kinds.size({ min: "1KiB", max: "2TiB" }));
+  const duration = kinds.duration({ min: "1s", max: "1d" });
+  check(size, "1.125TiB", 1.125 * 2 ** 40);
+  check(duration, "2.500s", 2_500);
+  check(duration, "1.500m2.500s", 92_500);
+  check(size, "1.000.000B", "!has a thousands separator (write 1000000)");
+  check(
+    duration,
+    "2,500s",
+    "!has a comma that may separate thousands or decimals (write 2500 or 2.5)",
+  );
+  equal(
+    duration.warn?.("2.500s"),
+    "has a point that may separate thousands or decimals (write 2500 or 2.5); it is read as a decimal point",
+  );
+  for (const text of ["1.1250TiB", "0.125TiB", "1.5GiB", "off"]) equal(size.warn?.(text), null);
+});
+
 test("a boolean has the usual spellings", () => {
   check(kinds.toggle, "true", true);
   check(kinds.toggle, "false", false);

@@ -10,6 +10,7 @@ import {
   parseDuration,
   parseSecret,
   parseSize,
+  separatorProblem,
 } from "@sampan/env/parse";
 import { isRegistryHost } from "@sampan/oci/model";
 import type { Network } from "@sampan/registry";
@@ -294,6 +295,9 @@ export function size(bounds: Bounds): Kind<number> {
   return quantity(parseSize, { name: "size", examples: "512KiB, 64MiB or 1GiB", ...bounds });
 }
 
+/** Commands refuse `1.500`. Releases read it as 1.5 in settings, and their servers must still start. */
+const ambiguousPoint = /(?<![\d.,])[1-9]\d{0,2}\.\d{3}(?![\d.,])/g;
+
 function quantity(
   parse: (text: string) => Result<number, string>,
   options: Bounds & { readonly name: string; readonly examples: string },
@@ -307,10 +311,15 @@ function quantity(
     placeholder: name.toUpperCase(),
     allowed: `a ${name} such as ${examples}, from ${min} to ${max}`,
     parse(text) {
-      const amount = parse(text);
+      // A fourth decimal place leaves no doubt about the point.
+      const amount = parse(text.replace(ambiguousPoint, (number) => `${number}0`));
       if (!amount.ok) return amount;
       if (amount.value < least.value) return err(`is below ${min}`);
       return amount.value > most.value ? err(`is above ${max}`) : amount;
+    },
+    warn(text) {
+      const problem = text.match(ambiguousPoint) === null ? null : separatorProblem(text);
+      return problem === null ? null : `${problem}; it is read as a decimal point`;
     },
   };
 }
