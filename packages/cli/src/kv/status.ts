@@ -28,7 +28,10 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     members: found.members.map(showMember).join("; "),
     regions: `${found.regionCount}`,
     ...(found.unfinishedRestore !== null && {
-      restore: `unfinished; resume it with \`sampan kv restore SOURCE --backup ${found.unfinishedRestore}\`, or give it up with \`sampan kv restore --abandon\``,
+      restore:
+        "unfinished; resume it with " +
+        `\`sampan kv restore SOURCE --backup ${found.unfinishedRestore}\`, ` +
+        "or give it up with `sampan kv restore --abandon`",
     }),
   });
   terminal.out("\n");
