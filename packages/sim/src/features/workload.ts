@@ -59,6 +59,15 @@ export class Workload {
     await Promise.all([this.#develop(durationMs), ...pulls]);
   }
 
+  /** Pushes more mutable images than either site retains. */
+  async pushSurplus(): Promise<void> {
+    for (let count = 0; count <= rules.build.lastPushed; count += 1) {
+      await this.#env.clock.sleep(2);
+      const image = this.#parts.images.image("r");
+      await this.#push("build", image, image.name);
+    }
+  }
+
   /** Ends some deployments, and starts some of images that are not deployed yet. */
   async redeploy(): Promise<void> {
     const { clock, random } = this.#env;

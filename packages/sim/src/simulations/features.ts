@@ -74,6 +74,12 @@ async function run(
   assert(deployed !== undefined, "one repository has deployments");
   const deletions = Object.values(topology.sites).map((site) => new Deletions(site));
   const { direct, routes } = topology;
+  const collect = async (phases: number): Promise<void> => {
+    for (let phase = 0; phase < phases; phase += 1) {
+      await topology.suspend(afternoonMs);
+      await clock.sleep(collectionPhaseMs);
+    }
+  };
 
   world.expectError(diskErrorLines);
   topology.start();
@@ -95,9 +101,14 @@ async function run(
     await Promise.all(teams.flatMap(({ checker }) => sites.map((site) => checker.inspect(site))));
   }
   if (problems.length === 0) {
-    for (let phase = 0; phase < collectionPhases; phase += 1) {
-      await topology.suspend(afternoonMs);
-      await clock.sleep(collectionPhaseMs);
+    await collect(collectionPhases);
+    // By chance, the users may have pushed nothing that the rules allow to delete.
+    const idle = await Promise.all(deletions.map((each) => each.report(new Count())));
+    if (idle.flat().length > 0) {
+      for (const { workload } of teams) await workload.pushSurplus();
+      for (const { checker } of teams) await checker.awaitArrivals(direct.production);
+      for (const each of deletions) await each.listBlobs();
+      await collect(3 * collectionPhases);
     }
     await deployed.checker.pull(routes, random);
     for (const each of deletions) problems.push(...(await each.report(operations)));
