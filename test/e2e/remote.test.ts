@@ -52,20 +52,21 @@ async function readAll(stream: AsyncIterable<Uint8Array>): Promise<Buffer> {
 
 test("an image is pushed, and pulled anonymously from a public project", async () => {
   await withWorld(async (world) => {
+    const startMs = Date.now();
     await push(world.remote(world.admin).repository(name), image, "v1");
     const repository = world.remote(null).repository(name);
     const manifest = await repository.getManifest(tag("v1"));
     assert.ok(manifest.ok && Buffer.from(manifest.value.bytes).equals(image.manifest.bytes));
     assert.equal(manifest.value.mediaType, image.manifest.mediaType);
     const head = await repository.headManifest({ type: "digest", digest: image.manifest.digest });
-    assert.deepEqual(head, {
-      ok: true,
-      value: {
-        mediaType: image.manifest.mediaType,
-        digest: image.manifest.digest,
-        size: image.manifest.bytes.length,
-      },
+    assert.ok(head.ok);
+    const { pushedMs, ...described } = head.value;
+    assert.deepEqual(described, {
+      mediaType: image.manifest.mediaType,
+      digest: image.manifest.digest,
+      size: image.manifest.bytes.length,
     });
+    assert.ok(pushedMs !== undefined && pushedMs >= startMs && pushedMs <= Date.now());
     const blob = await repository.getBlob(layer.digest);
     assert.ok(blob.ok && (await readAll(blob.value.stream)).equals(layer.bytes));
     const range = { start: 1_000_000, end: 1_000_010 };
