@@ -5,6 +5,7 @@
 export const slowTests = [
   "packages/sim/src/kept-seeds.test.ts",
   "packages/sim/src/kv-node/without.test.ts",
+  "packages/sim/src/simulations/features.test.ts",
   "packages/sim/src/simulations/registry.test.ts",
   "packages/sim/src/simulations/replication.test.ts",
   "packages/sim/src/swarm/play.test.ts",

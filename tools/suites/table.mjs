@@ -175,6 +175,7 @@ const suites = [
   })),
 
   { name: "sim-kv-cluster", command: `${sim} kv-cluster --seed 1`, ...seeds(2, 800) },
+  { name: "sim-features", command: `${sim} features --seed 1`, ...seeds(3, 300) },
   { name: "sim-registry", command: `${sim} registry`, ...seeds(2, 500) },
   { name: "sim-replication", command: `${sim} replication --seed 1`, ...seeds(1, 300) },
   { name: "sim-kv-node", command: `${sim} kv-node`, ...seeds(4, 60) },
