@@ -27,17 +27,20 @@ function rejects(parse: Parser, table: Readonly<Record<string, RegExp>>): void {
 
 test("a separator that could mean thousands or decimals is refused with both spellings", () => {
   rejects(parseSize, {
-    "1.500 GB": /write 1500 or 1\.5\)/,
-    "1,000GB": /write 1000 or 1\)/,
-    "1.125GiB": /write 1125 or 1\.1250\)/,
-    "1,5 GB": /write 1\.5\)/,
-    "1 000 MB": /write 1000\)/,
-    "1\u202f000 MB": /write 1000\)/,
-    "1.000.000 B": /write 1000000\)/,
-    "1.234,5 MB": /write 1234\.5\)/,
-    "1,234.5 MB": /write 1234\.5\)/,
+    "1.500 GB": /write 1500GB or 1\.5GB\)/,
+    "1,000GB": /write 1000GB or 1GB\)/,
+    "1.125GiB": /write 1125GiB or 1\.1250GiB\)/,
+    "1,5 GB": /write 1\.5GB\)/,
+    "1 000 MB": /write 1000MB\)/,
+    "1\u202f000 MB": /write 1000MB\)/,
+    "1.000.000 B": /write 1000000B\)/,
+    "1.234,5 MB": /write 1234\.5MB\)/,
+    "1,234.5 MB": /write 1234\.5MB\)/,
   });
-  rejects(parseDuration, { "1.000d": /write 1000 or 1\)/, "1h 3.600s": /write 3600 or 3\.6\)/ });
+  rejects(parseDuration, {
+    "1.000d": /write 1000d or 1d\)/,
+    "1h 3.600s": /write 3600s or 3\.6s\)/,
+  });
   accepts(parseSize, {
     "0.125KiB": 128,
     "1.1250KiB": 1152,

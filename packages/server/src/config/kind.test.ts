@@ -97,15 +97,16 @@ test("a point before three digits is a decimal point, with a warning", () => {
   check(size, "1.125TiB", 1.125 * 2 ** 40);
   check(duration, "2.500s", 2_500);
   check(duration, "1.500m2.500s", 92_500);
-  check(size, "1.000.000B", "!has a thousands separator (write 1000000)");
+  check(size, "1.000.000B", "!has a thousands separator (write 1000000B)");
   check(
     duration,
     "2,500s",
-    "!has a comma that may separate thousands or decimals (write 2500 or 2.5)",
+    "!has a comma that may separate thousands or decimals (write 2500s or 2.5s)",
   );
   equal(
     duration.warn?.("2.500s"),
-    "has a point that may separate thousands or decimals (write 2500 or 2.5); it is read as a decimal point",
+    "has a point that may separate thousands or decimals (write 2500s or 2.5s); " +
+      "it is read as a decimal point",
   );
   for (const text of ["1.1250TiB", "0.125TiB", "1.5GiB", "off"]) equal(size.warn?.(text), null);
 });
