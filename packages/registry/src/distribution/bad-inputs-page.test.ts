@@ -14,6 +14,9 @@ const page = fileURLToPath(new URL("../../../../docs/reference/bad-inputs.md", i
 worldTest("the bad-inputs page matches the responses", {}, async (world) => {
   const image = await world.pushImage(repository, "v1", "a");
   await world.pushBlob(repository, blobBytes);
+  await world.expect(200, "GET", `/v2/${repository}/manifests/v1`);
+  // The first pull opens the pull counter, which warns because it finds images from before its start.
+  const linesBefore = world.lines.length;
   const sections: string[] = [];
   for (const { heading, inputs } of badInputs) {
     const rows: string[] = [];
@@ -21,7 +24,7 @@ worldTest("the bad-inputs page matches the responses", {}, async (world) => {
     sections.push([`## ${heading}`, "", ...tableHead, ...rows].join("\n"));
   }
   await world.expect(200, "GET", `/v2/${repository}/manifests/v1`);
-  assert.deepEqual(world.lines, [], "bad input must not log a warning");
+  assert.deepEqual(world.lines.slice(linesBefore), [], "bad input must not log a warning");
   const text = [intro, ...sections, codes()].join("\n\n").concat("\n");
   if (process.env["SAMPAN_REWRITE"] === "1") await writeFile(page, text);
   const stored = await readFile(page, "utf8");
