@@ -3,7 +3,7 @@
 
 import { setMaxListeners } from "node:events";
 import { availableParallelism } from "node:os";
-import { slowTests, soakTests } from "./suites/slow-tests.mjs";
+import { releasedClusterTest, slowTests, soakTests } from "./suites/slow-tests.mjs";
 import { runTestFiles } from "./test-files.ts";
 import { treeFiles } from "./tree.ts";
 
@@ -40,7 +40,7 @@ if (unknown !== undefined) {
 const isDefaultRun = parts.length === 0 && !slow;
 const isSelected = (path: string): boolean =>
   isDefaultRun
-    ? !slowTests.includes(path) && !soakTests.includes(path)
+    ? ![...slowTests, ...soakTests, releasedClusterTest].includes(path)
     : (slow && slowTests.includes(path)) || parts.some((part) => path.includes(part));
 const files = treeFiles().filter((path) => path.endsWith(".test.ts") && isSelected(path));
 files.sort((a, b) => Number(startsFirst(b)) - Number(startsFirst(a)));

@@ -1,7 +1,7 @@
 // Every test suite, with the short run that CI makes and the long run that `npm run soak` makes.
 
 import { spawnSync } from "node:child_process";
-import { soakTests } from "./slow-tests.mjs";
+import { releasedClusterTest, soakTests } from "./slow-tests.mjs";
 
 /**
  * @typedef {object} Suite
@@ -66,6 +66,7 @@ const suites = [
     soakEnvironment: "SAMPAN_SOAK=1",
     alone: true,
   },
+  { name: "released-cluster", command: `npm test -- ${releasedClusterTest}`, alone: true },
   // Builds the container image, and runs it with podman and Docker Compose.
   { name: "image", command: "npm run --silent clients -- image", soak: "", soakOnly: true },
   // Installs the Helm chart on a cluster with two nodes. Skipped without root, cgroup v1 or micromamba.
