@@ -98,6 +98,9 @@ const checks: Readonly<Record<string, (installation: Installation) => Promise<vo
     const differences: string[] = [];
     for (const [path, view] of Object.entries(expected.views)) {
       try {
+        // A list verifies signatures only until a deadline, and the next request continues.
+        const warmUps = path.includes("with_signature=true") ? 3 : 0;
+        for (let count = 0; count < warmUps; count += 1) await send("GET", path);
         assertContains((await send("GET", path)).json(), view, path);
       } catch (error) {
         differences.push(errorMessage(error).split("\n")[0] ?? path);
