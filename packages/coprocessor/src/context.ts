@@ -1,5 +1,7 @@
 // The settings of the statement that a request belongs to, and the warnings that it produces.
 
+import { Budget, type Limits, noLimits } from "./budget.ts";
+
 /** An error that TiDB passes on to its client, with MySQL's code. */
 export class SqlError extends Error {
   override readonly name = "SqlError";
@@ -47,12 +49,14 @@ export class EvalContext {
   readonly statement: Statement;
   /** For SYSDATE and UUID, and for casts of a TIME value to a date. */
   readonly host: Host;
+  readonly budget: Budget;
   readonly warnings: Warning[] = [];
   warningCount = 0;
 
   constructor(statement: Statement, host: Host) {
     this.statement = statement;
     this.host = host;
+    this.budget = new Budget(host.limits ?? noLimits, () => host.externalBytes?.() ?? 0);
   }
 
   has(flag: keyof typeof statementFlags): boolean {
@@ -75,4 +79,8 @@ export class EvalContext {
 export interface Host {
   nowMs(): number;
   uuid(): string;
+  /** Beyond these, an evaluation throws `OverBudget`. */
+  readonly limits?: Limits;
+  /** Measures what `Limits.externalBytesMax` limits. */
+  externalBytes?(): number;
 }

@@ -2,7 +2,8 @@
 // layout, column by column: the counts of rows and of NULLs, a bitmap of the values that are not NULL if
 // any is, offsets if the values vary in length, and the values.
 
-import { type EvalContext, SqlError } from "../context.ts";
+import { OverBudget } from "../budget.ts";
+import type { EvalContext } from "../context.ts";
 import { storedTypeOf } from "../expressions/typed.ts";
 import { chunkDecimalLength, writeChunkDecimal } from "../types/decimal-codec.ts";
 import { nanosecondsOf } from "../types/duration.ts";
@@ -11,7 +12,7 @@ import { writeChunkTime } from "../types/time.ts";
 import { encodeUtf8 } from "../types/utf8.ts";
 import type { Bytes, Decimal, Duration, Int, Json, Row, Time, Value } from "../types/value.ts";
 import { encodeVector } from "../types/vector.ts";
-import { DatumWriter, unknownErrorCode } from "./datum.ts";
+import { DatumWriter } from "./datum.ts";
 import { datumEncoderOf, type Encode } from "./values.ts";
 
 export interface OutputColumn {
@@ -27,12 +28,10 @@ export interface ChunkEncoder {
   take(): Buffer;
 }
 
-/** One row can repeat a large column many times. TiDB stores no row of more than 120 MiB. */
-export const chunkBytesMax = 256 * 1024 * 1024;
-
-function checked(bytes: number): number {
-  if (bytes <= chunkBytesMax) return bytes;
-  throw new SqlError(unknownErrorCode, `a row of the result has more than ${chunkBytesMax} bytes`);
+/** One row can repeat a large column many times, so it is checked after each. */
+function checkRow(bytes: number, { budget }: EvalContext): void {
+  const { outputRowBytesMax } = budget.limits;
+  if (bytes > outputRowBytesMax) throw new OverBudget("a row of the result", outputRowBytesMax);
 }
 
 export function createDefaultEncoder(
@@ -46,9 +45,10 @@ export function createDefaultEncoder(
   }));
   return {
     add(row) {
+      const start = writer.length;
       for (const { offset, encode } of encoders) {
         encode(writer, row[offset] ?? null);
-        checked(writer.length);
+        checkRow(writer.length - start, context);
       }
       return writer.length;
     },
@@ -56,15 +56,25 @@ export function createDefaultEncoder(
   };
 }
 
-export function createColumnarEncoder(columns: readonly OutputColumn[]): ChunkEncoder {
+export function createColumnarEncoder(
+  columns: readonly OutputColumn[],
+  context: EvalContext,
+): ChunkEncoder {
   const builders = columns.map((column) => new ColumnBuilder(column));
+  let bytes = 0;
   return {
     add(row) {
-      let bytes = 0;
-      for (const builder of builders) bytes = checked(bytes + builder.add(row));
+      const start = bytes;
+      for (const builder of builders) {
+        bytes += builder.add(row);
+        checkRow(bytes - start, context);
+      }
       return bytes;
     },
-    take: () => Buffer.concat(builders.flatMap((builder) => builder.take())),
+    take() {
+      bytes = 0;
+      return Buffer.concat(builders.flatMap((builder) => builder.take()));
+    },
   };
 }
 
@@ -81,8 +91,10 @@ class ColumnBuilder {
     this.layout = layoutOf(type);
   }
 
+  /** Returns the bytes that it has added. */
   add(row: Row): number {
     const { data, ends, layout } = this;
+    const before = data.length + ends.length;
     const value = row[this.offset] ?? null;
     if (value === null) {
       this.nullRows.push(this.rows);
@@ -92,7 +104,7 @@ class ColumnBuilder {
     }
     if (layout.width === varying) ends.littleEndian(data.length);
     this.rows += 1;
-    return data.length + ends.length;
+    return data.length + ends.length - before;
   }
 
   /** The parts are valid until the next call of `add`. */

@@ -30,6 +30,7 @@ export function aggregation(executor: Aggregation, input: Input, isStreamed: boo
     function flush(): boolean {
       let wantsMore = true;
       for (const { accumulators, values } of groups.values()) {
+        input.context.budget.startRow();
         wantsMore &&= next.push(
           accumulators.map((accumulator) => accumulator.result()).concat(values),
         );

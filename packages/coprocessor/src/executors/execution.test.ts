@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { chunkBytesMax } from "../codec/chunk.ts";
 import { type Expr, exprTypes } from "../expressions/expr.ts";
-import { type DagRequest, type Executor, encodeTypes } from "../request.ts";
+import { type DagRequest, type Executor } from "../request.ts";
 import {
   callExpr,
   columnExpr,
@@ -306,12 +305,6 @@ test("hash aggregation passes on partial groups when it holds too much", () => {
     [columnExpr(0, int)],
   );
   assert.deepEqual(run([int, string], rows, [stage], [int]).flat(), [1, 1, 2]);
-});
-
-test("a row that repeats a large column too often is refused", () => {
-  const pairs = pairsOf([string], [["x".repeat(chunkBytesMax / 64)]]);
-  const fields = { outputOffsets: Array(10_000).fill(0), encodeType: encodeTypes.chunk };
-  assert.throws(() => execute(dagRequest([scanOf([string])], 0, fields), pairs), /has more than/);
 });
 
 test("a result counts the rows of each range and executor, and carries the warnings", () => {

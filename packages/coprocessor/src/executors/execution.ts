@@ -190,6 +190,7 @@ class DagExecution implements Execution {
 
   push(key: Buffer, value: Buffer, start = 0, end = value.length): boolean {
     if (!this.wantsMore) return false;
+    this.context.budget.startRow();
     this.decoder.load(key, value, start, end);
     this.wantsMore = this.first.push(this.row);
     return this.wantsMore;

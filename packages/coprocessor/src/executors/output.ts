@@ -26,12 +26,13 @@ export class Output implements Sink {
       const type = types[offset];
       if (type === undefined)
         throw invalidRequest(`it asks for column ${offset} of ${types.length}`);
+      context.budget.spend(type.elems.length);
       return { offset, type };
     });
     const isColumnar = request.encodeType === encodeTypes.chunk;
     this.encodeType = isColumnar ? encodeTypes.chunk : encodeTypes.default;
     this.encoder = isColumnar
-      ? createColumnarEncoder(columns)
+      ? createColumnarEncoder(columns, context)
       : createDefaultEncoder(columns, context);
   }
 

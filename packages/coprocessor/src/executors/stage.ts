@@ -59,14 +59,19 @@ export class Input {
 
   compile(expr: Expr | null | undefined): Expression {
     if (!expr) throw invalidRequest("an expression is missing");
-    const expression = compileExpression(expr, this.types, this.context);
     const pending = [expr];
     for (const node of pending) {
-      if (node.tp === exprTypes.columnRef) this.used.add(columnOffsetOf(node));
+      if (node.tp === exprTypes.columnRef) this.#use(columnOffsetOf(node));
       if (node.tp === exprTypes.scalarFunction)
         for (const child of node.children) pending.push(child);
     }
-    return expression;
+    return compileExpression(expr, this.types, this.context);
+  }
+
+  /** Each use of an ENUM or SET prepares the names of all its members. */
+  #use(offset: number): void {
+    this.used.add(offset);
+    this.context.budget.spend(this.types[offset]?.elems.length ?? 0);
   }
 
   /** TiDB sends no cast around a condition or the argument of a sum, so this adds one. */

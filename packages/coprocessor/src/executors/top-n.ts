@@ -62,7 +62,10 @@ export function topN(executor: TopN, input: Input): Stage {
       const sorted = candidates;
       candidates = [];
       bytes = 0;
-      return sorted.every(({ row }) => next.push(row));
+      return sorted.every(({ row }) => {
+        input.context.budget.startRow();
+        return next.push(row);
+      });
     }
 
     function push(row: Row): boolean {

@@ -2,7 +2,7 @@
 
 import { type EvalContext, SqlError } from "../context.ts";
 import { type FieldType, mysqlTypes } from "../types/field-type.ts";
-import type { Expression } from "./call.ts";
+import type { Call, Expression } from "./call.ts";
 import { type Expr, exprTypes } from "./expr.ts";
 import { sqlFunctions } from "./functions.ts";
 import { compileLiteral, signedOf } from "./literal.ts";
@@ -13,6 +13,7 @@ export { type Expr, exprTypes } from "./expr.ts";
 
 /** Compilation and evaluation recurse, so a deeper expression is refused. */
 export const expressionDepthMax = 1000;
+const regexpWork = 1024 * 1024;
 
 /** `columns` are the types of the rows that the expression will be given. Throws `SqlError`. */
 export function compileExpression(
@@ -27,11 +28,11 @@ export function compileExpression(
     if (node.tp !== exprTypes.scalarFunction) return compileLiteral(node, context);
     return compileCall(
       node,
-      node.children.map((child) => compile(child, depth + 1)),
+      node.children.map((child) => context.budget.meter(compile(child, depth + 1))),
       context,
     );
   }
-  return compile(expr, 1);
+  return context.budget.meter(compile(expr, 1));
 }
 
 /** The offset in the row that a column reference names. */
@@ -64,7 +65,7 @@ function compileCall(expr: Expr, args: readonly Expression[], context: EvalConte
   }
   const type = expr.fieldType ?? undefined;
   if (type === undefined) throw malformed(`${name} has no result type`);
-  const evaluate = implementation.build({
+  const call: Call = {
     context,
     type,
     args,
@@ -75,6 +76,9 @@ function compileCall(expr: Expr, args: readonly Expression[], context: EvalConte
     },
     // The metadata of a cast is a protobuf message whose only field, number 1, is this flag.
     isInUnion: expr.val[0] === 0x08 && expr.val[1] === 1,
-  });
+  };
+  // A short pattern can compile to a long program.
+  if (name.startsWith("Regexp")) context.budget.spend(regexpWork);
+  const evaluate = context.budget.call(() => implementation.build(call));
   return typedExpression(type, implementation.returns, evaluate, false);
 }

@@ -1,18 +1,20 @@
 // Evaluates one request over batches of pairs. It does no IO, so it runs on any thread.
 
-import { SqlError } from "@sampan/coprocessor";
+import { getHeapStatistics } from "node:v8";
+import { OverBudget, SqlError } from "@sampan/coprocessor";
 import { type Env, errorMessage } from "@sampan/env";
 import { RequestType } from "../../proto/coprocessor.ts";
 import { SelectResponse } from "../../proto/tipb.ts";
 import { BatchReader } from "./batch.ts";
 import { type Operation, operationOf } from "./operations.ts";
+import type { Size } from "./sizes.ts";
 
 export interface Job {
   readonly tp: bigint;
   readonly data: Uint8Array;
   /** The rows of output at which a page ends, or 0 if the client does not read in pages. */
   readonly pageRows: number;
-  readonly responseBytesMax: number;
+  readonly size: Size;
 }
 
 export type Outcome =
@@ -25,11 +27,15 @@ export type Outcome =
       readonly pairBytes: number;
       readonly processMs: number;
     }
+  /** The request does not fit its size. */
+  | { readonly type: "exceeded"; readonly message: string }
   | { readonly type: "failure"; readonly message: string };
 
 /** A page also ends at this size, so that wide rows need no more memory than narrow ones. */
 const pageBytesMax = 8 * 1024 * 1024;
 const noKey = Buffer.alloc(0);
+
+class TooLarge extends Error {}
 
 export type EvaluationEnv = Pick<Env, "clock" | "random">;
 
@@ -40,24 +46,29 @@ export class Evaluation {
   #operation: Operation | null = null;
   #pairs = 0;
   #pairBytes = 0;
-  #processMs = 0;
+  /** The time spent so far. */
+  processMs = 0;
   /** Set once the evaluation has ended. */
   outcome: Outcome | null = null;
 
   constructor(env: EvaluationEnv, job: Job) {
     this.#env = env;
     this.#job = job;
+    const { clock, random } = env;
+    const started = clock.monotonic();
     try {
-      const { clock, random } = env;
       const host = {
         nowMs: () => clock.now(),
         uuid: () => random.uuid(),
         random: () => random.fraction(),
+        limits: job.size.limits,
+        externalBytes: () => getHeapStatistics().external_memory,
       };
       this.#operation = operationOf(job.tp, job.data, host);
     } catch (error) {
       this.outcome = this.#outcomeOf(error);
     }
+    this.processMs = clock.monotonic() - started;
   }
 
   get isDescending(): boolean {
@@ -70,11 +81,11 @@ export class Evaluation {
     if (operation === null || this.outcome !== null) return this.outcome;
     const started = this.#env.clock.monotonic();
     try {
-      const stop = this.#consume(operation, batch);
-      this.#processMs += this.#env.clock.monotonic() - started;
+      const stop = this.#consume(operation, batch, started);
+      this.processMs += this.#env.clock.monotonic() - started;
       if (stop === null && !isLast) return null;
-      const data = operation.finish(this.#processMs);
-      if (data.length > this.#job.responseBytesMax) throw this.#tooLarge();
+      const data = operation.finish(this.processMs);
+      if (data.length > this.#job.size.responseBytesMax) throw this.#tooLarge();
       this.outcome = this.#result(data, stop === "complete" ? null : stop);
     } catch (error) {
       this.outcome = this.#outcomeOf(error);
@@ -84,8 +95,10 @@ export class Evaluation {
 
   // hot path
   /** Returns the last key if a page is full, and null if the batch has run out. */
-  #consume(operation: Operation, batch: Buffer): Buffer | "complete" | null {
-    const { responseBytesMax, tp } = this.#job;
+  #consume(operation: Operation, batch: Buffer, started: number): Buffer | "complete" | null {
+    const { size, tp } = this.#job;
+    const { msMax, responseBytesMax } = size;
+    const endMs = msMax === null ? null : started + msMax - this.processMs;
     const pageRows = tp === RequestType.dag ? this.#job.pageRows : 0;
     const { readsKeys } = operation;
     this.#pairBytes += batch.length;
@@ -94,6 +107,8 @@ export class Evaluation {
         operation.endRange();
         continue;
       }
+      if (endMs !== null && this.#env.clock.monotonic() > endMs)
+        throw new TooLarge("it takes too long");
       this.#pairs += 1;
       const key = readsKeys ? reader.key : noKey;
       if (!operation.push(key, batch, reader.valueStart, reader.valueEnd)) return "complete";
@@ -108,11 +123,14 @@ export class Evaluation {
 
   #result(data: Uint8Array, lastKey: Uint8Array | null): Outcome {
     const read = { pairs: this.#pairs, pairBytes: this.#pairBytes };
-    return { type: "result", data, lastKey, processMs: this.#processMs, ...read };
+    return { type: "result", data, lastKey, processMs: this.processMs, ...read };
   }
 
   /** Only the response to a DAG can carry MySQL's error code. */
   #outcomeOf(error: unknown): Outcome {
+    if (error instanceof OverBudget || error instanceof TooLarge) {
+      return { type: "exceeded", message: error.message };
+    }
     if (!(error instanceof SqlError) || this.#job.tp !== RequestType.dag) {
       return { type: "failure", message: errorMessage(error) };
     }
@@ -123,7 +141,7 @@ export class Evaluation {
   }
 
   #tooLarge(): Error {
-    const limit = `the limit is ${this.#job.responseBytesMax} bytes from one region`;
-    return new Error(`the response is too large: ${limit}`);
+    const limit = `the limit is ${this.#job.size.responseBytesMax} bytes from one region`;
+    return new TooLarge(`the response is too large: ${limit}`);
   }
 }

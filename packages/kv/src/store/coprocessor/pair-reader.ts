@@ -38,8 +38,6 @@ export interface Batch {
 const entriesFirst = 32;
 const entriesMax = 1024;
 const batchBytesMax = 192 * 1024;
-/** Long values may have megabytes each. */
-const valuesAtOnce = 32;
 const zero = Buffer.of(0);
 
 export class PairReader {
@@ -164,10 +162,10 @@ export class PairReader {
   }
 
   async *#addRows(rows: readonly VisibleRow[]): AsyncGenerator<void> {
-    for (let start = 0; start < rows.length; start += valuesAtOnce) {
-      const part = rows.slice(start, start + valuesAtOnce);
-      const values = await this.#source.view.values(part);
-      for (const [index, { key }] of part.entries()) this.#batch.add(key, values[index] as Buffer);
+    const { view } = this.#source;
+    for (const row of rows) {
+      // A long value may have megabytes, and its size is unknown until it is read.
+      this.#batch.add(row.key, row.value ?? (await view.value(row)));
       if (this.#isFull) yield;
     }
   }

@@ -1,14 +1,21 @@
-// Runs coprocessor requests so that they never stall the store. A request is first evaluated at once, on
-// this thread. If it turns out to be large, it queues and starts again over the same snapshot, in a
-// worker thread or in slices. The work that is repeated is small by definition.
+// Runs coprocessor requests so that they never stall the store or exhaust its memory. A request is first
+// evaluated at once, on this thread. If it exceeds the limits of its size (sizes.ts), it queues and starts
+// again at the next size, over the same snapshot, in a worker thread or in slices.
 
 import type { Env } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
-import type { ExecDetailsV2, KeyRange, Request, Response } from "../../proto/coprocessor.ts";
+import {
+  type ExecDetailsV2,
+  type KeyRange,
+  type Request,
+  RequestType,
+  type Response,
+} from "../../proto/coprocessor.ts";
 import type { Draft } from "../../proto/message.ts";
 import { lockInfo } from "../transactional/key-errors.ts";
 import { Evaluation, type Job, type Outcome } from "./evaluation.ts";
 import { type Blocked, keyAfter, PairReader, type PairSource } from "./pair-reader.ts";
+import { runningMax, type Sizes, sizesOf, smallInput } from "./sizes.ts";
 import { type Evaluator, QueryThreads } from "./threads.ts";
 
 export interface QueryOptions {
@@ -19,13 +26,9 @@ export interface QueryOptions {
   readonly stopped: AbortSignal;
 }
 
-/** A request is large once it exceeds one of these. */
-const small = { entriesMax: 2048, bytesMax: 1024 * 1024, msMax: 10, requestBytesMax: 256 * 1024 };
-/** Each running request holds two batches, its groups or sorted rows, and its output. */
-const runningMax = 8;
 /** Further large requests get ServerIsBusy, and clients back off. */
 const waitingMax = 1024;
-/** A large request lets others run after this time. */
+/** Requests let the store's other work run after this time on its thread, all of them together. */
 const sliceMs = 4;
 /** For a request without `max_execution_duration_ms`, as in TiKV. */
 const durationMsDefault = 60_000;
@@ -49,13 +52,18 @@ interface Query {
 
 export class Queries {
   readonly #env: Env;
-  readonly #options: QueryOptions;
-  readonly #running = new Semaphore(runningMax);
+  readonly #sizes: Sizes;
+  readonly #small = new Semaphore(runningMax.small);
+  readonly #large = new Semaphore(runningMax.large);
+  readonly #huge = new Semaphore(runningMax.huge);
   readonly #threads: QueryThreads | null;
+  /** The time that evaluations have taken on this thread since the last pause. */
+  #usedMs = 0;
+  #pause: Promise<void> | null = null;
 
   constructor(env: Env, options: QueryOptions) {
     this.#env = env;
-    this.#options = options;
+    this.#sizes = sizesOf(options.responseBytesMax);
     this.#threads =
       options.threads === 0 ? null : new QueryThreads(env, options.threads, options.stopped);
   }
@@ -64,13 +72,19 @@ export class Queries {
     const { clock } = this.#env;
     const started = clock.monotonic();
     const { context, data, pagingSize, tp } = request;
-    const { responseBytesMax } = this.#options;
-    const job = { tp, data, pageRows: Number(pagingSize), responseBytesMax };
+    const { small, large, huge } = this.#sizes;
+    const job = { tp, data, pageRows: Number(pagingSize), size: small };
     const deadlineMs =
       started + (Number(context?.maxExecutionDurationMs ?? 0) || durationMsDefault);
     const query = { job, source, signal, deadlineMs };
-    const { ending, isDescending } = (await this.#runSmall(query)) ?? (await this.#runLarge(query));
+    let run = await this.#runSmall(query);
+    if (run === null || run.ending.type === "exceeded")
+      run = await this.#runLarge({ ...query, job: { ...job, size: large } }, this.#large);
+    if (run.ending.type === "exceeded")
+      run = await this.#runLarge({ ...query, job: { ...job, size: huge } }, this.#huge);
+    const { ending, isDescending } = run;
     switch (ending.type) {
+      case "exceeded":
       case "failure":
         return { otherError: ending.message };
       case "locked":
@@ -88,37 +102,51 @@ export class Queries {
     }
   }
 
-  /** Returns null if the request is large. */
+  /** Returns null if the request or its input is large. */
   async #runSmall({ job, source }: Query): Promise<Run | null> {
-    if (job.data.length > small.requestBytesMax) return null;
-    const { clock } = this.#env;
-    const evaluation = new Evaluation(this.#env, job);
-    const { isDescending } = evaluation;
-    if (evaluation.outcome !== null) return { ending: evaluation.outcome, isDescending };
-    const reader = new PairReader(source, { isDescending, isBackground: false });
+    // ANALYZE allocates its sketches and samples, however few rows there are.
+    if (job.data.length > smallInput.requestBytesMax || job.tp === RequestType.analyze) return null;
+    await this.#small.acquire();
+    let reader: PairReader | null = null;
     try {
-      for (let entries = 0, bytes = 0, ms = 0; ms <= small.msMax; ) {
+      while (this.#usedMs >= sliceMs) await this.#paused();
+      const evaluation = new Evaluation(this.#env, job);
+      this.#usedMs += evaluation.processMs;
+      const { isDescending } = evaluation;
+      if (evaluation.outcome !== null) return { ending: evaluation.outcome, isDescending };
+      reader = new PairReader(source, { isDescending, isBackground: false });
+      for (let entries = 0, bytes = 0; ; ) {
         const batch = await reader.next();
         entries += batch.entries;
         bytes += batch.bytes.length;
-        if (entries > small.entriesMax || bytes > small.bytesMax) break;
-        const started = clock.monotonic();
+        if (entries > smallInput.entriesMax || bytes > smallInput.bytesMax) return null;
+        while (this.#usedMs >= sliceMs) await this.#paused();
+        const started = this.#env.clock.monotonic();
         const outcome = evaluation.push(batch.bytes, batch.next === "end");
+        this.#usedMs += this.#env.clock.monotonic() - started;
         if (outcome !== null) return { ending: outcome, isDescending };
         if (typeof batch.next === "object") return { ending: batch.next, isDescending };
-        ms += clock.monotonic() - started;
       }
-      return null;
     } finally {
-      reader.close();
+      reader?.close();
+      this.#small.release();
     }
   }
 
-  async #runLarge(query: Query): Promise<Run> {
-    if (this.#running.waiting >= waitingMax) {
+  /** Resolves after the event loop has turned. Another request may use up the new slice first. */
+  #paused(): Promise<void> {
+    this.#pause ??= this.#env.clock.sleep(0).then(() => {
+      this.#pause = null;
+      this.#usedMs = 0;
+    });
+    return this.#pause;
+  }
+
+  async #runLarge(query: Query, running: Semaphore): Promise<Run> {
+    if (running.waiting >= waitingMax) {
       return { ending: { type: "busy", why: "full" }, isDescending: false };
     }
-    return this.#running.run(1, async () => {
+    return running.run(1, async () => {
       const ending = this.#interruption(query);
       if (ending !== null) return { ending, isDescending: false };
       const evaluator =
@@ -137,21 +165,19 @@ export class Queries {
 
   async #feed(query: Query, reader: PairReader, evaluator: Evaluator): Promise<Ending> {
     const { clock } = this.#env;
-    let sliceEndMs = clock.monotonic() + sliceMs;
     for (let batch = await reader.next(); ; ) {
       const { bytes, next } = batch;
       // The next batch is read while a thread evaluates this one.
+      const started = clock.monotonic();
       const pushed = evaluator.push(bytes, next === "end");
+      if (!(pushed instanceof Promise)) this.#usedMs += clock.monotonic() - started;
       if (next === "more") batch = await reader.next();
       const outcome = await pushed;
       if (outcome?.type === "result") return outcome;
       const ending =
         this.#interruption(query) ?? outcome ?? (typeof next === "object" ? next : null);
       if (ending !== null) return ending;
-      if (!(pushed instanceof Promise) && clock.monotonic() >= sliceEndMs) {
-        await clock.sleep(0);
-        sliceEndMs = clock.monotonic() + sliceMs;
-      }
+      if (!(pushed instanceof Promise) && this.#usedMs >= sliceMs) await this.#paused();
     }
   }
 

@@ -1,0 +1,117 @@
+// Limits what one evaluation may hold and do. Every string, JSON document and vector that an expression
+// reads or produces passes through here, so a function needs no checks of its own.
+
+import type { Evaluate, Expression } from "./expressions/call.ts";
+import type { EvalType } from "./types/field-type.ts";
+import type { Json, Value, Values } from "./types/value.ts";
+
+export interface Limits {
+  /** The bytes of one value. */
+  readonly valueBytesMax: number;
+  /** The bytes of the values that a row's expressions hold at one time. */
+  readonly heldBytesMax: number;
+  /** The bytes of one row of the result, which can repeat a column many times. */
+  readonly outputRowBytesMax: number;
+  /** The bytes of all values that pass through expressions, for one row and for all rows. */
+  readonly rowWorkMax: number;
+  readonly workMax: number;
+  /** The thread's memory outside its heap, which the heap limit does not cover. */
+  readonly externalBytesMax: number;
+}
+
+const none = Number.POSITIVE_INFINITY;
+
+export const noLimits: Limits = {
+  valueBytesMax: none,
+  heldBytesMax: none,
+  outputRowBytesMax: none,
+  rowWorkMax: none,
+  workMax: none,
+  externalBytesMax: none,
+};
+
+/** It is no `SqlError`, so nothing turns it into a warning. The caller may retry with higher limits. */
+export class OverBudget extends Error {
+  override readonly name = "OverBudget";
+
+  constructor(what: string, limit: number) {
+    super(`${what} has more than ${limit} bytes`);
+  }
+}
+
+/** A small value can keep a large one alive, as a substring does, so memory is also measured. */
+const workPerMeasurement = 16 * 1024 * 1024;
+
+export class Budget {
+  readonly limits: Limits;
+  readonly #externalBytes: () => number;
+  #held = 0;
+  #work = 0;
+  #workBeforeRow = 0;
+  #measuredWork = 0;
+  #meters = 0;
+
+  constructor(limits: Limits, externalBytes: () => number) {
+    this.limits = limits;
+    this.#externalBytes = externalBytes;
+  }
+
+  startRow(): void {
+    this.#held = 0;
+    this.#workBeforeRow = this.#work;
+  }
+
+  /** Counts work that is worth as much as handling this many bytes. */
+  spend(bytes: number): void {
+    const { externalBytesMax, rowWorkMax, workMax } = this.limits;
+    this.#work += bytes;
+    if (this.#work > workMax) throw new OverBudget("the work for the request", workMax);
+    if (this.#work - this.#workBeforeRow > rowWorkMax)
+      throw new OverBudget("the work for one row", rowWorkMax);
+    if (this.#work - this.#measuredWork < workPerMeasurement) return;
+    this.#measuredWork = this.#work;
+    if (this.#externalBytes() > externalBytesMax)
+      throw new OverBudget("the memory of the request's thread", externalBytesMax);
+  }
+
+  /** Returns the expression with its values of varying size counted. */
+  meter(expression: Expression): Expression {
+    const as = <Type extends EvalType>(type: Type): Evaluate<Values[Type]> => {
+      const evaluate = expression.as(type);
+      if (type !== "string" && type !== "json" && type !== "vector") return evaluate;
+      this.#meters += 1;
+      return (row) => {
+        const value = evaluate(row);
+        if (value !== null) this.#hold(bytesOf(value as string | Json | Float32Array));
+        return value;
+      };
+    };
+    return { ...expression, as };
+  }
+
+  /** Builds the evaluator of a call, whose arguments are no longer held once it has returned. */
+  call(build: () => Evaluate<Value>): Evaluate<Value> {
+    const metersBefore = this.#meters;
+    const evaluate = build();
+    if (this.#meters === metersBefore) return evaluate;
+    return (row) => {
+      const held = this.#held;
+      const value = evaluate(row);
+      this.#held = held;
+      return value;
+    };
+  }
+
+  #hold(bytes: number): void {
+    const { heldBytesMax, valueBytesMax } = this.limits;
+    if (bytes > valueBytesMax) throw new OverBudget("a value of an expression", valueBytesMax);
+    this.#held += bytes;
+    if (this.#held > heldBytesMax) throw new OverBudget("a row's set of values", heldBytesMax);
+    this.spend(bytes);
+  }
+}
+
+function bytesOf(value: string | Json | Float32Array): number {
+  if (typeof value === "string") return value.length;
+  return value instanceof Float32Array ? value.byteLength : value.bytes.length;
+}

@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createSimulatedRandom } from "@sampan/env/simulated";
+import type { VisibleRow } from "../../core/index.ts";
+import { RequestType } from "../../proto/coprocessor.ts";
+import type { Draft } from "../../proto/message.ts";
+import { DAGRequest, type Expr } from "../../proto/tipb.ts";
+import type { ReadView } from "../transactional/read-view.ts";
+import { BatchWriter } from "./batch.ts";
+import { Evaluation } from "./evaluation.ts";
+import { PairReader } from "./pair-reader.ts";
+import { sizesOf } from "./sizes.ts";
+import {
+  columns,
+  openTableStore,
+  rangeOf,
+  rowKey,
+  rowValue,
+  textsOf,
+} from "./testing/table-store.ts";
+
+const MiB = 2 ** 20;
+const int = { tp: 8 };
+const string = { tp: 253, collate: -46, flen: -1 };
+const signatures = { HexStrArg: 7021, Right: 7048, Space: 7051 };
+
+function intOf(value: number): Draft<Expr> {
+  const val = Buffer.from("8000000000000000", "hex");
+  val.writeUInt32BE(value, 4);
+  return { tp: 1, val, fieldType: int };
+}
+
+function callOf(name: keyof typeof signatures, ...children: Draft<Expr>[]): Draft<Expr> {
+  return { tp: 10000, sig: signatures[name], children, fieldType: string };
+}
+
+const spaces = (count: number): Draft<Expr> => callOf("Space", intOf(count));
+
+function projecting(exprs: readonly Draft<Expr>[], outputOffsets = [0]): Buffer {
+  const executors = [{ tblScan: { columns } }, { tp: 11, projection: { exprs } }];
+  return DAGRequest.encode({ executors, outputOffsets });
+}
+
+test("a small request ends as soon as one row is costly", () => {
+  const text = { ...intOf(1), tp: 201, fieldType: { tp: 15, collate: -46 } };
+  const outcomeOf = (data: Buffer, msPerLook = 0) => {
+    let now = 0;
+    const batch = new BatchWriter();
+    for (let handle = 0; handle < 20; handle++)
+      batch.add(rowKey(handle), rowValue("x".repeat(100)));
+    const clock = { monotonic: () => msPerLook * ++now } as never;
+    const job = { tp: RequestType.dag, data, pageRows: 0, size: sizesOf(256 * MiB).small };
+    const evaluation = new Evaluation({ clock, random: createSimulatedRandom(1, "query") }, job);
+    return evaluation.push(batch.finish(), true)?.type;
+  };
+  assert.equal(outcomeOf(projecting([text])), "result");
+  assert.equal(outcomeOf(projecting([text]), 1), "exceeded");
+  assert.equal(outcomeOf(projecting([callOf("HexStrArg", spaces(16 * MiB))])), "exceeded");
+  assert.equal(outcomeOf(projecting([text], Array(16_000).fill(0))), "exceeded");
+});
+
+test("a request gets the size that it needs, and an error beyond the largest", async (t) => {
+  const { query, write } = await openTableStore(t, { queryThreads: 1 });
+  await write(10n, [[0, "row"]]);
+  const endOf = (expr: Draft<Expr>) =>
+    query({ data: projecting([callOf("Right", expr, intOf(2))]) });
+  for (const count of [100, MiB, 9 * MiB])
+    assert.deepEqual(textsOf(await endOf(spaces(count))), ["  "]);
+  const wide = await query({ data: projecting(Array(1000).fill(spaces(16 * MiB))) });
+  assert.match(wide.otherError, /has more than 134217728 bytes/);
+  assert.deepEqual(textsOf(await query({})), ["row"]);
+});
+
+test("a batch ends with the first long value that fills it", async () => {
+  let reads = 0;
+  const rows: VisibleRow[] = [0, 1, 2].map((at) => ({
+    key: rowKey(at),
+    value: null,
+    valueKey: rowKey(at),
+  }));
+  const view = {
+    committedRows: async () => rows,
+    value: async () => Buffer.alloc(MiB, ++reads),
+  } as Partial<ReadView> as ReadView;
+  const source = { engine: {}, view, readTs: 1n, ranges: [rangeOf(0, 9)], lockedKeys: [] };
+  const batch = await new PairReader(source, { isDescending: false, isBackground: false }).next();
+  assert.deepEqual([batch.entries, batch.next, reads], [1, "more", 1]);
+});
