@@ -124,9 +124,9 @@ export interface Execution {
   readonly isDescending: boolean;
   /** If false, `push` ignores its key, so the caller need not decode it. */
   readonly readsKeys: boolean;
-  /** The rows of output so far. A page ends when they reach the request's paging size. */
+  /** The rows of output that count towards the request's paging size. */
   readonly outputRows: number;
-  /** The bytes of output so far, without those that `takeChunks` has returned. */
+  /** The bytes of output so far. */
   readonly outputBytes: number;
   /**
    * Processes a pair, whose key is TiDB's own, without MVCC encoding. The value is the part of `value`
@@ -136,8 +136,6 @@ export interface Execution {
   push(key: Buffer, value: Buffer, start?: number, end?: number): boolean;
   /** Marks the end of a range, for `outputCounts`. */
   endRange(): void;
-  /** Removes and returns the output so far, for a streamed response. */
-  takeChunks(): Buffer[];
-  /** Emits the groups and sorted rows that were held back, and returns the output not yet taken. */
+  /** Emits the groups and sorted rows that were held back, and returns the output. */
   finish(): DagResult;
 }

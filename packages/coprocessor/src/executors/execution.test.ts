@@ -285,11 +285,18 @@ test("stream aggregation emits a group when the next one starts", () => {
   const request = dagRequest([scanOf([int]), executor("streamAggregation", { aggregation })], 2);
   const execution = createExecution(request, testContext().host);
   for (const [key, value] of pairsOf([int], single([null, 7, 7, 8]))) execution.push(key, value);
-  assert.deepEqual(rowsOf(execution.takeChunks(), [int, int]), [
-    [1, null],
-    [2, 7],
-  ]);
-  assert.deepEqual(rowsOf(execution.finish().chunks, [int, int]), [[1, 8]]);
+  assert.equal(execution.outputRows, 2);
+  assert.deepEqual(rowsOf(execution.finish().chunks, [int, int]).flat(), [1, null, 2, 7, 1, 8]);
+});
+
+test("the sorted runs of a top N do not end a page", () => {
+  const topN = { orderBy: [{ expr: columnExpr(0, int), desc: false }], limit: 1n };
+  const partitionBy = topN.orderBy;
+  const stages = [scanOf([int]), executor("topN", { topN: { ...topN, partitionBy } })];
+  const execution = createExecution(dagRequest(stages, 1), testContext().host);
+  for (const [key, value] of pairsOf([int], single([1, 2, 3]))) execution.push(key, value);
+  assert.ok(execution.outputBytes > 0);
+  assert.equal(execution.outputRows, 0);
 });
 
 test("hash aggregation passes on partial groups when it holds too much", () => {

@@ -123,6 +123,7 @@ class DagExecution implements Execution {
   /** The link after each executor. */
   private readonly links: Link[];
   private readonly first: Link;
+  private readonly keepsRows: boolean;
   private readonly rangeCounts: number[] = [];
   private rowsBeforeRange = 0;
   private wantsMore = true;
@@ -171,6 +172,7 @@ class DagExecution implements Execution {
       this.links.unshift(link);
     }
     this.first = link;
+    this.keepsRows = kept !== undefined;
 
     this.request = request;
     this.context = context;
@@ -181,7 +183,8 @@ class DagExecution implements Execution {
   }
 
   get outputRows(): number {
-    return this.output.rows;
+    // The next page would not know the cutoff of a top N, and so would return far more rows.
+    return this.keepsRows ? 0 : this.output.rows;
   }
 
   get outputBytes(): number {
@@ -200,10 +203,6 @@ class DagExecution implements Execution {
     if (this.request.collectRangeCounts)
       this.rangeCounts.push(this.first.rows - this.rowsBeforeRange);
     this.rowsBeforeRange = this.first.rows;
-  }
-
-  takeChunks(): Buffer[] {
-    return this.output.take();
   }
 
   finish(): DagResult {

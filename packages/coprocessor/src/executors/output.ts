@@ -16,7 +16,7 @@ export class Output implements Sink {
   readonly encodeType: number;
   rows = 0;
   private readonly encoder: ChunkEncoder;
-  private chunks: Buffer[] = [];
+  private readonly chunks: Buffer[] = [];
   private closedBytes = 0;
   private openBytes = 0;
   private openRows = 0;
@@ -59,9 +59,6 @@ export class Output implements Sink {
 
   take(): Buffer[] {
     this.finish();
-    const { chunks } = this;
-    this.chunks = [];
-    this.closedBytes = 0;
-    return chunks;
+    return this.chunks;
   }
 }

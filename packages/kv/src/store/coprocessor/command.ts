@@ -37,7 +37,9 @@ export function createCoprocessorCommand(
     if (misplaced !== null) return { regionError: misplaced };
     if (readTs === 0n) return { otherError: "the coprocessor request has no start_ts" };
 
-    const ready = times.begin(readTs, (key) => ranges.some((range) => contains(range, key)));
+    // An index lookup has thousands of ranges. Waiting for a write between them does no harm.
+    const span = spanOf(ranges);
+    const ready = times.begin(readTs, (key) => span !== null && contains(span, key));
     const regionError = ready === null ? null : await checkLeaderAfter(regions, context, ready);
     if (regionError !== null) return { regionError };
     // The safe point is raised before anything is collected, so the snapshot below is complete.
@@ -47,14 +49,13 @@ export function createCoprocessorCommand(
     const view = new ReadView({ engine, locks, clock: env.clock }, { readTs, context });
     const source = { engine, view, readTs, ranges, lockedKeys: locks.list(listedLocksMax) };
     try {
-      if (checksNewer(context)) {
-        const bounds = ranges.map(({ start, end }) => dataRange(start, end));
-        const at = { readTs, snapshot: view.snapshot };
-        const newer = await findNewer({ engine, clock: env.clock }, at, bounds);
-        if (newer !== null) return { otherError: newer.retryable };
-      }
       queries ??= import("./queries.ts").then(({ Queries }) => new Queries(env, options));
-      return await (await queries).run(request, source, signal);
+      const { response, scanned } = await (await queries).run(request, source, signal);
+      if (!checksNewer(context) || response.regionError != null) return response;
+      const bounds = scanned().map(({ start, end }) => dataRange(start, end));
+      const at = { readTs, snapshot: view.snapshot };
+      const newer = await findNewer({ engine, clock: env.clock }, at, bounds);
+      return newer === null ? response : { otherError: newer.retryable };
     } finally {
       view.release();
     }
@@ -63,6 +64,16 @@ export function createCoprocessorCommand(
 
 function rangesOf({ ranges }: Request): KeyRange[] {
   return ranges.map(({ start, end }) => ({ start, end: end.length === 0 ? null : end }));
+}
+
+function spanOf(ranges: readonly KeyRange[]): KeyRange | null {
+  if (ranges[0] === undefined) return null;
+  let { start, end } = ranges[0];
+  for (const range of ranges) {
+    if (Buffer.compare(range.start, start) < 0) start = range.start;
+    if (end !== null && (range.end === null || Buffer.compare(range.end, end) > 0)) end = range.end;
+  }
+  return { start, end };
 }
 
 /** Returns a key of the ranges that the region lacks. Clipping them would silently lose rows. */

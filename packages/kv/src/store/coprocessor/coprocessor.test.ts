@@ -210,6 +210,25 @@ test("with RCCheckTS, every kind of read reports a newer or pending change as a 
   }
 });
 
+test("with RCCheckTS, a query ignores changes beyond its limit or its page", async (t) => {
+  const { query, write } = await openTableStore(t);
+  await write(10n, rows(5));
+  await write(200n, [[2, null]]);
+  const context = { isolationLevel: IsolationLevel.rcCheckTs };
+  const ranges = [rangeOf(0, 1), rangeOf(1, 4), rangeOf(4, 9)];
+  for (const desc of [false, true]) {
+    for (const count of [2, 3]) {
+      for (const request of [
+        { data: scanOf(desc, limitOf(count)) },
+        { data: scanOf(desc), pagingSize: BigInt(count) },
+      ]) {
+        const { otherError } = await query({ ...request, context, ranges });
+        assert.match(otherError, count === 3 ? /write conflict/ : /^$/);
+      }
+    }
+  }
+});
+
 test("a checksum covers keys and values, with a rewritten prefix", async (t) => {
   const { query, write } = await openTableStore(t);
   await write(10n, rows(2));

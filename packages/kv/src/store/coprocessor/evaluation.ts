@@ -17,18 +17,26 @@ export interface Job {
   readonly size: Size;
 }
 
+/** Where an evaluation has ended early, because its page is full or its limit is reached. */
+export interface Stop {
+  readonly lastKey: Uint8Array;
+  readonly isComplete: boolean;
+}
+
 export type Outcome =
   | {
       readonly type: "result";
       readonly data: Uint8Array;
-      /** The last key of a page, or null if the result is complete. */
-      readonly lastKey: Uint8Array | null;
+      /** Null if the evaluation has read all of its ranges. */
+      readonly stop: Stop | null;
       readonly pairs: number;
       readonly pairBytes: number;
       readonly processMs: number;
     }
   /** The request does not fit its size. */
   | { readonly type: "exceeded"; readonly message: string }
+  /** Another request has ended the thread. */
+  | { readonly type: "busy"; readonly why: "evicted" }
   | { readonly type: "failure"; readonly message: string };
 
 /** A page also ends at this size, so that wide rows need no more memory than narrow ones. */
@@ -86,7 +94,7 @@ export class Evaluation {
       if (stop === null && !isLast) return null;
       const data = operation.finish(this.processMs);
       if (data.length > this.#job.size.responseBytesMax) throw this.#tooLarge();
-      this.outcome = this.#result(data, stop === "complete" ? null : stop);
+      this.outcome = this.#result(data, stop);
     } catch (error) {
       this.outcome = this.#outcomeOf(error);
     }
@@ -94,8 +102,8 @@ export class Evaluation {
   }
 
   // hot path
-  /** Returns the last key if a page is full, and null if the batch has run out. */
-  #consume(operation: Operation, batch: Buffer, started: number): Buffer | "complete" | null {
+  /** Returns null if the batch has run out. */
+  #consume(operation: Operation, batch: Buffer, started: number): Stop | null {
     const { size, tp } = this.#job;
     const { msMax, responseBytesMax } = size;
     const endMs = msMax === null ? null : started + msMax - this.processMs;
@@ -111,19 +119,21 @@ export class Evaluation {
         throw new TooLarge("it takes too long");
       this.#pairs += 1;
       const key = readsKeys ? reader.key : noKey;
-      if (!operation.push(key, batch, reader.valueStart, reader.valueEnd)) return "complete";
+      if (!operation.push(key, batch, reader.valueStart, reader.valueEnd)) {
+        return { lastKey: new Uint8Array(reader.key), isComplete: true };
+      }
       const { outputBytes } = operation;
       if (outputBytes > responseBytesMax) throw this.#tooLarge();
       if (pageRows > 0 && (operation.outputRows >= pageRows || outputBytes >= pageBytesMax)) {
-        return Buffer.from(reader.key);
+        return { lastKey: new Uint8Array(reader.key), isComplete: false };
       }
     }
     return null;
   }
 
-  #result(data: Uint8Array, lastKey: Uint8Array | null): Outcome {
+  #result(data: Uint8Array, stop: Stop | null): Outcome {
     const read = { pairs: this.#pairs, pairBytes: this.#pairBytes };
-    return { type: "result", data, lastKey, processMs: this.processMs, ...read };
+    return { type: "result", data, stop, processMs: this.processMs, ...read };
   }
 
   /** Only the response to a DAG can carry MySQL's error code. */

@@ -7,7 +7,7 @@ import * as tipb from "../../proto/tipb.ts";
 import { crc64 } from "../raw/crc64.ts";
 
 /** Its methods may throw. */
-export interface Operation extends Omit<Execution, "finish" | "takeChunks" | "push"> {
+export interface Operation extends Omit<Execution, "finish" | "push"> {
   push(key: Buffer, value: Buffer, start: number, end: number): boolean;
   finish(elapsedMs: number): Uint8Array;
 }

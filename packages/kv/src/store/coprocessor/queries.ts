@@ -12,6 +12,7 @@ import {
   type Response,
 } from "../../proto/coprocessor.ts";
 import type { Draft } from "../../proto/message.ts";
+import type { KeyRange as Range } from "../regions/region-guard.ts";
 import { lockInfo } from "../transactional/key-errors.ts";
 import { Evaluation, type Job, type Outcome } from "./evaluation.ts";
 import { type Blocked, keyAfter, PairReader, type PairSource } from "./pair-reader.ts";
@@ -37,6 +38,7 @@ const durationMsDefault = 60_000;
 const busyReasons = {
   late: "deadline is exceeded",
   cancelled: "the request was cancelled",
+  evicted: "another coprocessor request has ended the thread",
   full: "too many large coprocessor requests are waiting",
 } as const;
 
@@ -48,6 +50,12 @@ interface Query {
   readonly signal: AbortSignal;
   /** On the monotonic clock. */
   readonly deadlineMs: number;
+}
+
+export interface Answer {
+  readonly response: Draft<Response>;
+  /** Returns the parts of the ranges on which the response depends. */
+  scanned(): readonly Range[];
 }
 
 export class Queries {
@@ -68,7 +76,7 @@ export class Queries {
       options.threads === 0 ? null : new QueryThreads(env, options.threads, options.stopped);
   }
 
-  async run(request: Request, source: PairSource, signal: AbortSignal): Promise<Draft<Response>> {
+  async run(request: Request, source: PairSource, signal: AbortSignal): Promise<Answer> {
     const { clock } = this.#env;
     const started = clock.monotonic();
     const { context, data, pagingSize, tp } = request;
@@ -83,23 +91,12 @@ export class Queries {
     if (run.ending.type === "exceeded")
       run = await this.#runLarge({ ...query, job: { ...job, size: huge } }, this.#huge);
     const { ending, isDescending } = run;
-    switch (ending.type) {
-      case "exceeded":
-      case "failure":
-        return { otherError: ending.message };
-      case "locked":
-        return { locked: lockInfo(ending.key, ending.lock) };
-      case "busy": {
-        const reason = busyReasons[ending.why];
-        return { regionError: { message: reason, serverIsBusy: { reason } } };
-      }
-      case "result": {
-        const range =
-          ending.lastKey === null ? null : pageRange(request, ending.lastKey, isDescending);
-        const execDetailsV2 = detailsOf(ending, clock.monotonic() - started);
-        return { data: ending.data, range, execDetailsV2 };
-      }
-    }
+    const stop = ending.type === "result" ? ending.stop : null;
+    return {
+      response: responseOf(request, run, clock.monotonic() - started),
+      scanned: () =>
+        stop === null ? source.ranges : upTo(source.ranges, stop.lastKey, isDescending),
+    };
   }
 
   /** Returns null if the request or its input is large. */
@@ -199,6 +196,41 @@ function localEvaluator(env: Env, job: Job): Evaluator {
     push: (batch, isLast) => evaluation.push(batch, isLast),
     close: () => undefined,
   };
+}
+
+function responseOf(
+  request: Request,
+  { ending, isDescending }: Run,
+  totalMs: number,
+): Draft<Response> {
+  switch (ending.type) {
+    case "exceeded":
+    case "failure":
+      return { otherError: ending.message };
+    case "locked":
+      return { locked: lockInfo(ending.key, ending.lock) };
+    case "busy": {
+      const reason = busyReasons[ending.why];
+      return { regionError: { message: reason, serverIsBusy: { reason } } };
+    }
+    case "result": {
+      const { data, stop } = ending;
+      const range =
+        stop === null || stop.isComplete ? null : pageRange(request, stop.lastKey, isDescending);
+      return { data, range, execDetailsV2: detailsOf(ending, totalMs) };
+    }
+  }
+}
+
+/** Returns what a scan has passed once it has read the key. */
+function upTo(ranges: readonly Range[], key: Uint8Array, isDescending: boolean): Range[] {
+  const holdsKey = ({ start, end }: Range): boolean =>
+    Buffer.compare(start, key) <= 0 && (end === null || Buffer.compare(key, end) < 0);
+  const index = isDescending ? ranges.findIndex(holdsKey) : ranges.findLastIndex(holdsKey);
+  const { start, end } = ranges[index] as Range;
+  return isDescending
+    ? [{ start: key, end }, ...ranges.slice(index + 1)]
+    : [...ranges.slice(0, index), { start, end: keyAfter(key) }];
 }
 
 /** TiDB asks next for the keys beyond this range. */

@@ -27,11 +27,13 @@ export interface ThreadResponse {
   readonly outcome: Outcome | null;
 }
 
-/** A thread that exceeds this ends, and its requests fail. The store is not affected. */
+/** A thread that exceeds this ends. The store is not affected. */
 const heapMbMax = 512;
 const idleMsMax = 60_000;
 /** A thread that has not responded this long after a request's deadline is stuck in one batch. */
 const graceMs = 5_000;
+
+const evicted: Outcome = { type: "busy", why: "evicted" };
 
 export class QueryThreads {
   readonly #env: Env;
@@ -64,10 +66,11 @@ class QueryThread {
   readonly #env: Env;
   readonly #stopped: AbortSignal;
   readonly #worker: Worker;
+  /** In the order of the messages, so the thread is working for the first. */
   readonly #waiting = new Map<number, (response: ThreadResponse) => void>();
   #lastId = 0;
   #idleTimer: Timer | null = null;
-  #failure: Outcome | null = null;
+  hasEnded = false;
   /** The number of open evaluators. */
   load = 0;
 
@@ -87,18 +90,16 @@ class QueryThread {
     this.#worker.on("exit", () => this.end("it has exited"));
   }
 
-  get hasEnded(): boolean {
-    return this.#failure !== null;
-  }
-
   async start(job: Job, deadlineMs: number): Promise<Evaluator> {
     const id = ++this.#lastId;
     this.load += 1;
     this.#idleTimer?.cancel();
     const { clock } = this.#env;
-    const stuck = clock.timer(deadlineMs + graceMs - clock.monotonic(), () => {
-      if (this.#waiting.has(id)) this.end("a request ran past its deadline");
-    });
+    const endIfStuck = (): void => {
+      if (this.#waiting.keys().next().value === id) this.end("a request ran past its deadline");
+      else stuck = clock.timer(graceMs, endIfStuck);
+    };
+    let stuck = clock.timer(deadlineMs + graceMs - clock.monotonic(), endIfStuck);
     // The data is a view of a whole frame, all of which would be copied.
     const data = new Uint8Array(job.data);
     const { isDescending } = await this.#ask({ type: "start", id, job: { ...job, data } });
@@ -115,7 +116,7 @@ class QueryThread {
 
   #ask(request: ThreadRequest, moved: readonly ArrayBuffer[] = []): Promise<ThreadResponse> {
     const { id } = request;
-    if (this.hasEnded) return Promise.resolve({ id, isDescending: false, outcome: this.#failure });
+    if (this.hasEnded) return Promise.resolve({ id, isDescending: false, outcome: evicted });
     return new Promise((resolve) => {
       this.#waiting.set(id, (response) => {
         this.#waiting.delete(id);
@@ -135,16 +136,20 @@ class QueryThread {
     this.#idleTimer = this.#env.clock.timer(idleMs, () => this.end("it was idle"));
   }
 
+  /** Fails the request that the thread was working for. Clients retry the others. */
   end(why: string): void {
     if (this.hasEnded) return;
-    const outcome = {
+    let outcome: Outcome = {
       type: "failure",
       message: `the coprocessor's thread has ended: ${why}`,
-    } as const;
-    this.#failure = outcome;
+    };
+    this.hasEnded = true;
     this.#idleTimer?.cancel();
     void this.#worker.terminate();
-    for (const [id, respond] of this.#waiting) respond({ id, isDescending: false, outcome });
+    for (const [id, respond] of this.#waiting) {
+      respond({ id, isDescending: false, outcome });
+      outcome = evicted;
+    }
   }
 }
 
