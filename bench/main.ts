@@ -38,6 +38,7 @@ import { benchRetention } from "./registry/retention.ts";
 import { benchRegistrySize } from "./registry/size.ts";
 import { benchTrust } from "./registry/trust.ts";
 import { benchScan } from "./scan/scan.ts";
+import { benchTidb } from "./tidb/tidb.ts";
 
 const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   backup: benchBackup,
@@ -65,6 +66,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   retention: benchRetention,
   rocksdb: benchRocksdb,
   scan: benchScan,
+  tidb: benchTidb,
   trust: benchTrust,
 };
 
@@ -97,16 +99,18 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   retention      a dry run and a real run during pulls (SAMPAN_BENCH_DATA=DIR reuses the data)
   rocksdb        the RocksDB addon alone
   scan           a first scan, a new advisory in 10,000 images, a large feed; peers: trivy
+  tidb           sysbench and an aggregate through TiDB, compared with unistore (needs sysbench, TiDB)
   trust          manifest GETs with the signature gate on and off
 
   --peers a,b  also measure these programs, in the same rounds
   --rounds N   number of rounds; the results are medians (3)
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,
-               kv-ycsb, management, p2p-files, p2p-simulated, p2p-small, portal, replication and scan
+               kv-ycsb, management, p2p-files, p2p-simulated, p2p-small, portal, replication, scan and tidb
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50)
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
   --artifacts N  for backup, retention and deletion: number of artifacts (100000; deletion: 5000)
+  --rows N     for tidb: rows of the large table (1000000); the other table has a tenth
   --json FILE  write the results as JSON
   --plot FILE  plot the ratios as SVG`;
 
@@ -124,6 +128,7 @@ function readArguments() {
         images: { type: "string", default: "1000" },
         "image-size": { type: "string", default: "1024" },
         artifacts: { type: "string" },
+        rows: { type: "string", default: "1000000" },
         json: { type: "string" },
         plot: { type: "string" },
         help: { type: "boolean", default: false },
@@ -149,7 +154,14 @@ const replication = {
   largeImageMiB: Number(values["image-size"]),
 };
 const artifacts = Number(values.artifacts ?? (name === "deletion" ? 5_000 : 100_000));
-const counts = [rounds, artifacts, ...Object.values(swarm), ...Object.values(replication)];
+const tableRows = Number(values.rows);
+const counts = [
+  rounds,
+  artifacts,
+  tableRows,
+  ...Object.values(swarm),
+  ...Object.values(replication),
+];
 const isSound = counts.every((each) => Number.isInteger(each) && each >= 1);
 if (values.help || bench === undefined || !isSound) {
   console.error(usage);
@@ -157,7 +169,15 @@ if (values.help || bench === undefined || !isSound) {
 }
 const peers = values.peers.split(",").filter((peer) => peer !== "");
 try {
-  const rows = await bench({ peers, rounds, only: values.only, artifacts, swarm, replication });
+  const rows = await bench({
+    peers,
+    rounds,
+    only: values.only,
+    artifacts,
+    tableRows,
+    swarm,
+    replication,
+  });
   console.log(renderTable(rows));
   const run = runOf(name, rows);
   if (values.json !== undefined) writeJson(values.json, run);

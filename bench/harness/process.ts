@@ -42,10 +42,11 @@ export interface Command {
   readonly url: string;
   /** A path that returns a status below 500 once the server is ready. */
   readonly readyPath: string;
+  readonly readyMsMax?: number;
 }
 
 /** Generous, because several servers start at once, possibly on a busy machine. */
-const readyMsMax = 60_000;
+const readyMsDefault = 60_000;
 const ticksPerSecond = 100;
 
 export async function startServer(command: Command): Promise<Running> {
@@ -61,7 +62,7 @@ export async function startServer(command: Command): Promise<Running> {
   const pid = child.pid;
   if (pid === undefined) throw new Error(`${command.name}: ${command.file} did not start`);
   try {
-    await untilReady(command.url + command.readyPath, child);
+    await untilReady(command, child);
   } catch (cause) {
     child.kill("SIGKILL");
     throw new Error(`${command.name} did not become ready: ${complaint}`, { cause });
@@ -85,10 +86,11 @@ export async function startServer(command: Command): Promise<Running> {
   };
 }
 
-async function untilReady(url: string, child: ChildProcess): Promise<void> {
+async function untilReady(command: Command, child: ChildProcess): Promise<void> {
+  const { url, readyPath, readyMsMax = readyMsDefault } = command;
   const end = performance.now() + readyMsMax;
   while (performance.now() < end && child.exitCode === null) {
-    const status = await fetch(url).then(
+    const status = await fetch(url + readyPath).then(
       (response) => response.status,
       () => 0,
     );

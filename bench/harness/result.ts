@@ -28,6 +28,8 @@ export interface BenchOptions {
   readonly only: string;
   /** The size of the registry in the backup benchmark. */
   readonly artifacts: number;
+  /** The size of the large table in the TiDB benchmark. */
+  readonly tableRows: number;
   readonly swarm: SwarmOptions;
   readonly replication: ReplicationOptions;
 }

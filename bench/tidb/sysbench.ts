@@ -1,0 +1,62 @@
+// Runs sysbench's OLTP scripts against a TiDB on this machine, and reads their reports.
+
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+
+export interface Table {
+  readonly sqlPort: number;
+  readonly database: string;
+  readonly rows: number;
+}
+
+export interface Load {
+  readonly script: "oltp_point_select" | "oltp_read_write";
+  readonly threads: number;
+  readonly seconds: number;
+  /** Transactions a second, whose latency then includes their wait for a thread. 0 is no limit. */
+  readonly rate: number;
+}
+
+export interface Report {
+  readonly transactions: number;
+  readonly perSecond: number;
+  readonly p99Ms: number;
+}
+
+/** Every call writes the same rows. */
+export async function prepare(
+  table: Table,
+  { isIndexed }: { readonly isIndexed: boolean },
+): Promise<void> {
+  const index = `--create_secondary=${isIndexed ? "on" : "off"}`;
+  await sysbench(table, ["oltp_read_write", "--rand-seed=1", index, "prepare"]);
+}
+
+export async function run(table: Table, { script, threads, seconds, rate }: Load): Promise<Report> {
+  const load = [`--threads=${threads}`, `--time=${seconds}`, `--rate=${rate}`];
+  const text = await sysbench(table, [script, ...load, "--percentile=99", "run"]);
+  const figure = (pattern: RegExp): number => {
+    const found = pattern.exec(text)?.[1];
+    if (found === undefined) throw new Error(`sysbench's report lacks ${pattern}:\n${text}`);
+    return Number(found);
+  };
+  return {
+    transactions: figure(/transactions:\s+(\d+)/),
+    perSecond: figure(/transactions:\s+\d+\s+\(([\d.]+)/),
+    p99Ms: figure(/99th percentile:\s+([\d.]+)/),
+  };
+}
+
+async function sysbench(
+  { sqlPort, database, rows }: Table,
+  args: readonly string[],
+): Promise<string> {
+  const server = ["--mysql-host=127.0.0.1", `--mysql-port=${sqlPort}`, "--mysql-user=root"];
+  const table = [`--mysql-db=${database}`, `--table-size=${rows}`];
+  try {
+    return (await promisify(execFile)("sysbench", [...server, ...table, ...args])).stdout;
+  } catch (cause) {
+    // sysbench prints its errors on standard output.
+    throw new Error(`sysbench failed: ${(cause as { stdout?: string }).stdout}`, { cause });
+  }
+}
