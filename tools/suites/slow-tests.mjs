@@ -141,10 +141,8 @@ export const slowTests = [
   "packages/server/src/roles/registry-cluster.test.ts",
   "packages/server/src/storage/blob-claims.test.ts",
   "packages/server/src/supernode/colocated.test.ts",
-  "packages/sim/src/kept-seeds.test.ts",
   "packages/sim/src/kv-node/without.test.ts",
   "packages/sim/src/seed-workers.test.ts",
-  "packages/sim/src/simulations/features.test.ts",
   "packages/sim/src/simulations/registry.test.ts",
   "packages/sim/src/simulations/replication.test.ts",
   "packages/sim/src/swarm/play.test.ts",
@@ -166,8 +164,10 @@ export const slowTests = [
 
 /** Only a soak run has time for these. */
 export const soakTests = [
+  "packages/sim/src/kept-seeds.test.ts",
   "packages/sim/src/kv-cluster/without.test.ts",
   "packages/sim/src/simulations.test.ts",
+  "packages/sim/src/simulations/features.test.ts",
 ];
 
 /** Runs six KV nodes in one process, whose elections time out if other files share the CPU. */

@@ -1,4 +1,4 @@
-// Parses seeds.txt, the seeds that once failed. CI's `slow-tests` suite replays them. The format is:
+// Parses seeds.txt, the seeds that once failed. A soak run replays them. The format is:
 //
 //   # why the next seed is here
 //   NAME SEED
