@@ -3,7 +3,7 @@
 import { errorText, isError, type Session } from "../sql.ts";
 import type { Expression } from "./expressions.ts";
 import { pushedSql, type Query, unpushedSql, valuesOf } from "./query.ts";
-import { columns, rowCount } from "./tables.ts";
+import { columnsIn, rowCount } from "./tables.ts";
 
 /** The rows as lines of text, or the error. */
 type Answer = { readonly lines: readonly string[] } | { readonly error: string };
@@ -14,14 +14,15 @@ export interface Mismatch {
   readonly unpushed: Answer;
 }
 
-/**
- * - `same`: both forms return the same rows.
- * - `both fail`: for example, on an overflow.
- * - `not pushed`: TiDB rejects the query or gives the store nothing to evaluate.
- * - `TiDB differs`: the answers differ, but TiDB's own code also gives the store's answer, either
- *   when it evaluates row by row or when it pushes down to unistore.
- */
-export type Verdict = "same" | "both fail" | "not pushed" | "TiDB differs";
+/** The answers differ, but so do those of TiDB's own evaluators, and one of them is the store's. */
+export const disagreements = [
+  "as TiDB row by row",
+  "as TiDB on unistore",
+  "as TiDB in the default sql_mode",
+] as const;
+
+/** `not pushed` means that TiDB rejects the query, or keeps the work that it is meant to test. */
+export type Verdict = "same" | "both fail" | "not pushed" | (typeof disagreements)[number];
 
 export interface Sessions {
   readonly tested: Session;
@@ -29,11 +30,15 @@ export interface Sessions {
   readonly unistore: Session;
 }
 
-export async function compare(query: Query, sessions: Sessions): Promise<Verdict | Mismatch> {
-  const { tested, unistore } = sessions;
-  await tested.rows(query.settings);
-  const operators = await storeOperators(tested, pushedSql(query));
-  if (!operators.some((name) => /Selection|Agg|TopN|Limit|Index/.test(name))) return "not pushed";
+/** `onPushed` is given the arguments of the store's operators, as EXPLAIN shows them. */
+export async function compare(
+  query: Query,
+  { tested, unistore }: Sessions,
+  onPushed?: (plan: string) => void,
+): Promise<Verdict | Mismatch> {
+  const operators = await storeOperators(tested, query, pushedSql(query));
+  if (!operators.some(({ name }) => name.includes(query.operator))) return "not pushed";
+  onPushed?.(operators.map(({ info }) => info).join(" "));
   const pushed = await answer(tested, pushedSql(query), query);
   const unpushed = await answer(tested, unpushedSql(query), query);
   if (agree(pushed, unpushed)) return "error" in pushed ? "both fail" : "same";
@@ -41,22 +46,30 @@ export async function compare(query: Query, sessions: Sessions): Promise<Verdict
   await tested.rows("set tidb_enable_vectorized_expression = off");
   const rowByRow = await answer(tested, unpushedSql(query), query);
   await tested.rows("set tidb_enable_vectorized_expression = on");
-  if (agree(pushed, rowByRow)) return "TiDB differs";
+  if (agree(pushed, rowByRow)) return "as TiDB row by row";
   await unistore.rows(query.settings);
   const onUnistore = await answer(unistore, pushedSql(query), query);
   // A function that both stores lack is still a fault of ours.
-  const isSame = "error" in pushed ? sameError(pushed, onUnistore) : agree(pushed, onUnistore);
-  return isSame ? "TiDB differs" : { query, pushed, unpushed };
+  if ("error" in pushed ? sameError(pushed, onUnistore) : agree(pushed, onUnistore))
+    return "as TiDB on unistore";
+  // A request does not carry the mode. That is no excuse where unistore gets by without it.
+  if (!agree(unpushed, onUnistore)) {
+    await tested.rows("set sql_mode = default");
+    const inDefaultMode = await answer(tested, unpushedSql(query), query);
+    if (agree(pushed, inDefaultMode)) return "as TiDB in the default sql_mode";
+  }
+  return { query, pushed, unpushed };
 }
 
 /** Throws if the form without pushdown has the store do more than scan the table. */
 export async function assertUnpushed(query: Query, session: Session): Promise<void> {
-  const operators = await storeOperators(session, unpushedSql(query));
-  const pushed = operators.find((name) => !/TableFullScan|Limit|Projection/.test(name));
-  if (pushed !== undefined) throw new Error(`TiDB pushes ${pushed} down in: ${unpushedSql(query)}`);
+  const sql = unpushedSql(query);
+  const operators = await storeOperators(session, query, sql);
+  const pushed = operators.find(({ name }) => !/TableFullScan|Limit|Projection/.test(name));
+  if (pushed !== undefined) throw new Error(`TiDB pushes ${pushed.name} down in: ${sql}`);
 }
 
-/** Descends into the first operand whose values differ, and then looks for a single row. */
+/** Descends into the first operand whose values differ, and then halves the rows. */
 export async function shrink(mismatch: Mismatch, sessions: Sessions): Promise<Mismatch> {
   const { table, settings, expressions, shape } = mismatch.query;
   const attempt = async (expression: Expression, first: number, last: number) => {
@@ -68,20 +81,19 @@ export async function shrink(mismatch: Mismatch, sessions: Sessions): Promise<Mi
   };
   const candidates =
     shape === "values" ? expressions.flatMap((each) => each.operands) : expressions;
-  for (const candidate of candidates) {
+  for (const candidate of candidates.filter(({ template }) => template !== "")) {
     const smaller = await attempt(candidate, 0, rowCount);
     if (smaller !== null) return shrink(smaller, sessions);
   }
   const [expression] = expressions;
   if (shape !== "values" || expression === undefined) return mismatch;
-  const differing = difference(mismatch.pushed, mismatch.unpushed)[0];
-  const isError = "error" in mismatch.pushed || "error" in mismatch.unpushed;
-  const rows = isError ? Array(rowCount).keys() : [Number.parseInt(differing ?? "0", 10)];
-  for (const n of rows) {
-    const single = await attempt(expression, n, n);
-    if (single !== null) return single;
+  let [first, last] = [0, rowCount - 1];
+  while (first < last) {
+    const middle = (first + last) >> 1;
+    if ((await attempt(expression, first, middle)) === null) first = middle + 1;
+    else last = middle;
   }
-  return mismatch;
+  return (await attempt(expression, first, last)) ?? mismatch;
 }
 
 /** The function or the form of query that a reduced mismatch points to. */
@@ -102,7 +114,7 @@ export async function describe(
     `TiDB:  ${only(unpushed, pushed).slice(0, 400)}`,
   ];
   const n = /between (\d+) and \1 /.exec(query.clauses)?.[1];
-  const used = columns.filter(({ name }) => new RegExp(`\\b${name}\\b`).test(query.select));
+  const used = columnsIn(query.select);
   if (n !== undefined && used.length > 0) {
     await session.rows(query.settings);
     const names = used.map(({ name }) => name).join(", ");
@@ -116,10 +128,13 @@ export async function describe(
   return lines.join("\n");
 }
 
-async function storeOperators(session: Session, sql: string): Promise<string[]> {
-  const plan = await session.attempt(`explain ${sql}`);
-  if (isError(plan)) return [];
-  return (plan[0]?.rows ?? []).filter((row) => row[2] === "cop[tikv]").map((row) => row[0] ?? "");
+/** Also applies the query's settings to the session. */
+async function storeOperators(session: Session, { settings }: Query, sql: string) {
+  const replies = await session.attempt(`${settings}; explain ${sql}`);
+  if (isError(replies)) return [];
+  return (replies.at(-1)?.rows ?? [])
+    .filter((row) => row[2] === "cop[tikv]")
+    .map((row) => ({ name: row[0] ?? "", info: row[4] ?? "" }));
 }
 
 async function answer(session: Session, sql: string, { isOrdered }: Query): Promise<Answer> {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import type { Check } from "../../client.ts";
 import { openSession, type Site } from "../servers.ts";
-import type { Session } from "../sql.ts";
+import { isError, type Session } from "../sql.ts";
 import { assertUnpushed, compare, culprit, describe, type Sessions, shrink } from "./compare.ts";
 import { randomQuery } from "./query.ts";
 import { createTable, rowCount, type Table, tables } from "./tables.ts";
@@ -19,8 +19,18 @@ export interface QueryOptions {
 /** Mismatches beyond this number for one function are only counted. */
 const examplesMax = 2;
 const unpushedCheckEvery = 25;
-const concurrency = 6;
-const progressEvery = 1_000;
+const concurrency = 32;
+const transactionQueries = 50;
+const progressEvery = 2_000;
+/** TiDB's bookkeeping for each statement costs more than these small queries do. */
+const serverSettings = [
+  "tidb_enable_stmt_summary = off",
+  "tidb_enable_slow_log = off",
+  "tidb_enable_collect_execution_info = off",
+  "tidb_enable_resource_control = off",
+  "tidb_enable_auto_analyze = off",
+  "tidb_stats_load_sync_wait = 0",
+];
 
 export async function queryChecks(
   ports: Readonly<Record<keyof Sessions, number>>,
@@ -30,6 +40,7 @@ export async function queryChecks(
   const fixture = { seed: options.seed, tables };
   const tested = await openTables(ports.tested, fixture, site);
   await openTables(ports.unistore, fixture, site);
+  await tested.rows(`set ${serverSettings.map((setting) => `global ${setting}`).join(", ")}`);
   const login = { database: databaseOf(options.seed) };
   const openPair = async (): Promise<Sessions> => ({
     tested: await openSession(ports.tested, site, login),
@@ -71,10 +82,11 @@ export async function openTables(
 async function checkScans(session: Session): Promise<void> {
   for (const { name, id } of tables) {
     const scanned = await session.rows(`select * from ${name} use index () order by n`);
-    for (let n = 0; n < rowCount; n += 1) {
-      const [read] = await session.rows(`select * from ${name} where id = ${id[1](n)}`);
-      assert.deepEqual(scanned[n], read);
-    }
+    const ids = Array.from({ length: rowCount }, (_, n) => id[1](n));
+    const replies = await session.attempt(
+      ids.map((value) => `select * from ${name} where id = ${value}`).join("; "),
+    );
+    assert.deepEqual(scanned, isError(replies) ? replies : replies.flatMap(({ rows }) => rows));
   }
 }
 
@@ -106,7 +118,9 @@ async function checkQueries(
   // A query that is not pushed down does not count.
   const counted = () => started - (verdicts.get("not pushed") ?? 0);
   const work = async (sessions: Sessions) => {
-    while (counted() < count) {
+    for (let done = 0; counted() < count; done += 1) {
+      // The queries of a transaction share one timestamp.
+      if (done % transactionQueries === 0) await sessions.tested.rows("begin");
       assert.ok(started < 100 + 2 * counted(), "TiDB pushes down fewer than half of the queries");
       started += 1;
       if (started % progressEvery === 0) console.log(`     so far: ${list(verdicts).join(", ")}`);

@@ -3,7 +3,7 @@
 
 import type { Random } from "@sampan/env";
 import { type Expression, randomCall, randomExpression } from "./expressions.ts";
-import { columns, indexedColumns, pick, rowCount, type Table, tables } from "./tables.ts";
+import { columns, columnsIn, indexedColumns, pick, rowCount, type Table, tables } from "./tables.ts";
 
 export interface Query {
   /** Names the form of the query in reports. */
@@ -15,6 +15,8 @@ export interface Query {
   /** An optimizer hint for the side that pushes down. */
   readonly hint?: string;
   readonly index?: string;
+  /** The query counts only if the plan gives the store an operator with this in its name. */
+  readonly operator: "Selection" | "Agg" | "TopN" | "Limit" | "Index";
   /** What follows the table. */
   readonly clauses: string;
   readonly isOrdered?: boolean;
@@ -58,13 +60,16 @@ export function pushedSql({ select, hint, table, index = "", clauses }: Query): 
 
 /** TiDB moves nothing below a LIMIT, so the store only scans. */
 export function unpushedSql({ select, table, clauses }: Query): string {
-  return `select ${select} from (select * from ${table.name} use index () limit 1000000) t ${clauses}`;
+  const names = ["id", "n", ...columnsIn(`${select} ${clauses}`).map(({ name }) => name)];
+  const scan = `select ${names.join(", ")} from ${table.name} use index () limit 1000000`;
+  return `select /*+ set_var(tidb_enable_paging = off) */ ${select} from (${scan}) t ${clauses}`;
 }
 
 /** TiDB pushes few projections down, so an aggregate over groups of one row carries the value. */
 export function valuesOf(expression: Expression, first: number, last: number): Body {
   return {
     shape: "values",
+    operator: "Agg",
     select: `n, max(${expression.sql}) x`,
     hint: "agg_to_cop() hash_agg()",
     clauses: `where n between ${first} and ${last} group by n`,
@@ -87,6 +92,7 @@ function filter(random: Random): Body {
   const projected = random.int(4) === 0 ? `json_extract(j1, '$.a') x` : `id, ${name}`;
   return {
     shape: "filter",
+    operator: "Selection",
     select: `n, ${projected}`,
     clauses: `where ${condition.sql}`,
     expressions: [condition],
@@ -111,6 +117,7 @@ function aggregate(random: Random): Body {
   const isGrouped = random.int(4) > 0 && !/^-?\d/.test(key.sql);
   return {
     shape: `aggregate ${result.replace(/\(.*/, "")}`,
+    operator: "Agg",
     select: `min(n), count(*), ${result} x`,
     hint: `agg_to_cop() ${isGrouped ? "hash_agg()" : pick(random, ["hash_agg()", "stream_agg()"])}`,
     clauses: isGrouped ? `group by ${key.sql}` : "",
@@ -123,6 +130,7 @@ function topN(random: Random): Body {
   const key = random.int(2) === 0 ? call(random) : column;
   return {
     shape: "top N",
+    operator: "TopN",
     select: "n",
     hint: "limit_to_cop()",
     clauses: `order by ${key.sql} ${pick(random, ["asc", "desc"])}, n limit ${1 + random.int(20)}`,
@@ -136,6 +144,7 @@ function limit(random: Random, table: Table): Body {
   const order = `order by id ${pick(random, ["asc", "desc"])}`;
   return {
     shape: "limit",
+    operator: "Limit",
     select: `id, n, ${pick(random, columns).name}`,
     hint: "limit_to_cop()",
     clauses: `where ${bound} ${order} limit ${random.int(4)}, ${1 + random.int(20)}`,
@@ -151,7 +160,7 @@ function indexScan(random: Random, { addedLater = [] }: Table): Body {
   );
   const comparison = `${name} ${pick(random, ["=", "<", ">=", "<>"])} ${pick(random, values)}`;
   const where = `where ${pick(random, [comparison, comparison, `${name} is null`, "n % 3 > 0"])}`;
-  const common = { index: name, expressions: [] };
+  const common = { index: name, operator: "Index", expressions: [] } as const;
   if (random.int(4) === 0) {
     const hint = "agg_to_cop() stream_agg()";
     const clauses = `${where} group by ${name}`;

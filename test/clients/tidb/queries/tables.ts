@@ -135,6 +135,11 @@ export const columns: readonly Column[] = [
 
 export const indexedColumns = columns.filter(({ type }) => !/^(text|blob|json|vector)/.test(type));
 
+export function columnsIn(sql: string): Column[] {
+  const names = new Set(sql.match(/\w+/g));
+  return columns.filter(({ name }) => names.has(name));
+}
+
 export interface Table {
   readonly name: string;
   /** The type of the column `id`, and its value in row `n`. */
