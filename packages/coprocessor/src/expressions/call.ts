@@ -28,6 +28,8 @@ export interface Call {
   arg(index: number): Expression;
   /** True for a cast in a UNION, which turns a negative number into an unsigned 0. */
   readonly isInUnion: boolean;
+  /** The signature of the call that this one is an argument of. */
+  readonly caller: string | undefined;
 }
 
 export interface SqlFunction {

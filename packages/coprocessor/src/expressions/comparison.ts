@@ -73,15 +73,16 @@ function isIn<Type extends EvalType>(call: Call, type: Type): Evaluate<Int> {
   }
   return (row) => {
     const value = operand(row);
-    if (value === null) return null;
-    if (constants.size > 0 && constants.has(keyOf?.(value))) return 1;
-    let result: 0 | null = 0;
+    let isFound = value !== null && constants.size > 0 && constants.has(keyOf?.(value));
+    let hasNull = value === null;
+    // The candidates after a match are evaluated too, because they may fail.
     for (const evaluate of others) {
       const candidate = evaluate(row);
-      if (candidate === null) result = null;
-      else if (compare(value, candidate) === 0) return 1;
+      if (value === null || candidate === null) hasNull = true;
+      else isFound ||= compare(value, candidate) === 0;
     }
-    return result;
+    if (isFound) return 1;
+    return hasNull ? null : 0;
   };
 }
 

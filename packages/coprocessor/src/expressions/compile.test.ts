@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SqlError } from "../context.ts";
+import { SqlError, statementFlags } from "../context.ts";
 import {
   callExpr,
   columnExpr,
@@ -280,5 +280,31 @@ test("logic: NOT, IS TRUE and IS FALSE", () => {
       (value) => evaluateCall(signature, types.int, [[types.real, value]]).value,
     );
     assert.deepEqual(actual, results, signature);
+  }
+});
+
+test("compile: invalid bytes are NULL in a CAST, and an error in an implicit conversion", () => {
+  const converted = callExpr("FromBinary", types.string, literal("string", "c328", types.binary));
+  const run = (signature: string, context = testContext()): unknown => {
+    const call = compileExpression(callExpr(signature, types.string, converted), [], context);
+    return [call.as("string")([]), context.warnings.map(({ code }) => code)];
+  };
+  assert.deepEqual(run("CastStringAsString"), [null, [3854]]);
+  assert.throws(() => run("Concat"), { code: 3854 });
+  const lenientWrite = testContext({
+    flags: statementFlags.inInsert | statementFlags.truncateAsWarning,
+  });
+  assert.throws(() => run("CastStringAsString", lenientWrite), { code: 3854 });
+});
+
+test("compile: CONCAT and IN evaluate the arguments after the one that decides the result", () => {
+  const failing = callExpr("ModInt", types.int, intExpr(1), intExpr(0));
+  for (const expr of [
+    callExpr("Concat", types.string, nullExpr, callExpr("CastIntAsString", types.string, failing)),
+    callExpr("InInt", types.int, intExpr(1), intExpr(1), failing),
+    callExpr("InInt", types.int, nullExpr, failing),
+  ]) {
+    const compiled = compileExpression(expr, [], testContext({ flags: 0 }));
+    assert.throws(() => compiled.as(evalTypeOf(compiled.type))([]), { code: 1365 });
   }
 });

@@ -21,15 +21,18 @@ export function compileExpression(
   columns: readonly FieldType[],
   context: EvalContext,
 ): Expression {
-  function compile(node: Expr, depth: number): Expression {
+  function compile(node: Expr, depth: number, caller?: string): Expression {
     if (depth > expressionDepthMax)
       throw malformed(`it is nested more than ${expressionDepthMax} levels deep`);
     if (node.tp === exprTypes.columnRef) return compileColumn(node, columns);
     if (node.tp !== exprTypes.scalarFunction) return compileLiteral(node, context);
     return compileCall(
       node,
-      node.children.map((child) => context.budget.meter(compile(child, depth + 1))),
+      node.children.map((child) =>
+        context.budget.meter(compile(child, depth + 1, signatureNames.get(node.sig))),
+      ),
       context,
+      caller,
     );
   }
   return context.budget.meter(compile(expr, 1));
@@ -53,7 +56,12 @@ function compileColumn(expr: Expr, columns: readonly FieldType[]): Expression {
   return typedExpression(type, produces, (row) => row[offset] ?? null, false);
 }
 
-function compileCall(expr: Expr, args: readonly Expression[], context: EvalContext): Expression {
+function compileCall(
+  expr: Expr,
+  args: readonly Expression[],
+  context: EvalContext,
+  caller: string | undefined,
+): Expression {
   const name = signatureNames.get(expr.sig) ?? `number ${expr.sig}`;
   const implementation = sqlFunctions.get(name);
   if (implementation === undefined) {
@@ -69,6 +77,7 @@ function compileCall(expr: Expr, args: readonly Expression[], context: EvalConte
     context,
     type,
     args,
+    caller,
     arg(index: number): Expression {
       const arg = args[index];
       if (arg === undefined) throw malformed(`${name} needs more than ${args.length} arguments`);

@@ -61,10 +61,19 @@ const evenLogTerms = [0.15313837699209373, 0.22222198432149784, 0.39999999999409
 const ln2High = 0.6931471803691238;
 const ln2Low = 1.9082149292705877e-10;
 
+const normalMin = 2 ** -1022;
+
+/** Go reads the bits of a subnormal number as if they had the leading 1 of a normal one. */
+function splitBits(value: number): ReturnType<typeof split> {
+  return value < normalMin
+    ? { fraction: 0.5 + value / normalMin / 2, exponent: -1022 }
+    : split(value);
+}
+
 export function log(value: number): number {
   if (!(value > 0 && Number.isFinite(value))) return Math.log(value);
-  const { fraction, exponent } = split(value);
-  const isSmall = fraction < Math.SQRT1_2;
+  const { fraction, exponent } = splitBits(value);
+  const isSmall = fraction <= Math.SQRT1_2;
   const twos = exponent - Number(isSmall);
   const excess = fraction * (isSmall ? 2 : 1) - 1;
   const ratio = excess / (2 + excess);

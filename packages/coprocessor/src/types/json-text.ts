@@ -24,10 +24,9 @@ import {
 import { durationOfJson, timeOfJson } from "./json-time.ts";
 import { formatTime } from "./time.ts";
 import {
-  characterSize,
-  codePointAt,
   decodeUtf8,
   encodeUtf8,
+  mapCharacters,
   replacementCharacter,
   toValidUtf8,
 } from "./utf8.ts";
@@ -151,17 +150,15 @@ const shortEscapes = new Map([
 
 function quote(text: Bytes): Bytes {
   if (!/[^ -~]|["\\]/.test(text)) return `"${text}"`;
-  let result = "";
-  for (let offset = 0, size = 0; offset < text.length; offset += size) {
-    size = characterSize(text, offset);
-    const code = codePointAt(text, offset, size);
+  const result = mapCharacters(text, (code, offset, size) => {
     const character = text.slice(offset, offset + size);
     const isInvalid = code === replacementCharacter && size === 1;
     const isEscaped = isInvalid || code < 0x20 || code === 0x2028 || code === 0x2029;
-    result +=
+    return (
       shortEscapes.get(character) ??
-      (isEscaped ? `\\u${code.toString(16).padStart(4, "0")}` : character);
-  }
+      (isEscaped ? `\\u${code.toString(16).padStart(4, "0")}` : character)
+    );
+  });
   return `"${result}"`;
 }
 

@@ -5,6 +5,7 @@ import { roundMicroseconds } from "./duration.ts";
 import { mysqlTypes } from "./field-type.ts";
 import { truncatedMessage } from "./int.ts";
 import { quoteValue } from "./number-text.ts";
+import { isKnownToRefuseZeroDates } from "./statement.ts";
 import {
   formatTime,
   hasZeroInDate,
@@ -67,13 +68,13 @@ export interface TimeRules {
 const noZeroDateMode = 1n << 24n;
 const allowInvalidDatesMode = 1n << 32n;
 
-/** TiDB 8.4 does not send its `sql_mode`, so there zero dates are allowed and invalid ones are not. */
+/** TiDB 8.4 does not send its `sql_mode`, so there a SELECT allows zero dates and no invalid ones. */
 export function timeRulesOf(context: EvalContext): TimeRules {
   const { sqlMode } = context.statement;
   return {
     context,
     zone: timeZoneOf(context),
-    allowsZeroDate: (sqlMode & noZeroDateMode) === 0n,
+    allowsZeroDate: (sqlMode & noZeroDateMode) === 0n && !isKnownToRefuseZeroDates(context),
     allowsZeroInDate: context.has("ignoreZeroInDate"),
     allowsInvalidDates: (sqlMode & allowInvalidDatesMode) !== 0n,
   };

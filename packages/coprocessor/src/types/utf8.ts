@@ -54,15 +54,23 @@ export function skipCharacters(bytes: Bytes, start: number, count: number): numb
   return offset;
 }
 
+/** Appending single characters to a string would keep a node of over 30 bytes for each. */
+const piecesPerJoin = 4096;
+
 /** Replaces each character with what `convert` returns for it. */
-export function mapCharacters(bytes: Bytes, convert: (codePoint: number) => string): string {
+export function mapCharacters(
+  bytes: Bytes,
+  convert: (codePoint: number, offset: number, size: number) => string,
+): string {
   let result = "";
+  const pieces: string[] = [];
   for (let offset = 0; offset < bytes.length; ) {
     const size = characterSize(bytes, offset);
-    result += convert(codePointAt(bytes, offset, size));
+    pieces.push(convert(codePointAt(bytes, offset, size), offset, size));
+    if (pieces.length === piecesPerJoin) result += pieces.splice(0).join("");
     offset += size;
   }
-  return result;
+  return result + pieces.join("");
 }
 
 /** Decodes a SQL string to a JavaScript string. */
@@ -70,7 +78,9 @@ export function decodeUtf8(bytes: Bytes): string {
   if (isAscii(bytes)) return bytes;
   const text = Buffer.from(bytes, "latin1").toString("utf8");
   // Node replaces a truncated sequence as a whole, and TiDB each of its bytes.
-  return text.includes("\ufffd") ? mapCharacters(bytes, String.fromCodePoint) : text;
+  return text.includes("\ufffd")
+    ? mapCharacters(bytes, (code) => String.fromCodePoint(code))
+    : text;
 }
 
 export function encodeUtf8(text: string): Bytes {

@@ -39,15 +39,20 @@ export async function compare(
   const operators = await storeOperators(tested, query, pushedSql(query));
   if (!operators.some(({ name }) => name.includes(query.operator))) return "not pushed";
   onPushed?.(operators.map(({ info }) => info).join(" "));
-  const pushed = await answer(tested, pushedSql(query), query);
-  const unpushed = await answer(tested, unpushedSql(query), query);
+  // The other TiDB scans more cheaply, and its answer owes nothing to the store.
+  const [pushed, independent] = await Promise.all([
+    answer(tested, pushedSql(query), query),
+    answer(unistore, `${query.settings}; ${unpushedSql(query)}`, query),
+  ]);
+  const unpushed = agree(pushed, independent)
+    ? independent
+    : await answer(tested, unpushedSql(query), query);
   if (agree(pushed, unpushed)) return "error" in pushed ? "both fail" : "same";
 
   await tested.rows("set tidb_enable_vectorized_expression = off");
   const rowByRow = await answer(tested, unpushedSql(query), query);
   await tested.rows("set tidb_enable_vectorized_expression = on");
   if (agree(pushed, rowByRow)) return "as TiDB row by row";
-  await unistore.rows(query.settings);
   const onUnistore = await answer(unistore, pushedSql(query), query);
   // A function that both stores lack is still a fault of ours.
   if ("error" in pushed ? sameError(pushed, onUnistore) : agree(pushed, onUnistore))
@@ -140,7 +145,7 @@ async function storeOperators(session: Session, { settings }: Query, sql: string
 async function answer(session: Session, sql: string, { isOrdered }: Query): Promise<Answer> {
   const replies = await session.attempt(sql);
   if (isError(replies)) return { error: errorText(replies) };
-  const lines = (replies[0]?.rows ?? []).map((row) => row.map(show).join(", "));
+  const lines = (replies.at(-1)?.rows ?? []).map((row) => row.map(show).join(", "));
   return { lines: isOrdered ? lines : lines.sort() };
 }
 

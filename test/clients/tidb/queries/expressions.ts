@@ -51,7 +51,7 @@ const control = (kind: Kind): string[] =>
 
 const arithmetic = (kind: Kind): string[] => [
   ...each("+ - * %", (operator) => `{${kind}} ${operator} {${kind}}`),
-  ...calls("- abs ceil floor round", `{${kind}}`),
+  ...calls("- abs ceil ceiling floor round", `{${kind}}`),
 ];
 
 const templates: Readonly<Record<Kind, readonly string[]>> = {
@@ -75,6 +75,7 @@ const templates: Readonly<Record<Kind, readonly string[]>> = {
       "json_valid({any}); {any} member of ({json}); vec_dims({vector}); week({time}, {mode})",
       "datediff({time}, {time}); period_add({int}, {int}); period_diff({int}, {int})",
       "length(concat(uuid(), {text})); sysdate() > {time} + interval 100 year; cast({any} as year)",
+      "sysdate(3) > {time} + interval 100 year",
     ),
     ...calls("length bit_length char_length ascii crc32 uncompressed_length", "{text}"),
     ...calls("week month year dayofmonth dayofweek dayofyear weekofyear", "{time}"),
@@ -83,7 +84,7 @@ const templates: Readonly<Record<Kind, readonly string[]>> = {
   real: [
     ...arithmetic("real"),
     ...calls("sqrt ln log log2 log10 exp sin asin cos acos atan cot radians degrees", "{real}"),
-    ...calls("log pow atan2", "{real}, {real}"),
+    ...calls("log pow power atan atan2", "{real}, {real}"),
     ...each(
       "l1_distance l2_distance negative_inner_product cosine_distance",
       (name) => `vec_${name}({vector}, {vector})`,
@@ -110,7 +111,8 @@ const templates: Readonly<Record<Kind, readonly string[]>> = {
       "json_unquote({text}); vec_as_text({vector}); monthname({time}); date_format({time}, {format})",
       "cast({any} as char); cast({any} as char); cast({any} as char(3)); cast({any} as binary)",
       "cast({any} as binary(5)); date_add({text}, interval {span} {unit})",
-      "date_sub({any}, interval {span} {unit})",
+      "date_sub({any}, interval {span} {unit}); adddate({any}, interval {span} {unit})",
+      "subdate({text}, {int}); substr({text}, {int})",
     ),
   ],
   time: list(

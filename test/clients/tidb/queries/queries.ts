@@ -1,10 +1,11 @@
 // Seeded random queries must give the same rows with pushdown as without it.
 
 import assert from "node:assert/strict";
+import { pushedDownFunctions } from "@sampan/coprocessor/pushdown";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import type { Check } from "../../client.ts";
 import { openSession, type Site } from "../servers.ts";
-import { isError, type Session } from "../sql.ts";
+import type { Session } from "../sql.ts";
 import { assertUnpushed, compare, culprit, describe, type Sessions, shrink } from "./compare.ts";
 import { randomQuery } from "./query.ts";
 import { createTable, rowCount, type Table, tables } from "./tables.ts";
@@ -21,7 +22,7 @@ const examplesMax = 2;
 const unpushedCheckEvery = 25;
 const concurrency = 32;
 const transactionQueries = 50;
-const progressEvery = 2_000;
+const progressEvery = 1_000;
 /** TiDB's bookkeeping for each statement costs more than these small queries do. */
 const serverSettings = [
   "tidb_enable_stmt_summary = off",
@@ -38,9 +39,11 @@ export async function queryChecks(
   site: Site,
 ): Promise<Check[]> {
   const fixture = { seed: options.seed, tables };
-  const tested = await openTables(ports.tested, fixture, site);
-  await openTables(ports.unistore, fixture, site);
-  await tested.rows(`set ${serverSettings.map((setting) => `global ${setting}`).join(", ")}`);
+  const prepare = async (port: number) => {
+    const session = await openTables(port, fixture, site);
+    await session.rows(`set ${serverSettings.map((setting) => `global ${setting}`).join(", ")}`);
+  };
+  await Promise.all([prepare(ports.tested), prepare(ports.unistore)]);
   const login = { database: databaseOf(options.seed) };
   const openPair = async (): Promise<Sessions> => ({
     tested: await openSession(ports.tested, site, login),
@@ -48,7 +51,7 @@ export async function queryChecks(
   });
   const pairs = await Promise.all(Array.from({ length: concurrency }, openPair));
   return [
-    { name: "scans the rows that point reads return", run: () => checkScans(tested) },
+    { name: "scans the rows that point reads return", run: () => checkScans(pairs) },
     {
       name: `answers ${options.count} random queries alike with and without pushdown`,
       run: () => checkQueries(pairs, options),
@@ -78,15 +81,14 @@ export async function openTables(
   return session;
 }
 
-/** Both sides of a comparison scan. A point read is decoded by TiDB, so it checks the scan itself. */
-async function checkScans(session: Session): Promise<void> {
+/** A point read is decoded by TiDB, so it checks the scan itself. */
+async function checkScans(pairs: readonly Sessions[]): Promise<void> {
   for (const { name, id } of tables) {
-    const scanned = await session.rows(`select * from ${name} use index () order by n`);
-    const ids = Array.from({ length: rowCount }, (_, n) => id[1](n));
-    const replies = await session.attempt(
-      ids.map((value) => `select * from ${name} where id = ${value}`).join("; "),
+    const scanned = await pairs[0]?.tested.rows(`select * from ${name} use index () order by n`);
+    const reads = Array.from({ length: rowCount }, (_, n) =>
+      pairs[n % pairs.length]?.tested.rows(`select * from ${name} where id = ${id[1](n)}`),
     );
-    assert.deepEqual(scanned, isError(replies) ? replies : replies.flatMap(({ rows }) => rows));
+    assert.deepEqual(scanned, (await Promise.all(reads)).flat());
   }
 }
 
@@ -96,6 +98,8 @@ async function checkQueries(
 ): Promise<void> {
   const verdicts = new Map<string, number>();
   const culprits = new Map<string, number>();
+  const operators = new Map<string, number>();
+  const functions = new Set<string>();
   const add = (counts: Map<string, number>, key: string) =>
     counts.set(key, (counts.get(key) ?? 0) + 1);
   const list = (counts: Map<string, number>) =>
@@ -103,7 +107,10 @@ async function checkQueries(
   const checkOne = async (number: number, sessions: Sessions) => {
     const query = randomQuery(createSimulatedRandom(seed, `query ${number}`));
     if (number % unpushedCheckEvery === 0) await assertUnpushed(query, sessions.tested);
-    const verdict = await compare(query, sessions);
+    const verdict = await compare(query, sessions, (plan) => {
+      add(operators, query.operator);
+      for (const [name] of plan.matchAll(/\w+(?=\()/g)) functions.add(name);
+    });
     add(verdicts, typeof verdict === "string" ? verdict : "mismatches");
     if (typeof verdict === "string") return;
     const smallest = await shrink(verdict, sessions);
@@ -129,5 +136,8 @@ async function checkQueries(
   };
   await Promise.all(pairs.map(work));
   console.log(`     ${list(verdicts).join(", ")}`);
+  console.log(`     by pushed-down operator: ${list(operators).join(", ")}`);
+  const missing = Object.keys(pushedDownFunctions).filter((name) => !functions.has(name));
+  console.log(`     functions that no query pushed down: ${missing.join(", ") || "none"}`);
   if (culprits.size > 0) throw new Error(list(culprits).join("\n"));
 }

@@ -3,7 +3,15 @@
 
 import type { Random } from "@sampan/env";
 import { type Expression, randomCall, randomExpression } from "./expressions.ts";
-import { columns, columnsIn, indexedColumns, pick, rowCount, type Table, tables } from "./tables.ts";
+import {
+  columns,
+  columnsIn,
+  indexedColumns,
+  pick,
+  rowCount,
+  type Table,
+  tables,
+} from "./tables.ts";
 
 export interface Query {
   /** Names the form of the query in reports. */

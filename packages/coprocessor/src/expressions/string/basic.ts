@@ -165,12 +165,14 @@ export const basicFunctions: FunctionTable = {
   Concat: returning("string", ({ args, context }) => {
     const parts = args.map((argument) => argument.as("string"));
     return (row) => {
-      let result = "";
+      let result: Bytes | null = "";
+      // The arguments after a NULL are evaluated too, because they may fail.
       for (const partOf of parts) {
         const part = partOf(row);
-        if (part === null) return null;
-        if (result.length + part.length > resultBytesMax) return overflowed(context, "concat");
-        result += part;
+        if (part === null || result === null) result = null;
+        else if (result.length + part.length > resultBytesMax)
+          result = overflowed(context, "concat");
+        else result += part;
       }
       return result;
     };

@@ -5,11 +5,12 @@ import type { CharacterTable } from "../../types/character-table.ts";
 import type { FieldType } from "../../types/field-type.ts";
 import { decodeGbk, encodeGbkCharacter } from "../../types/gbk.ts";
 import { gbkLowerCase, gbkUpperCase } from "../../types/gbk-tables.generated.ts";
+import { isWrite } from "../../types/statement.ts";
 import { lowerCase, upperCase } from "../../types/unicode-tables.generated.ts";
 import { encodeUtf8, isAscii, mapCharacters, toValidUtf8 } from "../../types/utf8.ts";
 import type { Bytes } from "../../types/value.ts";
 import { unary } from "../build.ts";
-import type { FunctionTable, SqlFunction } from "../call.ts";
+import type { Call, FunctionTable, SqlFunction } from "../call.ts";
 import { hexOf } from "./basic.ts";
 
 interface Charset {
@@ -78,10 +79,18 @@ function changeCase(direction: "upper" | "lower"): SqlFunction {
   });
 }
 
-function cannotConvert(bytes: Bytes, charset: string): never {
+/**
+ * Invalid bytes are an error, except in a CAST. There TiDB gives NULL in a strict mode, which is its
+ * default, and otherwise keeps them. A write that may not be strict fails, so that it stores no such NULL.
+ */
+function cannotConvert(bytes: Bytes, { context, type, caller }: Call): null {
   const start = bytes.slice(0, 6).replace(/[\x80-\xff]/g, (byte) => `\\x${hexOf(byte)}`);
   const shown = bytes.length > 6 ? `${start}...` : start;
-  throw new SqlError(3854, `Cannot convert string '${shown}' from binary to ${charset}`);
+  const message = `Cannot convert string '${shown}' from binary to ${type.charset}`;
+  if (caller !== "CastStringAsString" || (isWrite(context) && context.has("truncateAsWarning")))
+    throw new SqlError(3854, message);
+  context.warn(3854, message);
+  return null;
 }
 
 export const charsetFunctions: FunctionTable = {
@@ -90,9 +99,8 @@ export const charsetFunctions: FunctionTable = {
   UpperUTF8: changeCase("upper"),
   LowerUTF8: changeCase("lower"),
   ToBinary: unary("string", "string", (call) => charsetOf(call.arg(0).type).encode),
-  // TiDB makes invalid bytes a warning in an explicit CAST, but a request does not say that it is one.
-  FromBinary: unary("string", "string", ({ type }) => {
-    const { decode } = charsetOf(type);
-    return (bytes) => decode(bytes) ?? cannotConvert(bytes, type.charset);
+  FromBinary: unary("string", "string", (call) => {
+    const { decode } = charsetOf(call.type);
+    return (bytes) => decode(bytes) ?? cannotConvert(bytes, call);
   }),
 };

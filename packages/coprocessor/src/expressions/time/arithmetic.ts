@@ -4,7 +4,7 @@ import type { EvalContext } from "../../context.ts";
 import { unitsAt } from "../../types/decimal.ts";
 import { durationMaxMicroseconds, makeDuration } from "../../types/duration.ts";
 import { mysqlTypes } from "../../types/field-type.ts";
-import { clampInt, fitsInt, remainderOf, wrapInt } from "../../types/int.ts";
+import { clampInt, fitsInt, outOfRange, remainderOf, wrapInt } from "../../types/int.ts";
 import {
   formatTime,
   fspMax,
@@ -116,9 +116,10 @@ function dateOfReal(value: number, rules: TimeRules): Time | Invalid {
   );
 }
 
+/** An overflow is an error in every statement. */
 function dateOfDecimal(value: Decimal, rules: TimeRules): Time | Invalid {
   const whole = unitsAt(value, 0);
-  if (!fitsInt(whole, false)) return incorrect("time", String(whole));
+  if (!fitsInt(whole, false)) throw outOfRange("BIGINT", String(whole));
   return dateOfNumber(whole, Number(remainderOf(unitsAt(value, fspMax), 1e6)), rules);
 }
 

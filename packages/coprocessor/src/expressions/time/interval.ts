@@ -64,6 +64,16 @@ function intervalOf(total: bigint, unit: Unit, invalid: Invalid | undefined): In
   return { months: 0, days: Number(total / day), microseconds: Number(total % day), invalid };
 }
 
+function wrap(value: bigint): bigint {
+  return BigInt.asIntN(64, value);
+}
+
+/** TiDB turns weeks into days, and quarters into months, in 64 bits. */
+function sizeOfCount(count: bigint, { name, sizes }: Unit): bigint {
+  if (name === "WEEK") return wrap(7n * count) * BigInt(microsecondsPerDay);
+  return name === "QUARTER" ? wrap(3n * count) : count * BigInt(sizes[0] ?? 0);
+}
+
 /** Digits with an optional sign. A value that is far out of range is not read exactly. */
 function countOf(digits: string): bigint {
   return BigInt(digits.replace(/^([+-]?)0*(\d{1,20})\d*$/, "$1$2"));
@@ -72,15 +82,27 @@ function countOf(digits: string): bigint {
 /** Reads a number, whose fraction counts only for seconds and is otherwise rounded. */
 function parseSingle(text: string, unit: Unit): Interval {
   const [whole = "", fraction] = text.split(".");
-  const count = countOf(whole);
+  const exact = countOf(whole);
+  const count = BigInt(clampInt(exact, false));
   const sign = text.startsWith("-") ? -1n : 1n;
-  const size = BigInt(unit.sizes[0] ?? 0);
-  const invalid = fitsInt(count, false) ? undefined : incorrect("datetime", text);
-  if (fraction === undefined) return intervalOf(count * size, unit, invalid);
+  const invalid = count === exact ? undefined : incorrect("datetime", text);
+  if (fraction === undefined) return intervalOf(sizeOfCount(count, unit), unit, invalid);
   const millionths = BigInt(fraction.slice(0, 6).padEnd(6, "0"));
-  if (unit.name === "SECOND") return intervalOf(count * size + sign * millionths, unit, invalid);
+  if (unit.name === "SECOND")
+    return intervalOf(sizeOfCount(count, unit) + sign * millionths, unit, invalid);
   const rounded = millionths >= 500_000n ? count + sign : count;
-  return intervalOf(rounded * size, unit, invalid ?? truncated("INTEGER", text));
+  return intervalOf(sizeOfCount(rounded, unit), unit, invalid ?? truncated("INTEGER", text));
+}
+
+/** TiDB adds up the seconds and then the nanoseconds in 64 bits, so a huge field wraps around. */
+function microsecondsOfFields(counts: ReadonlyMap<number, bigint>): bigint {
+  const [days = 0n, hours = 0n, minutes = 0n, seconds = 0n, microseconds = 0n] = clockSizes.map(
+    (size) => counts.get(size),
+  );
+  const clock = wrap(hours * 3600n + minutes * 60n + seconds);
+  const nanoseconds = wrap((clock % 86_400n) * 1_000_000_000n + microseconds * 1000n);
+  const rounded = (nanoseconds + (nanoseconds < 0n ? -500n : 500n)) / 1000n;
+  return wrap(days + clock / 86_400n) * BigInt(microsecondsPerDay) + rounded;
 }
 
 /** Reads numbers with any separators. If there are too few, the largest fields are missing. */
@@ -90,15 +112,19 @@ function parseCompound(text: Bytes, unit: Unit): Interval {
     if (fields.push(digits) > unit.sizes.length)
       return intervalOf(0n, unit, incorrect("datetime", text));
   }
-  let total = 0n;
+  const sign = trimSpace(text).startsWith("-") ? -1n : 1n;
+  const counts = new Map<number, bigint>();
   let invalid: Invalid | undefined;
   for (const [index, size] of unit.sizes.slice(unit.sizes.length - fields.length).entries()) {
     const digits = fields[index] ?? "";
-    const count = countOf(size === 1 && !unit.countsMonths ? digits.padEnd(6, "0") : digits);
+    const count = sign * countOf(size === 1 && !unit.countsMonths ? digits.padEnd(6, "0") : digits);
     if (!fitsInt(count, false)) invalid = incorrect("datetime", text);
-    total += count * BigInt(size);
+    counts.set(size, BigInt(clampInt(count, false)));
   }
-  return intervalOf(trimSpace(text).startsWith("-") ? -total : total, unit, invalid);
+  const total = unit.countsMonths
+    ? 12n * (counts.get(12) ?? 0n) + (counts.get(1) ?? 0n)
+    : microsecondsOfFields(counts);
+  return intervalOf(total, unit, invalid);
 }
 
 function textOfString(text: Bytes, unit: Unit, context: EvalContext): Bytes {

@@ -1,15 +1,11 @@
 // Functions that take times and durations apart, or make them from numbers.
 
 import { SqlError } from "../../context.ts";
-import {
-  type Clock,
-  clockOf,
-  durationMaxMicroseconds,
-  makeDuration,
-} from "../../types/duration.ts";
+import { type Clock, clockOf, durationMaxMicroseconds } from "../../types/duration.ts";
+import { parseDuration } from "../../types/duration-parse.ts";
 import { mysqlTypes } from "../../types/field-type.ts";
 import { remainderOf, wrapInt } from "../../types/int.ts";
-import { formatReal } from "../../types/real.ts";
+import { describeReal } from "../../types/real.ts";
 import {
   dateOf,
   formatTime,
@@ -26,7 +22,7 @@ import {
   yearAndWeek,
 } from "../../types/time-calendar.ts";
 import { incorrect, reject, timeRulesOf } from "../../types/time-check.ts";
-import { fullYear, parseFraction } from "../../types/time-parse.ts";
+import { fullYear } from "../../types/time-parse.ts";
 import { timeAt, timeZoneOf } from "../../types/time-zone.ts";
 import { type Int, type Time, toInt } from "../../types/value.ts";
 import { binary, unary } from "../build.ts";
@@ -69,6 +65,14 @@ function monthsOfPeriod(period: Int, name: string): bigint {
 
 function fullYearOf(year: bigint): bigint {
   return year < 100n ? BigInt(fullYear(Number(year))) : year;
+}
+
+/** MAKETIME parses this text, so it fails on seconds below 0.0001, which have an exponent. */
+function clockText(hour: Int, minute: Int, second: number): string {
+  if (Math.abs(Number(hour)) * 3600 + Number(minute) * 60 + second > durationMaxMicroseconds / 1e6)
+    return hour < 0 ? "-838:59:59" : "838:59:59";
+  const [hours, minutes] = [hour, minute].map((field) => String(field).padStart(2, "0"));
+  return `${hours}:${minutes}:${describeReal(second)}`;
 }
 
 function currentTime({ context }: Call): (fsp: number) => Time {
@@ -153,14 +157,14 @@ export const timePartFunctions: FunctionTable = {
     const readMinute = call.arg(1).as("int");
     const readSecond = call.arg(2).as("real");
     const fsp = fspOf(call.type.decimal);
+    const rules = timeRulesOf(call.context);
     return (row) => {
       const [hour, minute, second] = [readHour(row), readMinute(row), readSecond(row)];
       if (hour === null || minute === null || second === null) return null;
       if (minute < 0 || minute >= 60 || second < 0 || second >= 60) return null;
-      const seconds = Math.abs(Number(hour)) * 3600 + Number(minute) * 60 + Math.floor(second);
-      const fraction = parseFraction(formatReal(second).split(".")[1] ?? "", fsp);
-      const size = Math.min(seconds * 1e6 + fraction, durationMaxMicroseconds);
-      return makeDuration(hour < 0 ? -size : size, fsp);
+      const { duration, invalid } = parseDuration(clockText(hour, minute, second), fsp, rules);
+      if (invalid !== undefined) throw new SqlError(invalid.code, invalid.message);
+      return duration;
     };
   }),
   PeriodAdd: binary("int", "int", () => (period, count) => {

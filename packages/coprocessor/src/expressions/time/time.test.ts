@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { SqlError, type Statement } from "../../context.ts";
+import { SqlError, type Statement, statementFlags } from "../../context.ts";
 import {
   callExpr,
   columnExpr,
@@ -138,6 +138,15 @@ test("the SQL mode and the statement's flags decide which dates are accepted", (
   check("CastStringAsTime | string '2023-00-01' | date '2023-00-01'");
   check("CastStringAsTime | string '2023-00-01' | date error 1292", { flags: 0 });
   check("CastIntAsDuration | int '8390000' | time error 1690", { flags: 0 });
+});
+
+test("the flags of a write in the default mode show that it refuses zero dates", () => {
+  const { inInsert, inUpdateOrDelete, ignoreZeroInDate } = statementFlags;
+  for (const flags of [inInsert, inUpdateOrDelete]) {
+    check("CastStringAsTime | string '0000-00-00' | date error 1292", { flags });
+    check("Date | datetime '0000-00-00' | date error 1292", { flags });
+    check("Date | datetime '0000-00-00' | date '0000-00-00'", { flags: flags | ignoreZeroInDate });
+  }
 });
 
 test("a TIMESTAMP must be in range and must exist in the zone", () => {
