@@ -14,21 +14,23 @@ export interface Mismatch {
   readonly unpushed: Answer;
 }
 
-/** The answers differ, but so do those of TiDB's own evaluators, and one of them is the store's. */
-export const disagreements = [
-  "as TiDB row by row",
-  "as TiDB on unistore",
-  "as TiDB in the default sql_mode",
-] as const;
+/** The answers differ, but so do those of TiDB's own evaluators. These are counted, and are no failure. */
+type Disagreement =
+  | "as TiDB row by row"
+  | "as TiDB on unistore"
+  | "as TiDB in the default sql_mode"
+  | "TiDB varies from run to run";
 
 /** `not pushed` means that TiDB rejects the query, or keeps the work that it is meant to test. */
-export type Verdict = "same" | "both fail" | "not pushed" | (typeof disagreements)[number];
+export type Verdict = "same" | "both fail" | "not pushed" | Disagreement;
 
 export interface Sessions {
   readonly tested: Session;
   /** TiDB on unistore, with the same tables. */
   readonly unistore: Session;
 }
+
+const repeatedRuns = 2;
 
 /** `onPushed` is given the arguments of the store's operators, as EXPLAIN shows them. */
 export async function compare(
@@ -62,6 +64,11 @@ export async function compare(
     await tested.rows("set sql_mode = default");
     const inDefaultMode = await answer(tested, unpushedSql(query), query);
     if (agree(pushed, inDefaultMode)) return "as TiDB in the default sql_mode";
+  }
+  // For example, TiDB's MAX puts values in the wrong groups after a decimal that it cannot round.
+  for (let run = 0; run < repeatedRuns; run += 1) {
+    if (!agree(independent, await answer(unistore, unpushedSql(query), query)))
+      return "TiDB varies from run to run";
   }
   return { query, pushed, unpushed };
 }
