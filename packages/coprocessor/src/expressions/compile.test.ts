@@ -207,7 +207,14 @@ test("comparison: IN is the same for constants and for columns", () => {
             compile(columnExpr(0, type), type).as(as)([values[offset] ?? null]),
         })) as Expression[];
         const arg = (index: number): Expression => args[index] ?? assert.fail();
-        const call = { context: testContext(), type, args, arg, isInUnion: false };
+        const call = {
+          context: testContext(),
+          type,
+          args,
+          arg,
+          caller: undefined,
+          isInUnion: false,
+        };
         return sqlFunctions.get(`In${name}`)?.build(call)([]);
       };
       const results = [

@@ -7,8 +7,7 @@ import type { EvalType } from "../../types/field-type.ts";
 import { signedMax, wrapInt } from "../../types/int.ts";
 import {
   characterCount,
-  decodeUtf8,
-  encodeUtf8,
+  characterSize,
   isAscii,
   skipCharacters,
   toValidUtf8,
@@ -38,6 +37,36 @@ function overflowed(context: EvalContext, name: string): null {
   if (!context.has("truncateAsWarning") && !context.has("ignoreTruncate")) throw error;
   context.warn(error.code, error.message);
   return null;
+}
+
+// These two write to a buffer, because an array of a long text's pieces would exhaust the heap.
+
+function reverseCharacters(text: Bytes): Bytes {
+  const result = Buffer.alloc(text.length);
+  for (let offset = 0, size = 0; offset < text.length; offset += size) {
+    size = characterSize(text, offset);
+    const start = text.length - offset - size;
+    for (let index = 0; index < size; index++)
+      result[start + index] = text.charCodeAt(offset + index);
+  }
+  return result.toString("latin1");
+}
+
+function replace(text: Bytes, from: Bytes, to: Bytes): Bytes {
+  let count = 0;
+  for (let at = text.indexOf(from); at >= 0; at = text.indexOf(from, at + from.length)) count++;
+  if (count === 0) return text;
+  const size = text.length + count * (to.length - from.length);
+  checkResultSize("replace", size);
+  const result = Buffer.allocUnsafe(size);
+  let read = 0;
+  let written = 0;
+  for (let at = text.indexOf(from); at >= 0; at = text.indexOf(from, read)) {
+    written += result.write(text.slice(read, at) + to, written, "latin1");
+    read = at + from.length;
+  }
+  result.write(text.slice(read), written, "latin1");
+  return result.toString("latin1");
 }
 
 /** What positions and lengths count. */
@@ -144,11 +173,7 @@ export const basicFunctions: FunctionTable = {
     "string",
     () => (text) => Buffer.from(text, "latin1").reverse().toString("latin1"),
   ),
-  ReverseUTF8: unary(
-    "string",
-    "string",
-    () => (text) => encodeUtf8([...decodeUtf8(text)].reverse().join("")),
-  ),
+  ReverseUTF8: unary("string", "string", () => (text) => reverseCharacters(toValidUtf8(text))),
   Substring2Args: substring(bytes, false),
   Substring2ArgsUTF8: substring(characters, false),
   Substring3Args: substring(bytes, true),
@@ -204,10 +229,7 @@ export const basicFunctions: FunctionTable = {
       const from = fromOf(row);
       const to = toOf(row);
       if (text === null || from === null || to === null) return null;
-      if (from === "") return text;
-      const parts = text.split(from);
-      checkResultSize("replace", text.length + (parts.length - 1) * (to.length - from.length));
-      return parts.join(to);
+      return from === "" ? text : replace(text, from, to);
     };
   }),
 

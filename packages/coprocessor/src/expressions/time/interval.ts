@@ -81,7 +81,7 @@ function countOf(digits: string): bigint {
 
 /** Reads a number, whose fraction counts only for seconds and is otherwise rounded. */
 function parseSingle(text: string, unit: Unit): Interval {
-  const [whole = "", fraction] = text.split(".");
+  const [whole = "", fraction] = text.split(".", 2);
   const exact = countOf(whole);
   const count = BigInt(clampInt(exact, false));
   const sign = text.startsWith("-") ? -1n : 1n;
