@@ -24,6 +24,7 @@ import { openTimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import { clusterHandlers } from "./cluster-handlers.ts";
 import { openClusterId } from "./cluster-id.ts";
 import { type Etcd, openEtcd } from "./etcd/etcd.ts";
+import { externalTimestampHandlers } from "./external-timestamp.ts";
 import { Features, readEnabledFeatures } from "./features.ts";
 import { gcHandlers } from "./gc-handlers.ts";
 import { Headers } from "./header.ts";
@@ -271,6 +272,7 @@ export async function createPlacementDriver(
       PD: {
         ...clusterHandlers({ headers, stores, oracle, members, heardAtMs }),
         ...regionHandlers({ headers, regions, scatters: scheduler.scatters, split }),
+        ...externalTimestampHandlers({ engine, headers, oracle, refusal }),
         ...gcHandlers({ headers, safePoints, nowMs }),
         ReportMinResolvedTS: headers.checked(({ minResolvedTs, storeId }) => {
           resolved.report(Number(storeId), minResolvedTs);

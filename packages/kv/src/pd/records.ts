@@ -18,6 +18,7 @@
 //   01 70 74             TSO bound: no timestamp at or above it was ever allocated
 //   01 70 75             txn safe point: no transaction reads below it
 //   01 70 76             GC safe point: versions visible only below it may be deleted
+//   01 70 78             the external timestamp
 
 import { IoError } from "@sampan/env";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
@@ -43,6 +44,7 @@ export const storePrefix = localKey(0x73);
 export const timeBoundKey = localKey(0x74);
 export const txnSafePointKey = localKey(0x75);
 export const gcSafePointKey = localKey(0x76);
+export const externalTimestampKey = localKey(0x78);
 
 /** The key range of all PD records. */
 export const recordBounds = { lower: Buffer.of(0x01, 0x70), upper: Buffer.of(0x01, 0x71) };

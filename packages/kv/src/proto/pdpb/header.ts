@@ -82,3 +82,41 @@ export const GetMinTSResponse = message<GetMinTSResponse>(
   "pdpb.GetMinTSResponse",
   getMinTSResponse,
 );
+
+const setExternalTimestampRequest = {
+  header: one(1, RequestHeader),
+  timestamp: uint64(2),
+};
+export interface SetExternalTimestampRequest extends Values<typeof setExternalTimestampRequest> {}
+export const SetExternalTimestampRequest = message<SetExternalTimestampRequest>(
+  "pdpb.SetExternalTimestampRequest",
+  setExternalTimestampRequest,
+);
+
+const setExternalTimestampResponse = {
+  header: one(1, ResponseHeader),
+};
+export interface SetExternalTimestampResponse extends Values<typeof setExternalTimestampResponse> {}
+export const SetExternalTimestampResponse = message<SetExternalTimestampResponse>(
+  "pdpb.SetExternalTimestampResponse",
+  setExternalTimestampResponse,
+);
+
+const getExternalTimestampRequest = {
+  header: one(1, RequestHeader),
+};
+export interface GetExternalTimestampRequest extends Values<typeof getExternalTimestampRequest> {}
+export const GetExternalTimestampRequest = message<GetExternalTimestampRequest>(
+  "pdpb.GetExternalTimestampRequest",
+  getExternalTimestampRequest,
+);
+
+const getExternalTimestampResponse = {
+  header: one(1, ResponseHeader),
+  timestamp: uint64(2),
+};
+export interface GetExternalTimestampResponse extends Values<typeof getExternalTimestampResponse> {}
+export const GetExternalTimestampResponse = message<GetExternalTimestampResponse>(
+  "pdpb.GetExternalTimestampResponse",
+  getExternalTimestampResponse,
+);

@@ -31,7 +31,16 @@ import {
   UpdateServiceGCSafePointRequest,
   UpdateServiceGCSafePointResponse,
 } from "./gc.ts";
-import { GetMinTSRequest, GetMinTSResponse, TsoRequest, TsoResponse } from "./header.ts";
+import {
+  GetExternalTimestampRequest,
+  GetExternalTimestampResponse,
+  GetMinTSRequest,
+  GetMinTSResponse,
+  SetExternalTimestampRequest,
+  SetExternalTimestampResponse,
+  TsoRequest,
+  TsoResponse,
+} from "./header.ts";
 import { ReportMinResolvedTsRequest, ReportMinResolvedTsResponse } from "./min-resolved-ts.ts";
 import {
   BatchScanRegionsRequest,
@@ -97,6 +106,8 @@ export const PD = service("pdpb.PD", {
   GetOperator: unary(GetOperatorRequest, GetOperatorResponse),
   SplitRegions: unary(SplitRegionsRequest, SplitRegionsResponse),
   SplitAndScatterRegions: unary(SplitAndScatterRegionsRequest, SplitAndScatterRegionsResponse),
+  SetExternalTimestamp: unary(SetExternalTimestampRequest, SetExternalTimestampResponse),
+  GetExternalTimestamp: unary(GetExternalTimestampRequest, GetExternalTimestampResponse),
   GetMinTS: unary(GetMinTSRequest, GetMinTSResponse),
   AllocID: unary(AllocIDRequest, AllocIDResponse),
   IsBootstrapped: unary(IsBootstrappedRequest, IsBootstrappedResponse),
