@@ -120,6 +120,22 @@ test("full sampling counts by collation, and samples the values as they are stor
   assert.deepEqual(textsOf({ sampleRate: 0.6 }), [Buffer.of(0), textDatum("a")]);
 });
 
+test("a sample's size includes the memory that holds it, once for each row", () => {
+  const bytesWith = (count: number) => {
+    const columnsInfo = Array.from({ length: count }, (_, at) => column(BigInt(at + 10), 8));
+    const request = { ...colReq, columnsInfo, columnGroups: [] };
+    const collector = startAnalysis(
+      { tp: analyzeTypes.fullSampling, flags: 0n, idxReq: null, colReq: request },
+      { nowMs: () => 0, uuid: () => "" },
+      () => 0.5,
+    );
+    collector.push(keyOf("_r", 1), Buffer.of(0), 0, 1);
+    return collector.sampleBytes;
+  };
+  assert.ok(bytesWith(1) > 100);
+  assert.equal(bytesWith(50) - bytesWith(1), 49);
+});
+
 test("version 1 has a histogram of the handle, and sort keys for the other columns", () => {
   const { columnsResp } = analyze(
     { tp: analyzeTypes.columns, colReq: { ...colReq, sampleSize: 2n } },

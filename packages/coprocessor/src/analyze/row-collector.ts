@@ -1,11 +1,12 @@
 // Version 2 of TiDB's statistics: a sample of whole rows, and counts for each column and each index.
 
 import { DatumWriter } from "../codec/datum.ts";
+import { DatumList } from "../codec/table-key.ts";
 import type { EvalContext } from "../context.ts";
 import { Greatest } from "./greatest.ts";
 import { murmur3 } from "./murmur3.ts";
 import { type Collector, type ColumnsRequest, invalidRequest } from "./request.ts";
-import { type ColumnDatum, copyOf, RowDatums } from "./row-datums.ts";
+import { type ColumnDatum, RowDatums } from "./row-datums.ts";
 import { FmSketch, type FmSketchResult } from "./sketches.ts";
 
 /** The lists have an item for each column, and then one for each column group. */
@@ -25,8 +26,36 @@ interface Tally {
 }
 
 interface Sample {
-  readonly row: readonly Buffer[];
+  /** The datums of all columns. A `Buffer` for each would take 50 times the memory of an integer's. */
+  readonly datums: Buffer;
   readonly weight: number;
+}
+
+/** The heap that a sample takes, besides its datums. */
+const sampleOverheadBytes = 200;
+
+/** Cuts its row into datums when that is read, so that one row at a time is cut for the response. */
+class ReportedSample {
+  readonly weight: bigint;
+  readonly #datums: Buffer;
+
+  constructor({ datums, weight }: Sample) {
+    // TiDB merges the samples of regions by these weights, which are positive 64-bit integers.
+    this.weight = BigInt(Math.floor(weight * 2 ** 63));
+    this.#datums = datums;
+  }
+
+  get row(): readonly Buffer[] {
+    const row: Buffer[] = [];
+    const list = new DatumList();
+    list.load(this.#datums, 0, this.#datums.length);
+    for (let start = 0; start < this.#datums.length; ) {
+      const end = list.at(row.length + 1).offset;
+      row.push(this.#datums.subarray(start, end));
+      start = end;
+    }
+    return row;
+  }
 }
 
 export class RowCollector implements Collector<RowsResult> {
@@ -71,7 +100,7 @@ export class RowCollector implements Collector<RowsResult> {
     for (const tally of this.#tallies) this.#count(tally);
     const weight = this.#random();
     if (!(weight < this.#rate && this.#samples.wants(weight))) return;
-    const sample = { row: this.#datums.columns.map(({ plain }) => copyOf(plain)), weight };
+    const sample = { datums: this.#join(this.#datums.columns, "plain").take(), weight };
     this.sampleBytes += bytesOf(sample);
     for (const dropped of this.#samples.add(sample)) this.sampleBytes -= bytesOf(dropped);
   }
@@ -86,23 +115,24 @@ export class RowCollector implements Collector<RowsResult> {
     // A datum's flag byte is not part of its size.
     for (const { plain } of columns) tally.bytes += plain.length - 1;
     const { buffer, length } =
-      columns.length === 1 ? (columns[0] as ColumnDatum).comparable : this.#join(columns);
+      columns.length === 1
+        ? (columns[0] as ColumnDatum).comparable
+        : this.#join(columns, "comparable");
     tally.distinct.add(murmur3(buffer, 0, length));
   }
 
-  #join(columns: readonly ColumnDatum[]): DatumWriter {
+  #join(columns: readonly ColumnDatum[], form: "plain" | "comparable"): DatumWriter {
     this.#joined.length = 0;
-    for (const { comparable } of columns)
-      this.#joined.raw(comparable.buffer.subarray(0, comparable.length));
+    for (const column of columns) {
+      const { buffer, length } = column[form];
+      this.#joined.raw(buffer.subarray(0, length));
+    }
     return this.#joined;
   }
 
   finish(): RowsResult {
     return {
-      // TiDB merges the samples of regions by these weights, which are positive 64-bit integers.
-      samples: this.#samples.finish().map(({ row, weight }) => {
-        return { row, weight: BigInt(Math.floor(weight * 2 ** 63)) };
-      }),
+      samples: this.#samples.finish().map((sample) => new ReportedSample(sample)),
       count: BigInt(this.#rows),
       nullCounts: this.#reported.map(({ nulls }) => BigInt(nulls)),
       fmSketch: this.#reported.map(({ distinct }) => distinct.finish()),
@@ -111,6 +141,6 @@ export class RowCollector implements Collector<RowsResult> {
   }
 }
 
-function bytesOf({ row }: Sample): number {
-  return row.reduce((sum, { length }) => sum + length, 0);
+function bytesOf({ datums }: Sample): number {
+  return datums.length + sampleOverheadBytes;
 }
