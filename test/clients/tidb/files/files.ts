@@ -1,14 +1,11 @@
-// Runs TiDB's own SQL test files, from the Go module cache, on unistore and on Sampan.
+// Runs TiDB's own SQL test files on unistore and on Sampan.
 
 import assert from "node:assert/strict";
-import { readdir, readFile } from "node:fs/promises";
-import { join } from "node:path";
 import type { Check } from "../../client.ts";
-import { isInstalled, run } from "../../command.ts";
-import { compilers } from "../../compilers.ts";
-import { serverModule, type TidbOptions } from "../servers.ts";
-import { connect } from "../sql.ts";
-import { runScript } from "./script.ts";
+import type { TidbOptions } from "../servers.ts";
+import { type Difference, describe } from "./compare.ts";
+import { causeOf } from "./known-differences.ts";
+import { namesIn, runFile, testFolder } from "./run-file.ts";
 
 /** The server settings under which TiDB's results were recorded. */
 export const recordedServer: Omit<TidbOptions, "pd"> = {
@@ -23,9 +20,7 @@ export const recordedServer: Omit<TidbOptions, "pd"> = {
 };
 
 const passingShareMin = 0.95;
-/** Statements with which TiDB would reach another host, or write outside its folder. */
-const reachesOut =
-  /\b(s3|gs|gcs|azure|azblob):\/\/|^\s*(backup|restore|import|set\s+config)\s|into\s+outfile/im;
+const printedDifferencesMax = 5;
 
 /** Runs the named files, such as `executor/insert`, or all of them. */
 export function filesCheck(
@@ -34,31 +29,19 @@ export function filesCheck(
 ): Check {
   const check = async () => {
     const folder = await testFolder();
-    const all = await readdir(join(folder, "t"), { recursive: true });
-    const names = all.filter((name) => name.endsWith(".test")).map((name) => name.slice(0, -5));
+    const names = await namesIn(folder);
+    for (const name of chosen) assert.ok(names.includes(name), `TiDB has no test file ${name}`);
     const count = { unistore: 0, both: 0 };
-    for (const name of chosen.length > 0 ? chosen : names.sort()) {
-      assert.ok(names.includes(name), `TiDB has no test file ${name}`);
-      const script = await readFile(join(folder, "t", `${name}.test`), "utf8");
-      if (reachesOut.test(script)) {
-        console.log(`     ${name} is left out: it names external storage or files`);
+    for (const name of chosen.length > 0 ? chosen : names) {
+      const onUnistore = await runFile(folder, name, ports.unistore);
+      if (onUnistore.length > 0) {
+        print(`${name} fails on unistore`, onUnistore.map(describe));
         continue;
       }
-      // The file on collations has a result for each of TiDB's two collation frameworks.
-      const result = await readFile(join(folder, "r", `${name}.result`), "utf8").catch(() =>
-        readFile(join(folder, "r", `${name}_enabled.result`), "utf8"),
-      );
-      const faultOn = async (port: number) =>
-        firstDifference(await runFile(name, script, port), result);
-      const onUnistore = await faultOn(ports.unistore);
-      if (onUnistore !== null) {
-        console.log(`     ${name} fails on unistore: ${onUnistore}`);
-        continue;
-      }
-      const fault = await faultOn(ports.tested);
+      const differences = await runFile(folder, name, ports.tested);
       count.unistore += 1;
-      if (fault === null) count.both += 1;
-      console.log(`     ${name} ${fault === null ? "passes" : `FAILS on Sampan: ${fault}`}`);
+      if (differences.length === 0) count.both += 1;
+      print(`${name} ${differences.length === 0 ? "passes" : "FAILS"}`, explain(name, differences));
     }
     console.log(
       `     ${count.both} of the ${count.unistore} files that pass on unistore pass on Sampan`,
@@ -71,36 +54,16 @@ export function filesCheck(
   };
 }
 
-async function testFolder(): Promise<string> {
-  const go = compilers.Go.programs.find(isInstalled) ?? "go";
-  const args = ["mod", "download", "-json", "github.com/pingcap/tidb"];
-  const module: { Dir: string } = JSON.parse(await run(go, args, { directory: serverModule }));
-  return join(module.Dir, "tests", "integrationtest");
+/** Lists the differences without a known cause, and then each known cause once. */
+function explain(name: string, differences: readonly Difference[]): string[] {
+  const causes = new Set(differences.flatMap((each) => causeOf(name, each) ?? []));
+  const unknown = differences.filter((each) => causeOf(name, each) === null);
+  return [...unknown.map(describe), ...[...causes].map((cause) => `known cause: ${cause}`)];
 }
 
-/** Each file starts in a database of its own. The databases that it creates are dropped afterwards. */
-async function runFile(name: string, script: string, port: number): Promise<string> {
-  const admin = await connect(port);
-  const databases = async () => (await admin.rows("show databases")).map(([each]) => each ?? "");
-  try {
-    const before = await databases();
-    const database = name.replaceAll("/", "__");
-    await admin.rows(`create database \`${database}\``);
-    const transcript = await runScript(script, port, database);
-    for (const each of await databases()) {
-      const quoted = Buffer.from(each, "latin1").toString().replaceAll("`", "``");
-      if (!before.includes(each)) await admin.attempt(`drop database \`${quoted}\``);
-    }
-    return transcript;
-  } finally {
-    await admin.close();
-  }
-}
-
-function firstDifference(transcript: string, result: string): string | null {
-  const [got, wanted] = [transcript.trimEnd().split("\n"), result.trimEnd().split("\n")];
-  const at = [...wanted, undefined].findIndex((line, index) => line !== got[index]);
-  if (at < 0) return null;
-  const quote = (line: string | undefined) => JSON.stringify(line?.slice(0, 200) ?? "the end");
-  return `line ${at + 1} of the result is ${quote(wanted[at])}, but got ${quote(got[at])}`;
+function print(verdict: string, details: readonly string[]): void {
+  console.log(`     ${verdict}`);
+  for (const line of details.slice(0, printedDifferencesMax)) console.log(`       ${line}`);
+  const more = details.length - printedDifferencesMax;
+  if (more > 0) console.log(`       and ${more} more`);
 }

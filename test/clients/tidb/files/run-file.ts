@@ -1,0 +1,55 @@
+// Finds TiDB's SQL test files in the Go module cache, and runs one of them.
+
+import { spawn } from "node:child_process";
+import { readdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { isInstalled, run } from "../../command.ts";
+import { compilers } from "../../compilers.ts";
+import { serverModule } from "../servers.ts";
+import { connect } from "../sql.ts";
+import { type Difference, differencesOf } from "./compare.ts";
+import { runScript } from "./script.ts";
+
+export async function testFolder(): Promise<string> {
+  const go = compilers.Go.programs.find(isInstalled) ?? "go";
+  const args = ["mod", "download", "-json", "github.com/pingcap/tidb"];
+  const module: { Dir: string } = JSON.parse(await run(go, args, { directory: serverModule }));
+  return join(module.Dir, "tests", "integrationtest");
+}
+
+/** In mysql-tester's order. Two files go first, because they list what the others leave behind. */
+export async function namesIn(folder: string): Promise<string[]> {
+  const all = await readdir(join(folder, "t"), { recursive: true });
+  const paths = all.filter((path) => path.endsWith(".test")).sort();
+  return [...new Set(["show", "infoschema", ...paths.map((path) => path.slice(0, -5))])].filter(
+    (name) => paths.includes(`${name}.test`),
+  );
+}
+
+/** Each file starts in a database of its own. The databases that it creates are dropped afterwards. */
+export async function runFile(folder: string, name: string, port: number): Promise<Difference[]> {
+  const script = await readFile(join(folder, "t", `${name}.test`), "utf8");
+  // The files on collations have a result for each of TiDB's two collation frameworks.
+  const suffix = /(^|\/)collation[^/]*$/.test(name) ? "_enabled" : "";
+  const result = await readFile(join(folder, "r", `${name}${suffix}.result`), "utf8");
+  // LOAD STATS asks the client for a file.
+  const infileStreamFactory = (path: string) =>
+    spawn("unzip", ["-p", join(folder, "s.zip"), path]).stdout;
+  const admin = await connect(port);
+  const databases = async () => (await admin.rows("show databases")).map(([each]) => each ?? "");
+  const before = await databases();
+  try {
+    const database = name.replaceAll("/", "__");
+    await admin.rows(`create database \`${database}\``);
+    const login = { database, infileStreamFactory };
+    return differencesOf(await runScript(script, port, login), result);
+  } catch (error) {
+    return [{ line: 1, statement: "the file", wanted: "", got: `${error}` }];
+  } finally {
+    for (const each of await databases()) {
+      const quoted = Buffer.from(each, "latin1").toString().replaceAll("`", "``");
+      if (!before.includes(each)) await admin.attempt(`drop database \`${quoted}\``);
+    }
+    await admin.close();
+  }
+}
