@@ -20,6 +20,11 @@ export interface Rejected {
   readonly regionError: Draft<RegionError>;
 }
 
+interface Asked {
+  readonly mode: KeyMode;
+  readonly context: Pick<Context, "apiVersion"> | null;
+}
+
 export interface AdmissionDeps {
   /** The local engine; its writes are not replicated. */
   readonly engine: Engine;
@@ -78,7 +83,7 @@ export class Admission {
    * becomes a region error, because clients must not need a gRPC status to decide what to do.
    */
   admit<Reply>(
-    asked: { readonly mode: KeyMode; readonly context: Context | null },
+    asked: Asked,
     refuse: (reason: string) => Reply,
     run: () => Maybe<Reply>,
   ): Maybe<Reply | Rejected> {
@@ -188,10 +193,7 @@ export class Admission {
 }
 
 /** Follows TiKV's check_api_version (src/storage/mod.rs), but a V2 store rejects TiDB's keys. */
-function versionRefusal(
-  apiVersion: ApiVersion,
-  asked: { readonly mode: KeyMode; readonly context: Context | null },
-): string | null {
+function versionRefusal(apiVersion: ApiVersion, asked: Asked): string | null {
   const requested = asked.context?.apiVersion ?? APIVersion.v1;
   const served = apiVersion === "v2" ? APIVersion.v2 : APIVersion.v1;
   if (requested !== served) {

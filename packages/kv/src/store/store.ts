@@ -211,7 +211,15 @@ export async function createStore(
   });
   const staleReads = stale.serve(commands, gate.guard(transactional));
   const counted = countCommands(env, withBatchedTasks({ ...commands, ...staleReads }));
-  const importer = new Importer(env, { engine, backend, admission, writer, isDiskFull, serve });
+  const importer = new Importer(env, {
+    engine,
+    backend,
+    admission,
+    writer,
+    placement,
+    isDiskFull,
+    serve,
+  });
   const gauges = stateGauges(env, { regions, writer });
   return {
     id: record.id,

@@ -10,7 +10,10 @@ import {
   WriteRequest,
   WriteResponse,
 } from "../../proto/import-sstpb.ts";
-import type { Draft } from "../../proto/message.ts";
+import { Op } from "../../proto/kvrpcpb.ts";
+import type { Draft, Message } from "../../proto/message.ts";
+import { CallRefused } from "../../rpc/handlers.ts";
+import { damage, fuzz } from "../testing/fuzz.ts";
 import { call, contextOf, copied, type StoreWorld, withStore } from "../testing/store-world.ts";
 import { StagedFiles } from "./staged-files.ts";
 
@@ -122,6 +125,98 @@ test("a key is a duplicate if an import wrote it twice, or over an existing valu
   });
 });
 
+/** Commits a transaction that puts the key, or deletes it. */
+async function commit(world: StoreWorld, commitVersion: bigint, key: string, value: string | null) {
+  const keys = [Buffer.from(key)];
+  const mutations = [{ ...pair(key, value ?? ""), op: value === null ? Op.del : Op.put }];
+  const transaction = { context: context(regionOf(world)), startVersion: commitVersion - 1n };
+  await call(world.store, "KvPrewrite", { ...transaction, mutations, primaryLock: keys[0] });
+  const { error } = await call(world.store, "KvCommit", { ...transaction, keys, commitVersion });
+  assert.equal(error, null);
+}
+
+async function collect(world: StoreWorld, safePoint: bigint): Promise<void> {
+  const { error } = await call(world.store, "KvGC", {
+    context: context(regionOf(world)),
+    safePoint,
+  });
+  assert.equal(error, null);
+}
+
+async function versions(world: StoreWorld, key: string): Promise<readonly bigint[]> {
+  const request = { context: context(regionOf(world)), key: Buffer.from(key) };
+  const { info } = await call(world.store, "MvccGetByKey", request);
+  return info?.writes.map(({ commitTs }) => commitTs) ?? [];
+}
+
+test("no row is stored beneath a delete record, which another replica may have or lack", async () => {
+  await withStore({ timestamp: () => 100n }, async (world) => {
+    await commit(world, 20n, "collected", null);
+    await commit(world, 70n, "deleted", null);
+    await commit(world, 70n, "revived", null);
+    await commit(world, 80n, "revived", "new");
+    await collect(world, 50n);
+    assert.equal(await ingest(world, await write(world, 10n, [pair("collected")])), null);
+    assert.deepEqual(await versions(world, "collected"), [100n]);
+    for (const commitTs of [10n, 60n]) {
+      const ssts = await write(world, commitTs, [pair("deleted"), pair("revived")]);
+      assert.equal(await ingest(world, ssts), null);
+    }
+    assert.deepEqual(await versions(world, "deleted"), [70n]);
+    assert.deepEqual(await versions(world, "revived"), [80n, 70n]);
+  });
+});
+
+test("a row is not stored beneath a lock record that makes reads skip it", async () => {
+  await withStore({ timestamp: () => 100n }, async (world) => {
+    const key = Buffer.from("a");
+    const transaction = { context: context(regionOf(world)), startVersion: 20n };
+    const mutations = [{ op: Op.lock, key }];
+    await call(world.store, "KvPrewrite", { ...transaction, mutations, primaryLock: key });
+    await call(world.store, "KvCommit", { ...transaction, keys: [key], commitVersion: 21n });
+    await ingest(world, await write(world, 10n, [pair("a")]));
+    assert.deepEqual(await versions(world, "a"), [100n, 21n]);
+  });
+});
+
+test("an index build that is older than the safe point succeeds, and finds its duplicates", async () => {
+  let now = 100n;
+  await withStore({ timestamp: () => now }, async (world) => {
+    const long = "x".repeat(300);
+    await ingest(world, await write(world, 12n, [pair("early", "1"), pair("repeated")]));
+    await commit(world, 70n, "updated", "new");
+    await collect(world, 50n);
+    const first = [pair("late", long), pair("repeated"), pair("updated")];
+    assert.equal(await ingest(world, await write(world, 12n, first)), null);
+    now = 110n;
+    await ingest(world, await write(world, 13n, [pair("early", "2"), pair("late", "2")]));
+    await collect(world, 60n);
+    const rows = ["early=2", `late=${long}`, "repeated=repeated", "updated=new"];
+    assert.deepEqual(await scan(world, now), rows);
+    const found = ["early@110=2", "early@12=1", `late@100=${long}`, "late@99=2"];
+    assert.deepEqual(await duplicates(world, "lightning"), found);
+
+    await collect(world, now);
+    const overtaken = await ingest(world, await write(world, 14n, [pair("z")]));
+    assert.match(overtaken?.message ?? "", /safe point has passed/);
+  });
+});
+
+test("a store with raw keys, another API version or an unfinished restore stages nothing", async () => {
+  const refusals = [
+    [{}, /keeps raw data/],
+    [{ apiVersion: "v2" }, /API version/],
+    [{ restoring: "b1" }, /--backup b1/],
+  ] as const;
+  for (const [options, message] of refusals) {
+    await withStore(options, async (world) => {
+      await call(world.store, "RawPut", { context: context(regionOf(world)), ...pair("raw") });
+      await assert.rejects(write(world, 10n, [pair("a")]), message);
+      assert.equal(await hasStagedRows(world.engine), false);
+    });
+  }
+});
+
 test("a file is refused after a split, outside its region, and after a restart", async () => {
   await withStore({}, async (world) => {
     const whole = regionOf(world);
@@ -173,3 +268,40 @@ test("staged files are bounded, expire, and are cleared after a restart", async 
     assert.equal(await hasStagedRows(engine), false);
   });
 });
+
+test("a damaged import is served or refused, and leaves the store readable", () =>
+  fuzz(30, (random) =>
+    withStore({ timestamp: () => 100n }, async (world) => {
+      const { DuplicateDetect, MultiIngest, Write } = world.store.importSst;
+      assert.ok(DuplicateDetect && MultiIngest && Write);
+      async function* sent<Value>(type: Message<Value>, ...drafts: Draft<Value>[]) {
+        for (const draft of drafts) {
+          const bytes = type.encode(draft);
+          const decoded = type.decode(random.int(3) === 0 ? damage(random, type, bytes) : bytes);
+          if (decoded.ok) yield decoded.value;
+        }
+      }
+      const own = context(regionOf(world));
+      const meta = { uuid: Buffer.alloc(16), regionEpoch: own.regionEpoch, regionId: own.regionId };
+      for (let commitTs = 10n; commitTs < 16n; commitTs += 1n) {
+        const batch = { commitTs, pairs: [pair("a"), pair("b", "x".repeat(300))] };
+        try {
+          for await (const reply of Write(sent(WriteRequest, { meta }, { batch }), { signal })) {
+            WriteResponse.encode(reply);
+          }
+        } catch (error) {
+          if (!(error instanceof CallRefused)) throw error;
+        }
+        for await (const request of sent(MultiIngestRequest, { context: own, ssts: [meta] })) {
+          await MultiIngest(request, { signal });
+        }
+        const search = sent(DuplicateDetectRequest, { context: own, startKey: Buffer.from("a") });
+        for await (const page of DuplicateDetect(search, { signal })) {
+          assert.doesNotMatch(page.regionError?.message ?? "", /malformed/);
+        }
+      }
+      const request = { context: own, version: 100n, limit: 100 };
+      const { error, regionError } = await call(world.store, "KvScan", request);
+      assert.deepEqual([error, regionError], [null, null]);
+    }),
+  ));

@@ -4,11 +4,12 @@
 // Only the leader keeps what is written. It ingests the rows as ordinary writes through Raft, so they
 // are replicated, counted and collected like committed ones. As in TiKV, an ingest ignores locks and
 // may add versions in the past: the importer must have the keys to itself. Unlike in TiKV it is not
-// atomic. One that fails may leave some of its rows, and repeating it is harmless.
+// atomic. One that fails may leave some of its rows, and repeating it is harmless. A row below the GC
+// safe point gets a later timestamp (row-timestamp.ts).
 
 import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
-import { type Key, putCommitted } from "../../core/index.ts";
+import { type Key, putCommitted, type Timestamp } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import {
@@ -26,9 +27,11 @@ import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Draft } from "../../proto/message.ts";
 import { type Call, CallRefused, type Handlers } from "../../rpc/handlers.ts";
 import type { Admission, Rejected } from "../admission.ts";
+import type { PlacementDriver } from "../placement.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
 import type { KeyWriter } from "../transactional/key-writer.ts";
 import { type DuplicatesPage, findDuplicates } from "./duplicates.ts";
+import { rowTimestamp } from "./row-timestamp.ts";
 import { invalid, type StagedRows, stageRows } from "./stage-rows.ts";
 import { StagedFiles, stagingLimitsDefault } from "./staged-files.ts";
 
@@ -38,6 +41,7 @@ export interface ImporterDeps {
   readonly backend: Pick<RegionBackend, "held" | "leads">;
   readonly admission: Admission;
   readonly writer: KeyWriter;
+  readonly placement: Pick<PlacementDriver, "timestamp">;
   readonly isDiskFull: () => boolean;
   /** Lets handlers run only on the region's leader, and not during a restore. */
   readonly serve: <Served extends object>(handlers: Served) => Served;
@@ -65,7 +69,16 @@ export class Importer {
     this.#deps = deps;
     this.#files = new StagedFiles(env.clock, deps.engine, stagingLimitsDefault);
     const reader = { engine: deps.engine, clock: env.clock, regions: deps.writer.regions };
-    const { duplicates, ingest } = deps.serve({
+    const { admitWrite, duplicates, ingest } = deps.serve({
+      // The request has no context, so there is no leader check: followers receive writes too.
+      admitWrite: ({ apiVersion }: SSTMeta, _call: Call) =>
+        deps.admission.admit<Partial<Rejected>>(
+          { mode: "transactional", context: { apiVersion } },
+          (reason) => {
+            throw new CallRefused("failed-precondition", `cannot import: ${reason}`);
+          },
+          () => ({}),
+        ),
       duplicates: (request: DuplicateDetectRequest, _call: Call) =>
         deps.admission.admit<DuplicatesPage>(
           { mode: "transactional", context: request.context },
@@ -93,10 +106,15 @@ export class Importer {
       if (error?.serverIsBusy == null) await this.#discard(request.ssts);
       return { error };
     };
-    const write = (requests: AsyncIterable<WriteRequest>) => this.#write(requests);
+    const write = (requests: AsyncIterable<WriteRequest>, call: Call) =>
+      this.#write(requests, async (meta) => {
+        const { regionError } = await admitWrite(meta, call);
+        if (regionError === undefined) return;
+        throw new CallRefused("unavailable", `cannot import: ${regionError.message}`);
+      });
     this.handlers = {
-      async *Write(requests) {
-        yield await write(requests);
+      async *Write(requests, call) {
+        yield await write(requests, call);
       },
       async *DuplicateDetect(requests, call) {
         for await (const request of requests) {
@@ -132,13 +150,17 @@ export class Importer {
     return runPeriodically(this.#env.clock, { ...times, run }, signal);
   }
 
-  async #write(requests: AsyncIterable<WriteRequest>): Promise<Draft<WriteResponse>> {
+  async #write(
+    requests: AsyncIterable<WriteRequest>,
+    admit: (meta: SSTMeta) => Promise<void>,
+  ): Promise<Draft<WriteResponse>> {
     const iterator = requests[Symbol.asyncIterator]();
     const opening = await iterator.next();
     const meta = opening.done === true ? null : opening.value.meta;
     if (meta?.uuid.length !== uuidBytes || meta.regionEpoch === null) {
       throw invalid("the first message must give the file's UUID, region and epoch");
     }
+    await admit(meta);
     const batches = { [Symbol.asyncIterator]: () => iterator };
     const { held, leads } = this.#deps.backend;
     const region = held.byId(Number(meta.regionId));
@@ -177,7 +199,7 @@ export class Importer {
     { context, ssts }: MultiIngestRequest,
     { signal }: Call,
   ): Promise<Draft<RegionError> | null> {
-    const { writer } = this.#deps;
+    const { placement, writer } = this.#deps;
     const uploads: Upload[] = [];
     for (const sst of ssts) {
       const upload = this.#uploads.get(nameOf(sst));
@@ -192,9 +214,10 @@ export class Importer {
       uploads.push(upload);
     }
     for (const { file } of uploads) {
+      const now = await placement.timestamp();
       for await (const chunk of this.#files.read(file)) {
         if (signal.aborted) return { message: "the ingest was cancelled" };
-        const refusal = await this.#writeChunk(context, chunk);
+        const refusal = await this.#writeChunk(context, chunk, now);
         if (refusal !== null) return refusal;
       }
     }
@@ -204,18 +227,27 @@ export class Importer {
   async #writeChunk(
     context: Context | null,
     chunk: Uint8Array,
+    now: Timestamp,
   ): Promise<Draft<RegionError> | null> {
     const batch = WriteBatch.decode(chunk);
     assert(batch.ok, "a staged chunk is a write batch");
     const { commitTs, pairs } = batch.value;
-    const modifies = pairs.flatMap(({ key, op, value }) => {
-      return putCommitted(key, commitTs, op === PairOp.delete ? null : value);
-    });
+    const { writer } = this.#deps;
     const keys = pairs.map(({ key }) => key);
-    const written = await this.#deps.writer.write({ context, keys, hasValues: true }, () => ({
-      modifies,
-    }));
-    return written.ok ? null : written.error;
+    const written = await writer.write({ context, keys, hasValues: true }, (reader) => {
+      const times = { commitTs, safePoint: writer.safePoint.value, now };
+      if (now <= times.safePoint) return { modifies: [], isOvertaken: true };
+      const modifies = pairs.flatMap(({ key, op, value }) => {
+        const at = rowTimestamp(reader, key, times);
+        return at === null ? [] : putCommitted(key, at, op === PairOp.delete ? null : value);
+      });
+      return { modifies, isOvertaken: false };
+    });
+    if (!written.ok) return written.error;
+    if (!written.value.isOvertaken) return null;
+    return {
+      message: "the GC safe point has passed the start of the ingest; write the file again",
+    };
   }
 
   async #discard(metas: readonly SSTMeta[]): Promise<void> {

@@ -39,6 +39,10 @@ export interface StoreWorldOptions {
   readonly splitLimits?: SplitLimits;
   readonly responseLimits?: ResponseLimits;
   readonly isDiskFull?: () => boolean;
+  /** Replaces PD's timestamps, which are otherwise the largest one. */
+  readonly timestamp?: () => Timestamp;
+  /** The ID of a backup whose restore is unfinished. */
+  readonly restoring?: string;
 }
 
 export async function withStore(
@@ -52,9 +56,9 @@ export async function withStore(
   let safePoint = 0n;
   const placement = {
     clusterId: 1n,
-    timestamp: async () => timestampMax,
+    timestamp: async () => options.timestamp?.() ?? timestampMax,
     safePoint: async () => safePoint,
-    unfinishedRestore: async () => null,
+    unfinishedRestore: async () => options.restoring ?? null,
     allocateIds: async (count: number) => Array.from({ length: count }, () => ++lastId),
     report: async (regions: readonly Region[]) => {
       for (const region of regions) reported.set(region.id, region);
