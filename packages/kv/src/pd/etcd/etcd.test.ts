@@ -19,7 +19,9 @@ import {
 } from "../../proto/etcdserverpb.ts";
 import type { Draft } from "../../proto/message.ts";
 import { ErrorType, MetaStorage } from "../../proto/meta-storagepb.ts";
+import { CallRefused } from "../../rpc/handlers.ts";
 import { routes } from "../../rpc/routes.ts";
+import { damage, fuzz, pick } from "../../store/testing/fuzz.ts";
 import { standaloneMembers } from "../pd-members.ts";
 import { etcdPrefix, readRecords } from "../records.ts";
 import { openSafePoints } from "../safe-points.ts";
@@ -80,6 +82,7 @@ class Fixture {
     return {
       kv,
       keys,
+      served,
       safePoints,
       lease: connection.client(Lease),
       meta: connection.client(MetaStorage),
@@ -253,6 +256,31 @@ test("nothing is stored until the feature is enabled, and the safe point's key a
     await assert.rejects(kv.Txn({ success }), /cannot be put in a transaction/);
   }));
 
+test("the safe point is written to its key only for a client that reads or watches it", () =>
+  withEtcd(async (fixture) => {
+    const { kv, safePoints, watch } = await fixture.open();
+    const other = { key: bytes("other") };
+    await next(watch({ type: "create", value: other }));
+    for (const safePoint of [10n, 20n]) {
+      await safePoints.advanceTxn(safePoint, 0);
+      await fixture.sleep(1_000);
+      await kv.Txn({ compare: [other], success: [{ type: "range", value: other }] });
+    }
+    assert.deepEqual(await readRecords(fixture.engine, etcdPrefix), []);
+
+    const read = { type: "range", value: { key: safePointKey } } as const;
+    await kv.Txn({ success: [{ type: "txn", value: { success: [read] } }] });
+    assert.equal((await kv.Range(other)).header?.revision, 2n);
+    await safePoints.advanceTxn(30n, 0);
+    const { prevKv } = await kv.Put({ key: safePointKey, value: bytes("40"), prevKv: true });
+    assert.equal(text(prevKv?.value), "30");
+
+    const events = watch({ type: "create", value: { key: safePointKey } });
+    await next(events);
+    await safePoints.advanceTxn(50n, 0);
+    assert.equal(text((await next(events)).events[0]?.kv?.value), "50");
+  }));
+
 test("meta storage and PD's own writes share the keys of the etcd API", () =>
   withEtcd(async (fixture) => {
     const { keys, kv, meta, read } = await fixture.open();
@@ -287,3 +315,55 @@ test("meta storage and PD's own writes share the keys of the etcd API", () =>
       /compacted/,
     );
   }));
+
+test("damaged requests are served or refused, and what they stored survives a restart", () => {
+  const put = { key: bytes("b"), value: bytes("1"), lease: 5n, prevKv: true };
+  const range = { key: bytes("a"), rangeEnd: bytes("z"), limit: 9n, sortOrder: 1, sortTarget: 4 };
+  const ops = [
+    { type: "put", value: put },
+    { type: "range", value: range },
+    { type: "deleteRange", value: { key: bytes("a") } },
+  ] as const;
+  const compare = [{ key: bytes("a"), target: 1, createRevision: 0n }];
+  /** By method. The other methods take the fields that they know from one shared request. */
+  const requests: Readonly<Record<string, object>> = {
+    Put: put,
+    Txn: { compare, success: ops, failure: [{ type: "txn", value: { compare, success: ops } }] },
+    Watch: { type: "create", value: { ...range, startRevision: 2n, prevKv: true, filters: [1] } },
+  };
+  return fuzz(10, (random) =>
+    withEtcd(async (fixture) => {
+      const { lease, put: write, read, served } = await fixture.open();
+      await lease.LeaseGrant({ id: 5n, ttl: 60n });
+      await write("a", "1");
+      for (let count = 0; count < 50; count += 1) {
+        const route = pick(random, served);
+        const valid = requests[route.path.replace(/.*\//, "")] ?? {
+          ...range,
+          id: 5n,
+          ttl: 60n,
+          revision: 2n,
+        };
+        const request = route.request.decode(
+          damage(random, route.request, route.request.encode(valid)),
+        );
+        if (!request.ok) continue;
+        const stop = new AbortController();
+        const timer = fixture.world.env.clock.timer(10, () => stop.abort());
+        try {
+          const replies = route.streams
+            ? route.answer(send(request.value), stop)
+            : [await route.answer(request.value, stop)];
+          for await (const reply of replies) route.response.encode(reply);
+        } catch (error) {
+          if (!(error instanceof CallRefused)) throw error;
+        }
+        timer.cancel();
+      }
+      // Leases of a few seconds expire meanwhile.
+      await fixture.sleep(3_250);
+      const before = await read();
+      assert.equal(await (await fixture.open()).read(), before);
+    }),
+  );
+});

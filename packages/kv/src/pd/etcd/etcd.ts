@@ -7,7 +7,7 @@ import type { MetaStorage } from "../../proto/meta-storagepb.ts";
 import { CallRefused, type Handlers } from "../../rpc/handlers.ts";
 import { type ClusterDeps, type EtcdHandlers, etcdHandlers } from "./handlers.ts";
 import { nameOf } from "./key-range.ts";
-import { Keys, type KeysDeps, plainPut } from "./keys.ts";
+import { Keys, type KeysDeps, plainPut, safePointName } from "./keys.ts";
 import { Leases } from "./leases.ts";
 import { metaStorageHandlers } from "./meta-storage.ts";
 import { readState } from "./records.ts";
@@ -53,7 +53,7 @@ export async function openEtcd(
   async function upkeep(): Promise<void> {
     try {
       await leases.expire();
-      await keys.publishSafePoint();
+      if (watches.covers(safePointName)) await keys.publishSafePoint();
     } catch (error) {
       if (!(error instanceof IoError || error instanceof CallRefused)) throw error;
       env.log.debug("cannot update PD's etcd keys yet", { error: errorMessage(error) });

@@ -1,5 +1,6 @@
 // Runs the key requests of the etcd API. One key is special: clients that predate GetGCState read
-// and advance the txn safe point through it, so its value follows PD's own safe point.
+// and advance the txn safe point through it, so its value follows PD's own safe point. It is written
+// only when a client looks at it, so that a cluster without such clients keeps no history of it.
 
 import {
   type DeleteRangeRequest,
@@ -16,7 +17,7 @@ import { CallRefused } from "../../rpc/handlers.ts";
 import type { SafePoints } from "../safe-points.ts";
 import { checkRequest, leavesOf } from "./checks.ts";
 import { etcdError } from "./errors.ts";
-import { contains, nameOf, rangeOf } from "./key-range.ts";
+import { contains, nameOf, type RequestedRange, rangeOf } from "./key-range.ts";
 import { EtcdState, versionOf } from "./state.ts";
 import type { EtcdStore } from "./store.ts";
 import { Transaction } from "./transaction.ts";
@@ -27,7 +28,7 @@ export interface KeysDeps {
   readonly nowMs: () => number;
 }
 
-const safePointName = "/tidb/store/gcworker/saved_safe_point";
+export const safePointName = "/tidb/store/gcworker/saved_safe_point";
 /** A timestamp in decimal digits. */
 const safePointValue = /^[0-9]{1,19}$/;
 /** etcd's default. */
@@ -47,7 +48,7 @@ export class Keys {
 
   async range(request: RangeRequest): Promise<RangeResponse> {
     check({ type: "range", value: request });
-    if (contains(rangeOf(request), safePointName)) await this.publishSafePoint();
+    if (hasSafePoint(request)) await this.publishSafePoint();
     return this.#reader().range(request);
   }
 
@@ -59,6 +60,7 @@ export class Keys {
 
   async deleteRange(request: DeleteRangeRequest): Promise<DeleteRangeResponse> {
     check({ type: "deleteRange", value: request });
+    if (hasSafePoint(request)) await this.publishSafePoint();
     return await this.#store.transact((transaction) => transaction.deleteRange(request));
   }
 
@@ -68,7 +70,7 @@ export class Keys {
     if (ops.some((op) => op?.type === "put" && nameOf(op.value.key) === safePointName)) {
       throw new CallRefused("invalid-argument", `${safePointName} cannot be put in a transaction`);
     }
-    await this.publishSafePoint();
+    if (seesSafePoint({ type: "txn", value: request })) await this.publishSafePoint();
     if (ops.every((op) => op?.type === "range")) return this.#reader().txn(request);
     return await this.#store.transact((transaction) => transaction.txn(request));
   }
@@ -110,12 +112,24 @@ export class Keys {
       const message = `${safePointName} takes a decimal timestamp and no lease`;
       throw new CallRefused("invalid-argument", message);
     }
+    if (prevKv) await this.publishSafePoint();
     const { state } = this.#store;
     const previous = prevKv ? state.get(safePointName) : null;
     await this.#deps.safePoints.advanceTxn(BigInt(text), this.#deps.nowMs());
     await this.publishSafePoint();
     return { header: new Transaction(state).header, prevKv: previous };
   }
+}
+
+function hasSafePoint(range: RequestedRange): boolean {
+  return contains(rangeOf(range), safePointName);
+}
+
+function seesSafePoint(op: RequestOp): boolean {
+  if (op === null || op.type === "put") return false;
+  if (op.type !== "txn") return hasSafePoint(op.value);
+  const { compare, failure, success } = op.value;
+  return compare.some(hasSafePoint) || [...success, ...failure].some(seesSafePoint);
 }
 
 function check(op: RequestOp): void {

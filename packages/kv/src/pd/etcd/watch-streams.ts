@@ -27,6 +27,11 @@ export class WatchStreams {
     store.subscribe(() => this.#wakeAll());
   }
 
+  /** Returns whether any client watches the key. */
+  covers(name: string): boolean {
+    return [...this.#streams.keys()].some((watchers) => watchers.covers(name));
+  }
+
   /** Ends all streams with an error that makes clients resume their watches elsewhere. */
   close(): void {
     this.#isClosed = true;

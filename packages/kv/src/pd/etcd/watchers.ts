@@ -44,6 +44,10 @@ export class Watchers {
     return this.#watchers.size;
   }
 
+  covers(name: string): boolean {
+    return [...this.#watchers.values()].some(({ range }) => contains(range, name));
+  }
+
   create(request: WatchCreateRequest): WatchReply {
     const { filters, key, rangeEnd, startRevision } = request;
     if (Math.max(key.length, rangeEnd.length) > boundBytesMax) {
