@@ -213,8 +213,8 @@ export const settings = {
     default: "11m",
     description:
       "How long a `tikv://` cluster retains old versions. This applies to the keys of every " +
-      "program on the cluster. Use `off` if another program, such as TiDB or JuiceFS, runs the " +
-      "cluster's garbage collection.",
+      "program on the cluster. Use `off` if another program, such as JuiceFS, runs the " +
+      "cluster's garbage collection. TiDB is detected, and needs no setting.",
   }),
   storePassword: optional(secret({ min: 1, max: 4_096 }), {
     absent: "the password in the URL, or `PGPASSWORD`",

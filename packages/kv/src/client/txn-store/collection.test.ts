@@ -113,3 +113,33 @@ test("a client leaves the safe point to a TiDB that uses the cluster", () =>
     stop.abort();
     await running;
   }));
+
+test("a running TiDB keeps GC even without its key, and a stall is reported every hour", () =>
+  withSimulatedCluster({}, async ({ client, pass, transport, world }) => {
+    const connection = transport.connect("pd.test:2379");
+    const etcd = connection.client(etcdserverpb.KV);
+    const server = { key: Buffer.from("/tidb/server/info/1") };
+    const warnings = () =>
+      world.lines.filter(({ level }) => level === "warn").map((line) => JSON.stringify(line));
+    await etcd.Put(server);
+    const stop = new AbortController();
+    const running = client.store().run(stop.signal);
+    await pass(50 * 60_000);
+    assert.equal(await client.safePoint(), 0n);
+    // TiDB's life time may be long, so only a safe point that does not move is a stall.
+    const header = { clusterId: client.clusterId };
+    await connection.client(pdpb.PD).UpdateGCSafePoint({ header, safePoint: 1n });
+    await pass(50 * 60_000);
+    assert.deepEqual(warnings(), []);
+    await pass(20 * 60_000);
+    assert.match(warnings().join(), /tidb_gc_enable/);
+
+    await etcd.Put({ key: Buffer.from("/tidb/ddl/global_schema_version") });
+    await etcd.DeleteRange(server);
+    await pass(60 * 60_000);
+    assert.equal(warnings().length, 2);
+    assert.match(warnings()[1] ?? "", /no TiDB is running.*etcdctl del/);
+    assert.equal(await client.safePoint(), 1n);
+    stop.abort();
+    await running;
+  }));

@@ -5,7 +5,7 @@
 //
 // Any number of clients may run this. Each also registers a service safe point for its own life
 // time, so the longest one wins. A client skips the round if another ran recently. Once a TiDB has
-// used the cluster, GC is left to it: only TiDB knows its running transactions and its life time.
+// used the cluster, GC is left to it (tidb-collection.ts).
 
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
@@ -24,6 +24,7 @@ import {
   createSafePointApi,
   type SafePointApi,
 } from "./safe-point-api.ts";
+import { TidbCollection } from "./tidb-collection.ts";
 
 export interface CollectionDeps extends TransactionDeps {
   readonly placement: Placement;
@@ -53,6 +54,7 @@ export async function runCollection(
   { gcLifeTimeMs = gcLifeTimeMsMin, signal }: CollectionOptions & { readonly signal: AbortSignal },
 ): Promise<void> {
   const lifeTimeMs = Math.max(gcLifeTimeMs ?? 0, gcLifeTimeMsMin);
+  const tidb = new TidbCollection(env, deps);
   while (!signal.aborted) {
     // Jitter, so that processes that started together do not duplicate the work.
     const pauseMs = intervalMs * (0.5 + env.random.fraction());
@@ -63,23 +65,13 @@ export async function runCollection(
       const current = await readSafePoint(env, deps);
       // PD ignores a service safe point below the current one.
       await retain(env, deps, { lifeTimeMs, safePoint: latest(target, current) });
-      const isDue = gcLifeTimeMs !== null && targetMs - physicalMs(current) >= intervalMs;
-      if (isDue && !(await hasTidb(env, deps))) await collect(env, deps, { target, signal });
+      if (gcLifeTimeMs === null || (await tidb.check())) continue;
+      if (targetMs - physicalMs(current) >= intervalMs)
+        await collect(env, deps, { target, signal });
     } catch (error) {
       env.log.warn("garbage collection failed; it will be retried", { why: errorMessage(error) });
     }
   }
-}
-
-/** Every TiDB creates this etcd key when it starts, and none deletes it. */
-const tidbKey = Buffer.from("/tidb/ddl/global_schema_version");
-
-async function hasTidb(env: Env, { placement, retryTimeoutMs }: CollectionDeps): Promise<boolean> {
-  const backoffer = new Backoffer(env, { forMs: retryTimeoutMs });
-  const { kvs } = await placement.reach(backoffer, ({ etcd }, signal) =>
-    etcd.Range({ key: tidbKey }, { signal }),
-  );
-  return kvs.length > 0;
 }
 
 /** Stops other collectors at the safe point. Clients with the same life time share a service ID. */
