@@ -51,7 +51,8 @@ export async function backUp(
   const { access } = await readTarget(terminal, text, storageOptions(options));
   const interrupted = "the backup was interrupted; run it again to start a new one";
   let keys = { transactional: 0, raw: 0 };
-  const { backup, deleted, warnings } = await withDestination(
+  const omissions: string[] = [];
+  const { backup, deleted, ...created } = await withDestination(
     terminal,
     { access, interrupted },
     ({ env, destination, line, signal }) =>
@@ -59,6 +60,8 @@ export async function backUp(
         const source = createClusterSource(env, cluster, {
           version: readVersion(),
           mode,
+          callPd: (request) => callPd(terminal, options, request),
+          onWarning: (text) => omissions.push(text),
           onProgress(read) {
             keys = read;
             line.show(`read ${plural(keys.transactional + keys.raw, "key")}`);
@@ -80,6 +83,7 @@ export async function backUp(
       }),
   );
 
+  const warnings = [...omissions, ...created.warnings];
   for (const warning of warnings) terminal.err(`sampan: ${warning}\n`);
   if (options.json === true) {
     return printJson(terminal, { ...backupJson(backup), keys, deleted, warnings });
@@ -120,6 +124,7 @@ export async function restore(
     },
   );
 
+  for (const warning of result.warnings) terminal.err(`sampan: ${warning}\n`);
   if (options.json === true) return printJson(terminal, { backup: backupJson(backup), ...result });
   const { keys, keyspaces, expiredKeys, resumedKeys } = result;
   printFacts(terminal, `restored backup ${backup.id} from ${access.name}`, {
@@ -208,6 +213,7 @@ function createPdAdmin(
     if (status !== 200) throw new CommandFailure(`cannot ${what}: PD responded ${text.trim()}`);
   }
   return {
+    call: (request) => callPd(terminal, options, request),
     createKeyspace: ({ name, config }) =>
       post(`create keyspace ${name}`, "v2", "keyspaces", { name, config }),
     async advanceTimestamps(timestamp) {

@@ -13,8 +13,11 @@ import { openNode } from "../client/testing/node.ts";
 import { createPassingClock } from "../client/testing/passing-clock.ts";
 import { type ApiVersion, composeTimestamp, physicalMs } from "../core/index.ts";
 import { createMemoryEngine } from "../engine/memory.ts";
+import { KV } from "../proto/etcdserverpb.ts";
 import { Op } from "../proto/kvrpcpb.ts";
+import { GroupMode, ResourceGroup } from "../proto/resource-manager.ts";
 import { openClusterAccess } from "./cluster-access.ts";
+import type { CallPd } from "./pd-settings.ts";
 import { readRawRows, writeRawRows } from "./raw-rows.ts";
 import { type RestoreOptions, restoreCluster } from "./restore.ts";
 import { abandonRestore } from "./restore-target.ts";
@@ -36,7 +39,12 @@ async function startCluster(env: Env, apiVersion: ApiVersion, closers: (() => Pr
     const response = await node.page({ method: "POST", path, body: JSON.stringify(body) });
     assert.equal(response.status, 200, response.body);
   }
+  const call: CallPd = async ({ path, ...request }) => {
+    const { status, body } = await node.page({ ...request, path: `/pd/api/v1/${path}` });
+    return { status, text: body };
+  };
   const admin = {
+    call,
     createKeyspace: ({ name }: { readonly name: string }) => post("/pd/api/v2/keyspaces", { name }),
     advanceTimestamps: (tso: bigint) =>
       post("/pd/api/v1/admin/reset-ts", { tso: `${tso}`, "force-use-larger": true }),
@@ -44,6 +52,7 @@ async function startCluster(env: Env, apiVersion: ApiVersion, closers: (() => Pr
   return {
     access,
     admin,
+    etcd: transport.connect("pd.test:1").client(KV),
     async connect(keyspace?: string): Promise<KvClient> {
       const options = { endpoints, ...(keyspace !== undefined && { keyspace }) };
       const client = await openClient(env, { transport }, options);
@@ -51,7 +60,11 @@ async function startCluster(env: Env, apiVersion: ApiVersion, closers: (() => Pr
       return client;
     },
     async backUp(options: Partial<SourceOptions> = {}, destination = createMemoryDestination()) {
-      const source = createClusterSource(env, access, { version: "test", ...options });
+      const source = createClusterSource(env, access, {
+        version: "test",
+        callPd: call,
+        ...options,
+      });
       const { backup } = await createBackup(
         env,
         { source, destination },
@@ -382,3 +395,76 @@ scenario("keys above 8 KiB, which release 0.1.0 stored, are restored", async ({ 
   assert.deepEqual(await dump(client), { [`${key}`]: "v" });
   await assert.rejects(client.raw.put(key, "w"), /KeyTooLarge/);
 });
+
+scenario("a backup has what TiDB keeps in PD, and names what it leaves out", async ({ start }) => {
+  const source = await start();
+  await put(await source.connect(), { a: "1" });
+  const range = {
+    start_key: "7480000000000000ff6400000000000000f8",
+    end_key: "7480000000000000ff6500000000000000f8",
+  };
+  const bundleOf = (group_id: string) => {
+    const rules = [{ ...range, id: "table", role: "voter", count: 1 }];
+    return { group_id, group_index: 40, group_override: true, rules };
+  };
+  const labels = [{ key: "merge_option", value: "deny" }];
+  const posts = {
+    "config/placement-rule?partial=true": [bundleOf("TiDB_DDL_100"), bundleOf("own")],
+    "config/region-label/rule": {
+      id: "schema/shop/t",
+      labels,
+      rule_type: "key-range",
+      data: [range],
+    },
+  };
+  for (const [path, body] of Object.entries(posts)) {
+    const { status, text } = await source.admin.call({
+      method: "POST",
+      path,
+      body: JSON.stringify(body),
+    });
+    assert.equal(status, 200, text);
+  }
+  const ruSettings = { ru: { settings: { fillRate: 500n } } };
+  const group = { key: Buffer.from("resource_group/settings/slow") };
+  const value = ResourceGroup.encode({ name: "slow", mode: GroupMode.requestUnits, ruSettings });
+  await source.etcd.Put({ ...group, value });
+  for (const key of ["/tidb/ddl/global_schema_version", "/app/leader"]) {
+    await source.etcd.Put({ key: Buffer.from(key) });
+  }
+  const warnings: string[] = [];
+  const { destination } = await source.backUp({ onWarning: (text) => warnings.push(text) });
+  assert.equal(warnings.length, 2);
+  assert.match(warnings.join("\n"), /placement rules of "own".*\n.*etcd keys.*"\/app\/leader"/);
+
+  const target = await start();
+  assert.deepEqual((await target.restore(destination)).warnings, []);
+  const settingsOf = async ({ admin, etcd }: TestCluster) => [
+    await admin.call({ method: "GET", path: "config/placement-rule/TiDB_DDL_100" }),
+    await admin.call({ method: "GET", path: "config/region-label/rules" }),
+    (await etcd.Range(group)).kvs[0]?.value,
+  ];
+  assert.deepEqual(await settingsOf(target), await settingsOf(source));
+
+  const refusing = await start();
+  refusing.admin.call = async () => ({ status: 400, text: "no room" });
+  const refused = await refusing.restore(destination);
+  assert.match(refused.warnings.join("\n"), /TiDB_DDL_100.*no room.*\n.*schema\/shop\/t.*no room/);
+  assert.deepEqual(await dump(await refusing.connect()), { a: "1" });
+});
+
+scenario(
+  "a backup warns if it cannot read PD's settings, unless PD has none",
+  async ({ start }) => {
+    const source = await start();
+    for (const [status, count] of [
+      [404, 0],
+      [500, 2],
+    ] as const) {
+      const warnings: string[] = [];
+      const callPd = async () => ({ status, text: "" });
+      await source.backUp({ callPd, onWarning: (text) => warnings.push(text) });
+      assert.equal(warnings.length, count);
+    }
+  },
+);

@@ -53,6 +53,18 @@ export interface ClusterRecord {
   /** V1TTL counts as V1. */
   readonly apiVersion: "v1" | "v2";
   readonly keyspaces: readonly KeyspaceRecord[];
+  /** Absent if there are none, and in backups of Sampan 0.2.0. */
+  readonly pd?: PdSettings;
+}
+
+/** What TiDB keeps in PD, and does not write again when it starts. */
+export interface PdSettings {
+  /** The rules of placement policies, as PD's HTTP API gives them. */
+  readonly ruleBundles: readonly { readonly group_id: string }[];
+  /** Table attributes, in the same form. */
+  readonly labelRules: readonly { readonly id: string }[];
+  /** Each value is a protobuf `ResourceGroup` in base64. */
+  readonly resourceGroups: readonly { readonly name: string; readonly value: string }[];
 }
 
 const clusterPath = "cluster.json";
@@ -68,12 +80,26 @@ export function decodeCluster({ path, content }: FileItem): ClusterRecord {
   } catch {
     throw malformed(clusterPath);
   }
-  const { apiVersion, keyspaces } = parsed ?? {};
+  const { apiVersion, keyspaces, pd } = parsed ?? {};
   const isKeyspace = (each: Partial<KeyspaceRecord> | null) =>
     Number.isInteger(each?.id) && typeof each?.name === "string";
   if (path !== clusterPath || (apiVersion !== "v1" && apiVersion !== "v2")) throw malformed("file");
   if (!Array.isArray(keyspaces) || !keyspaces.every(isKeyspace)) throw malformed(clusterPath);
-  return { apiVersion, keyspaces };
+  if (pd === undefined) return { apiVersion, keyspaces };
+  const isValid =
+    haveTexts(pd?.ruleBundles, ["group_id"]) &&
+    haveTexts(pd.labelRules, ["id"]) &&
+    haveTexts(pd.resourceGroups, ["name", "value"]);
+  if (!isValid) throw malformed(clusterPath);
+  return { apiVersion, keyspaces, pd };
+}
+
+/** Returns whether the value is a list of objects in which these fields are strings. */
+export function haveTexts(list: unknown, fields: readonly string[]): boolean {
+  return (
+    Array.isArray(list) &&
+    list.every((item) => fields.every((field) => typeof item?.[field] === "string"))
+  );
 }
 
 /** An API V2 key starts with a mode byte and three bytes of keyspace ID. */

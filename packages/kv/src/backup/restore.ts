@@ -6,6 +6,7 @@ import type { Env } from "@sampan/env";
 import { RegionClient } from "../client/region-client.ts";
 import type { KeyMode, Timestamp } from "../core/index.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
+import { type CallPd, writePdSettings } from "./pd-settings.ts";
 import { writeRawRows } from "./raw-rows.ts";
 import {
   decodeRow,
@@ -39,6 +40,8 @@ export interface PdAdmin {
   createKeyspace(keyspace: KeyspaceRecord): Promise<void>;
   /** Makes all later timestamps greater than this one. */
   advanceTimestamps(timestamp: Timestamp): Promise<void>;
+  /** Without it, the settings that TiDB keeps in PD are not restored. */
+  readonly call?: CallPd;
 }
 
 export interface RestoreProgress {
@@ -61,6 +64,8 @@ export interface RestoreResult {
   /** The keys that an earlier run had written. */
   readonly resumedKeys: number;
   readonly keyspaces: readonly string[];
+  /** PD's settings that the backup has and the cluster did not take. */
+  readonly warnings: readonly string[];
 }
 
 interface RestoreDeps {
@@ -99,6 +104,13 @@ export async function restoreCluster(
   if ((await access.txn.timestamps.next()) <= backupTs)
     await deps.admin.advanceTimestamps(backupTs);
   const mapKey = await restoreKeyspaces(deps, plan);
+  const warnings: string[] = [];
+  const warn = (text: string) => void warnings.push(text);
+  // The rules come first, so that the keys are written to the stores where they belong.
+  const { call: callPd } = deps.admin;
+  if (plan.pd && callPd) await writePdSettings(env, { access, callPd, warn }, plan.pd, signal);
+  else if (plan.pd)
+    warn("the backup's placement rules, labels and resource groups were not restored");
   const resumedKeys = resumeAt ?? 0;
   if (resumedKeys === 0) await splitRegions(env, access, { plan, mapKey, onProgress }, signal);
 
@@ -115,7 +127,7 @@ export async function restoreCluster(
   }
   await deleteMarks(env, access, { backupId, records: Number.POSITIVE_INFINITY });
   const keyspaces = plan.keyspaces.map(({ name }) => name);
-  return { keys: plan.keys, expiredKeys, resumedKeys, keyspaces };
+  return { keys: plan.keys, expiredKeys, resumedKeys, keyspaces, warnings };
 }
 
 /** The target assigns its own IDs, so keyspaces are matched by name. */

@@ -8,6 +8,7 @@ import { readSafePoint } from "../client/txn-store/safe-point.ts";
 import { keepServiceSafePoint } from "../client/txn-store/service-safe-point.ts";
 import { type KeyMode, physicalMs } from "../core/index.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
+import { type CallPd, readPdSettings } from "./pd-settings.ts";
 import { findRawFamilies, readRawRows } from "./raw-rows.ts";
 import { encodeCluster, encodeRow, type RawFamily, recordFormat } from "./records.ts";
 import { readTransactionalRows } from "./transactional-rows.ts";
@@ -17,6 +18,10 @@ export interface SourceOptions {
   readonly version: string;
   /** The kind of keys in an API V1 cluster. By default it is detected. */
   readonly mode?: KeyMode | undefined;
+  /** Without it, the backup has none of the settings that TiDB keeps in PD. */
+  readonly callPd?: CallPd;
+  /** Called for each kind of PD's data that the backup leaves out. */
+  readonly onWarning?: (text: string) => void;
   /** Called with the number of keys of each kind that have been read. */
   readonly onProgress?: (keys: Readonly<Record<KeyMode, number>>) => void;
 }
@@ -43,6 +48,9 @@ async function openSession(
   const timestamp = await access.txn.timestamps.next();
   // The kinds are detected after the timestamp is taken, or the first keys could be missed.
   const kinds = await findKinds(access, options.mode, signal);
+  // PD's settings have no versions, so they are read as close to the timestamp as possible.
+  const { callPd, onWarning: warn = () => undefined } = options;
+  const pd = callPd && (await readPdSettings(env, { access, callPd, warn }));
   const hold = await keepServiceSafePoint(env, access, timestamp);
 
   async function* items(): AsyncGenerator<readonly Item[]> {
@@ -67,7 +75,7 @@ async function openSession(
       }
     }
     // Keyspaces are listed last, so that the list includes those of all keys that were read.
-    yield [encodeCluster({ apiVersion, keyspaces: await access.keyspaces() })];
+    yield [encodeCluster({ apiVersion, keyspaces: await access.keyspaces(), ...(pd && { pd }) })];
   }
 
   return {
