@@ -5,6 +5,7 @@ import {
   integerDigitsOf,
   powerOfTen,
   resultScaleOf,
+  roundDecimal,
   scaleMax,
   unitsAt,
   wordDigits,
@@ -67,13 +68,26 @@ export function decodeDecimal(buffer: Uint8Array, offset: number): Decimal {
   return { units: inversion === 0 ? units : negateInt(units), scale };
 }
 
+/**
+ * The form has at most 30 digits after the point. TiDB rounds what it reads to the digits that it shows,
+ * so the others are cut if it shows fewer, which avoids rounding twice.
+ */
+function withinScaleMax(value: Decimal): Decimal {
+  if (value.scale <= scaleMax) return value;
+  if (resultScaleOf(value) >= scaleMax) return roundDecimal(value, scaleMax);
+  return { units: unitsAt(value, scaleMax), scale: scaleMax };
+}
+
 /** Writes the precision, the scale and the digits. Digits beyond the scale are cut. */
 export function encodeDecimal(
-  value: Decimal,
-  precision: number = Math.max(1, integerDigitsOf(value) + value.scale),
-  scale: number = Math.min(value.scale, scaleMax),
+  exact: Decimal,
+  precision: number = Math.max(
+    1,
+    integerDigitsOf(withinScaleMax(exact)) + Math.min(exact.scale, scaleMax),
+  ),
+  scale: number = Math.min(exact.scale, scaleMax),
 ): Buffer {
-  const units = unitsAt(value, scale);
+  const units = unitsAt(withinScaleMax(exact), scale);
   const text = String(absInt(units)).padStart(precision, "0");
   if (text.length > precision || scale > precision)
     throw outOfRange("DECIMAL", `(${precision}, ${scale})`);

@@ -3,7 +3,9 @@ import { test } from "node:test";
 import {
   compareDecimals,
   decimalKey,
+  divideDecimals,
   formatDecimal,
+  multiplyDecimals,
   parseDecimal,
   roundDecimal,
 } from "./decimal.ts";
@@ -85,4 +87,18 @@ test("decimal: keys are identical exactly if the numbers are equal", () => {
     for (const b of values)
       assert.equal(decimalKey(a) === decimalKey(b), compareDecimals(a, b) === 0);
   }
+});
+
+test("decimal: a result with over 30 digits after the point is encoded as TiDB shows it", () => {
+  const sent = (value: Decimal): string => formatDecimal(decodeDecimal(encodeDecimal(value), 0));
+  const tiny = parseDecimal(`-0.${"0".repeat(29)}1`).value;
+  assert.equal(sent(multiplyDecimals(tiny, { units: -5, scale: 1 })), `0.${"0".repeat(29)}1`);
+  assert.equal(
+    sent(divideDecimals({ units: 240_000, scale: 0 }, tiny, 9)),
+    `-24${"0".repeat(34)}.${"0".repeat(30)}`,
+  );
+  assert.equal(
+    sent({ units: 5n * 10n ** 35n - 1n, scale: 36, resultScale: 0 }),
+    `0.4${"9".repeat(29)}`,
+  );
 });
