@@ -2,7 +2,7 @@
 
 import { errorText, isError, type Session } from "../sql.ts";
 import type { Expression } from "./expressions.ts";
-import { pushedSql, type Query, unpushedSql, valuesOf } from "./query.ts";
+import { pushedSql, type Query, sortedGroupsSql, unpushedSql, valuesOf } from "./query.ts";
 import { columnsIn, rowCount } from "./tables.ts";
 
 /** The rows as lines of text, or the error. */
@@ -18,6 +18,7 @@ export interface Mismatch {
 type Disagreement =
   | "as TiDB row by row"
   | "as TiDB on unistore"
+  | "as TiDB's stream aggregation"
   | "as TiDB in the default sql_mode"
   | "TiDB varies from run to run";
 
@@ -59,6 +60,9 @@ export async function compare(
   // A function that both stores lack is still a fault of ours.
   if ("error" in pushed ? sameError(pushed, onUnistore) : agree(pushed, onUnistore))
     return "as TiDB on unistore";
+  const sorted = sortedGroupsSql(query);
+  if (sorted !== null && "lines" in pushed && agree(pushed, await answer(unistore, sorted, query)))
+    return "as TiDB's stream aggregation";
   // A request does not carry the mode. That is no excuse where unistore gets by without it.
   if (!agree(unpushed, onUnistore)) {
     await tested.rows("set sql_mode = default");
