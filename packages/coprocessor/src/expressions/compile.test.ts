@@ -315,3 +315,14 @@ test("compile: CONCAT and IN evaluate the arguments after the one that decides t
     assert.throws(() => compiled.as(evalTypeOf(compiled.type))([]), { code: 1365 });
   }
 });
+
+test("compile: the parts of a duration are NULL if it fails, but its seconds are an error", () => {
+  const failing = callExpr("CastIntAsDuration", types.duration, intExpr(8_390_000));
+  const run = (signature: string): Value =>
+    compileExpression(callExpr(signature, types.int, failing), [], testContext({ flags: 0 })).as(
+      "int",
+    )([]);
+  for (const signature of ["Hour", "Minute", "Second", "MicroSecond"])
+    assert.equal(run(signature), null);
+  assert.throws(() => run("TimeToSec"), { code: 1690 });
+});

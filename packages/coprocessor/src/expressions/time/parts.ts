@@ -27,14 +27,26 @@ import { timeAt, timeZoneOf } from "../../types/time-zone.ts";
 import { type Int, type Time, toInt } from "../../types/value.ts";
 import { binary, unary } from "../build.ts";
 import { type Call, type FunctionTable, returning, type SqlFunction } from "../call.ts";
+import { mapValue } from "../typed.ts";
 import { formatWith, monthNames } from "./format.ts";
 
 function rejectTime({ context }: Call, time: Time): null {
   return reject(context, incorrect("datetime", formatTime(time)));
 }
 
+/** In TiDB these are NULL if their argument fails for any reason, even in a strict write. */
 function ofClock(part: keyof Clock): SqlFunction {
-  return unary("duration", "int", () => (duration) => clockOf(duration)[part]);
+  return returning("int", (call) => {
+    const read = mapValue(call.arg(0).as("duration"), (duration) => clockOf(duration)[part]);
+    return (row) => {
+      try {
+        return read(row);
+      } catch (error) {
+        if (error instanceof SqlError) return null;
+        throw error;
+      }
+    };
+  });
 }
 
 function ofDate(isRejected: (time: Time) => boolean, read: (time: Time) => number): SqlFunction {
