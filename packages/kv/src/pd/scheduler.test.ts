@@ -24,6 +24,8 @@ class SlowReports {
   moves = 0;
   /** The target stores of leader transfers. */
   readonly heirs = new Set<StoreId | undefined>();
+  /** While this is true, every follower is reported as catching up, as just after a split. */
+  isCatchingUp = false;
 
   constructor(pd: LocalPlacementDriver, later: (tell: () => void) => void) {
     this.#pd = pd;
@@ -46,7 +48,9 @@ class SlowReports {
   async tell(id: number): Promise<void> {
     const one = this.#regions.get(id);
     assert.ok(one !== undefined);
-    await this.#pd.report([one.region], one.leader, { term: one.term, pending: [] });
+    const followers = one.region.peers.filter(({ storeId }) => storeId !== one.leader);
+    const pending = this.isCatchingUp ? followers.map(({ id }) => id) : [];
+    await this.#pd.report([one.region], one.leader, { term: one.term, pending });
   }
 
   readonly place = async (asked: Region, order: Operator): Promise<void> => {
@@ -73,10 +77,10 @@ async function startPd(env: Env, engine: Engine, delayMs: number) {
   }
   await pd.report(reports.all, 1, { term: 1, pending: [] });
   for (const { id } of reports.all) await reports.tell(id);
-  const settle = async () => {
+  const settle = async (forMs = settledAfterMs) => {
     const over = new AbortController();
     const running = pd.run(over.signal);
-    const end = env.clock.monotonic() + settledAfterMs;
+    const end = env.clock.monotonic() + forMs;
     for (; env.clock.monotonic() < end; await env.clock.sleep(1_000)) {
       for (const id of stores) await pd.beat(id);
     }
@@ -136,30 +140,45 @@ test("an evicted store has no leaders, even after a PD restart, until the evicti
   await world.drive(play());
 });
 
-test("a scatter spreads its own regions evenly, and they stay there", async () => {
+test("a scatter spreads its own peers and leaders evenly, and waits for peers that are behind", async () => {
   const world = createSimulatedWorld(1);
   const { env } = world;
   const play = async () => {
-    const { ask, pd, settle } = await startPd(env, createMemoryEngine(env, {}), 100);
+    const { ask, pd, reports, settle } = await startPd(env, createMemoryEngine(env, {}), 100);
     await settle();
     const spread = async () => {
       const stats = JSON.parse((await ask("GET", "stats/region?end_key=%05")).body);
       return [stats.store_peer_count, stats.store_leader_count];
     };
     const even = [3, 1].map((count) => Object.fromEntries(stores.map((id) => [id, count])));
-    assert.notDeepEqual(await spread(), even);
     const header = { clusterId: pd.clusterId };
     const call = { signal: new AbortController().signal };
     const { GetOperator, ScatterRegion } = pd.handlers.PD;
     const regionsId = [1n, 2n, 3n, 4n];
-    await ScatterRegion?.(copied(ScatterRegionRequest, { header, group: "t", regionsId }), call);
+    const scatter = () =>
+      ScatterRegion?.(copied(ScatterRegionRequest, { header, group: "t", regionsId }), call);
+    const status = async () =>
+      (await GetOperator?.(copied(GetOperatorRequest, { header, regionId: 1n }), call))?.status;
+    assert.notDeepEqual((await spread())[0], even[0]);
+    await scatter();
     await settle();
-    assert.deepEqual(await spread(), even);
-    const operator = await GetOperator?.(
-      copied(GetOperatorRequest, { header, regionId: 1n }),
-      call,
-    );
-    assert.equal(operator?.status, OperatorStatus.success);
+    assert.deepEqual([await spread(), await status()], [even, OperatorStatus.success]);
+
+    // As after a split, one store has most leaders, and no follower can take one yet.
+    const own = reports.all.slice(0, regionsId.length);
+    reports.isCatchingUp = true;
+    for (const region of own) {
+      const peer = region.peers.find(({ storeId }) => storeId === 1);
+      if (peer !== undefined) await reports.place(region, { type: "hand-over", peer: peer.id });
+      await reports.tell(region.id);
+    }
+    await scatter();
+    await settle(5_000);
+    assert.equal(await status(), OperatorStatus.running);
+    reports.isCatchingUp = false;
+    for (const { id } of own) await reports.tell(id);
+    await settle(10_000);
+    assert.deepEqual([await spread(), await status()], [even, OperatorStatus.success]);
   };
   await world.drive(play());
 });
