@@ -1,5 +1,6 @@
 // Parses the command line of `npm run crash` and builds the command that replays a series.
 
+import type { ReleasedVersion } from "../clients/swarm/released.ts";
 import type { SeriesOptions } from "./registry/series.ts";
 
 /**
@@ -27,6 +28,8 @@ const regionsDefault = 1_000;
 const regionsMax = 10_000;
 const storesMin = 3;
 const storesMax = 5;
+const releases: readonly ReleasedVersion[] = ["0.1.0", "0.2.0"];
+const releaseDefault = "0.2.0";
 
 export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [--power-loss]
                                  [--without-fsync X] [--collect] [--json FILE]
@@ -37,7 +40,8 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
        npm run crash -- kv-merge [--rounds N] [--seed N] [--regions N]
        npm run crash -- kv-growth|kv-partition|registry-cluster|registry-postgres
                         [--rounds N] [--seed N] [--json FILE]
-       npm run crash -- backup|jobs|kv-upgrade|quota|webhooks [--rounds N] [--seed N]
+       npm run crash -- kv-upgrade [--rounds N] [--seed N] [--from X]
+       npm run crash -- backup|jobs|quota|webhooks [--rounds N] [--seed N]
        npm run crash -- swarm [--rounds N] [--seed N] [--without-check X]
 
   registry           kill -9 a registry while clients push and delete
@@ -50,7 +54,7 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
   kv-merge           emptied regions must merge to fewer than 10, under load and kills
   kv-partition       drop all packets on links between three nodes in network namespaces;
                      skipped without root
-  kv-upgrade         upgrade a cluster from release 0.1.0 node by node, under load; odd seeds
+  kv-upgrade         upgrade a cluster of an earlier release node by node, under load; odd seeds
                      upgrade PD first, even ones the stores; skipped in a shallow clone
   registry-cluster   run a registry on three stores, kill any process or pause a store while
                      clients push with retries, and report how long they waited
@@ -69,6 +73,7 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
   --seed N           seed of the first round, 0 to ${seedMax}; later rounds count up (${seedDefault})
   --stores N         number of stores, ${storesMin} to ${storesMax}; above 3, regions also move (${storesMin})
   --regions N        number of regions to merge, ${regionsMin} to ${regionsMax} (${regionsDefault})
+  --from X           the release to upgrade from: ${releases.join(" or ")} (${releaseDefault})
   --time-limits X    on: fail unless writes resume within 10 s and the median stale read takes
                      under 10 ms; off: only report the times, for a busy machine (on)
   --power-loss       discard unsynced writes at each kill
@@ -132,6 +137,8 @@ export interface PlainOptions {
   readonly regions: number;
   /** Only for `kv-geo`. */
   readonly isTimed: boolean;
+  /** Only for `kv-upgrade`. */
+  readonly from: ReleasedVersion;
 }
 
 export interface PlainCommand {
@@ -153,6 +160,7 @@ const valued = [
   "--stores",
   "--regions",
   "--time-limits",
+  "--from",
   "--without-fsync",
   "--without-check",
   "--json",
@@ -164,6 +172,7 @@ const owned = [
   { option: "--stores", series: "kv-cluster" },
   { option: "--regions", series: "kv-merge" },
   { option: "--time-limits", series: "kv-geo" },
+  { option: "--from", series: "kv-upgrade" },
   { option: "--without-check", series: "swarm" },
 ] as const;
 
@@ -228,6 +237,9 @@ function plainOf(name: PlainName, given: ReadonlyMap<Valued, string>): Parsed {
   if (regions === null) return outOfRange("--regions", given, `${regionsMin} to ${regionsMax}`);
   const limits = given.get("--time-limits") ?? "on";
   if (limits !== "on" && limits !== "off") return wrong(`--time-limits ${limits}: give on or off`);
+  const release = given.get("--from") ?? releaseDefault;
+  const from = releases.find((each) => each === release);
+  if (from === undefined) return wrong(`--from ${release}: give ${releases.join(" or ")}`);
   const more = owned.flatMap(({ option }) =>
     given.has(option) ? [option, given.get(option)] : [],
   );
@@ -235,7 +247,7 @@ function plainOf(name: PlainName, given: ReadonlyMap<Valued, string>): Parsed {
   const json = given.get("--json") ?? null;
   return {
     type: name,
-    series: { ...numbers, withoutCheck, stores, regions, isTimed: limits === "on" },
+    series: { ...numbers, withoutCheck, stores, regions, isTimed: limits === "on", from },
     line,
     json,
   };

@@ -84,7 +84,7 @@ function runPlain(command: PlainCommand): Promise<number> {
     case "kv-partition":
       return inNamespaces(command, cutLinks);
     case "kv-upgrade":
-      return crashNoted(command, runUpgradeSeries);
+      return crashNoted(command, (_, report) => runUpgradeSeries(series, report));
     case "registry-cluster":
       return crashDeployment(command, runRegistryClusterSeries);
     case "registry-postgres":

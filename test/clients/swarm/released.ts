@@ -1,48 +1,63 @@
-// Builds release 0.1.0 from this repository's history, into the cache.
+// Builds an earlier release from this repository's history, into the cache.
 
 import { spawnSync } from "node:child_process";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { programFolder } from "../built-programs.ts";
+import { isPrepared, prepare, programFolder } from "../built-programs.ts";
 import type { PreparedNeed } from "../client.ts";
 import { run } from "../command.ts";
 import { rootFolder } from "../registry/registry-under-test.ts";
 
-const commit = "c7aecaa";
+const commits = { "0.1.0": "c7aecaa", "0.2.0": "ca45aa1e" } as const;
 
-export const releasedNeed: PreparedNeed = {
-  command: "sampan-released",
-  version: commit,
-  whyUnavailable() {
-    const { status } = spawnSync("git", [
-      "-C",
-      rootFolder(),
-      "cat-file",
-      "-e",
-      `${commit}^{commit}`,
-    ]);
-    return status === 0 ? null : `this clone lacks commit ${commit}: git fetch --unshallow`;
-  },
-  async prepare(directory) {
-    await mkdir(directory, { recursive: true });
-    const archive = join(directory, "source.tar");
-    await run("git", ["-C", rootFolder(), "archive", "--output", archive, commit]);
-    await run("tar", ["-xf", archive], { directory });
-    await rm(archive);
-    // Agents and standalone supernodes do not load the RocksDB addon, so it is compiled on demand.
-    const quiet = ["--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier"];
-    await run("npm", ["ci", "--prefix", directory, "--include=dev", ...quiet], { directory });
-    const compiler = join(directory, "node_modules", ".bin", "tsc");
-    await run(process.execPath, [compiler, "-b", "packages/cli", "--noCheck"], { directory });
-  },
-};
+export type ReleasedVersion = keyof typeof commits;
 
-export function releasedProgram(): string {
-  return join(programFolder(releasedNeed), "packages", "cli", "bin", "sampan.cjs");
+export function releasedNeed(version: ReleasedVersion): PreparedNeed {
+  const commit = commits[version];
+  return {
+    command: "sampan-released",
+    version: commit,
+    whyUnavailable() {
+      const { status } = spawnSync("git", [
+        "-C",
+        rootFolder(),
+        "cat-file",
+        "-e",
+        `${commit}^{commit}`,
+      ]);
+      return status === 0 ? null : `this clone lacks commit ${commit}: git fetch --unshallow`;
+    },
+    async prepare(directory) {
+      await mkdir(directory, { recursive: true });
+      const archive = join(directory, "source.tar");
+      await run("git", ["-C", rootFolder(), "archive", "--output", archive, commit]);
+      await run("tar", ["-xf", archive], { directory });
+      await rm(archive);
+      // Agents and standalone supernodes do not load the RocksDB addon, so it is compiled on demand.
+      const quiet = ["--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier"];
+      await run("npm", ["ci", "--prefix", directory, "--include=dev", ...quiet], { directory });
+      const compiler = join(directory, "node_modules", ".bin", "tsc");
+      await run(process.execPath, [compiler, "-b", "packages/cli", "--noCheck"], { directory });
+    },
+  };
 }
 
-/** Compiles the RocksDB addon, which stores and PD members need, unless it is up to date. */
-export async function buildReleasedAddon(): Promise<void> {
-  const directory = programFolder(releasedNeed);
+export function releasedProgram(version: ReleasedVersion): string {
+  return join(programFolder(releasedNeed(version)), "packages", "cli", "bin", "sampan.cjs");
+}
+
+/**
+ * Builds the release with the RocksDB addon, which stores and PD members need, unless it is up to
+ * date. Returns the reason if this clone cannot build it.
+ */
+export async function prepareReleasedNodes(version: ReleasedVersion): Promise<string | null> {
+  const need = releasedNeed(version);
+  if (!isPrepared(need)) {
+    const why = need.whyUnavailable();
+    if (why !== null) return why;
+    await prepare(need);
+  }
+  const directory = programFolder(need);
   await run(process.execPath, [join("packages", "rocksdb", "build.mjs")], { directory });
+  return null;
 }

@@ -15,7 +15,7 @@ import { releasedNeed, releasedProgram } from "./released.ts";
 
 export const upgrade: Client = {
   name: "upgrade",
-  needs: [releasedNeed],
+  needs: [releasedNeed("0.1.0")],
   needsRoot: false,
   onlyWay: "http",
   // A shallow clone or a source archive lacks the release.
@@ -32,7 +32,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
       folder: join(bench.folder, name),
       invitation: supernode.invitation,
       environment: {},
-      program: releasedProgram(),
+      program: releasedProgram("0.1.0"),
     });
     bench.atEnd(() => agent.stop());
     return agent;
@@ -98,9 +98,9 @@ async function startReleasedSupernode(bench: Bench) {
   };
   const start = (program: string) =>
     startNode(["serve", "supernode"], { adminListen, environment, logFile, program });
-  let daemon = await start(releasedProgram());
+  let daemon = await start(releasedProgram("0.1.0"));
   bench.atEnd(() => end(daemon));
-  const args = [releasedProgram(), "supernode", "token", "--json"];
+  const args = [releasedProgram("0.1.0"), "supernode", "token", "--json"];
   const invitation = JSON.parse(await run(process.execPath, args, { environment })) as Invitation;
   return {
     invitation,

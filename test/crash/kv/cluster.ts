@@ -31,6 +31,8 @@ interface StartOptions {
   readonly hosts?: readonly Host[];
   /** The number of replicas per region. */
   readonly replicas?: number;
+  /** The stores' settings. Defaults to API V2 and tiny regions. */
+  readonly storeEnvironment?: Readonly<Record<string, string>>;
 }
 
 export interface ClusterStore {
@@ -68,7 +70,12 @@ interface StoresPage {
   }[];
 }
 
-const apiVersion = "v2";
+/** The limits are low, so that regions split constantly. */
+const storeEnvironmentDefault = {
+  SAMPAN_API_VERSION: "v2",
+  SAMPAN_REGION_MAX_KEYS: "1000",
+  SAMPAN_REGION_SPLIT_KEYS: "500",
+};
 const pageRetryMs = 30_000;
 /** PD's default number of replicas per region. */
 const replicasDefault = 3;
@@ -83,14 +90,16 @@ export class LocalCluster {
   release: Release = {};
   readonly #directory: string;
   readonly #replicas: number;
+  readonly #storeEnvironment: Readonly<Record<string, string>>;
 
   private constructor(
     directory: string,
     pdMembers: readonly ClusterPdMember[],
     stores: readonly ClusterStore[],
-    replicas: number,
+    { replicas = replicasDefault, storeEnvironment = storeEnvironmentDefault }: StartOptions,
   ) {
     this.#replicas = replicas;
+    this.#storeEnvironment = storeEnvironment;
     this.#directory = directory;
     this.pdMembers = pdMembers;
     this.stores = stores;
@@ -105,8 +114,9 @@ export class LocalCluster {
   static async start(
     directory: string,
     count: number,
-    { atFirst = count, hosts = [], release = {}, replicas = replicasDefault }: StartOptions = {},
+    options: StartOptions = {},
   ): Promise<LocalCluster> {
+    const { atFirst = count, hosts = [], release = {} } = options;
     const stores: ClusterStore[] = [];
     for (let at = 1; at <= count; at += 1) {
       const ports = { port: await freePort(), statusPort: await freePort() };
@@ -118,7 +128,7 @@ export class LocalCluster {
       const host = hosts[at - 1] ?? loopback;
       pdMembers.push({ host, name: `pd-${at}`, port: await freePort(), server: null });
     }
-    const cluster = new LocalCluster(directory, pdMembers, stores, replicas);
+    const cluster = new LocalCluster(directory, pdMembers, stores, options);
     cluster.release = release;
     mkdirSync(directory, { recursive: true });
     try {
@@ -141,15 +151,12 @@ export class LocalCluster {
       through: store.host.through,
       environment: {
         SAMPAN_DATA: store.data,
-        SAMPAN_API_VERSION: apiVersion,
         SAMPAN_PD: this.endpoints.join(","),
         SAMPAN_STORE_LISTEN: addressOf(store),
         SAMPAN_INSECURE_LISTEN: "true",
         SAMPAN_STATUS_LISTEN: status,
         ...(store.host.zone === undefined ? {} : { SAMPAN_LABELS: `zone=${store.host.zone}` }),
-        // The limits are low, so that regions split constantly.
-        SAMPAN_REGION_MAX_KEYS: "1000",
-        SAMPAN_REGION_SPLIT_KEYS: "500",
+        ...this.#storeEnvironment,
       },
       logFile: `${store.data}.log`,
       origin: `http://${status}`,

@@ -1,17 +1,28 @@
-// Checks that merges, placement rules and stale reads are off while one node is old, and work
+// Checks that the features that a release lacks are off while one node runs it, and that all work
 // afterwards.
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createGrpcTransport, type KvClient } from "@sampan/kv/client";
-import { tikvpb } from "@sampan/kv/proto";
+import { etcdserverpb, tikvpb } from "@sampan/kv/proto";
 import { run } from "../../../clients/command.ts";
+import type { ReleasedVersion } from "../../../clients/swarm/released.ts";
 import { launcher } from "../../registry/server.ts";
 import type { LocalCluster } from "../cluster.ts";
 import { callPd, until } from "./nodes.ts";
 
-type Features = readonly { readonly enabled: boolean; readonly waitingFor: readonly string[] }[];
+type Features = readonly {
+  readonly name: string;
+  readonly enabled: boolean;
+  readonly waitingFor: readonly string[];
+}[];
 
+const featuresOf: Readonly<Record<ReleasedVersion, readonly string[]>> = {
+  "0.1.0": [],
+  "0.2.0": ["merge", "placement-rules", "stale-read"],
+};
+const group = { id: "upgrade", index: 1 };
+const etcdKey = Buffer.from("/upgrade");
 const splitKeys = ["empty/1", "empty/2", "empty/3", "empty/4", "empty/5"];
 const rule = { group_id: "pd", id: "default", start_key: "", end_key: "", role: "voter", count: 3 };
 /** How long the mixed cluster is given to misbehave: enough to measure and merge a region. */
@@ -27,24 +38,37 @@ export async function makeEmptyRegions(cluster: LocalCluster, client: KvClient):
 }
 
 /** `old` is the name of a node that still runs the previous release. */
-export async function checkFeaturesOff(cluster: LocalCluster, old: string): Promise<void> {
+export async function checkFeaturesOff(
+  cluster: LocalCluster,
+  old: string,
+  version: ReleasedVersion,
+): Promise<void> {
   // An old leader would have nothing to refuse. The middle member is upgraded in every order.
   const heir = cluster.pdMembers[1];
   await until("an upgraded PD leader waits for the old node", async () => {
     if ((await cluster.pdLeader()) !== heir)
       await callPd(cluster, "POST", `leader/transfer/${heir?.name}`);
     const features = (await cluster.page("features")) as Features;
-    return features.every(({ enabled, waitingFor }) => !enabled && waitingFor.includes(old));
+    return features.every(({ enabled, name, waitingFor }) =>
+      featuresOf[version].includes(name) ? enabled : !enabled && waitingFor.includes(old),
+    );
   });
   const pd = cluster.endpoints.join(",");
   const [status] = await Promise.all([
     run(process.execPath, [launcher(), "kv", "cluster", "status", "--pd", pd]),
     sleep(mixedMs),
   ]);
-  assert.match(status, new RegExp(`^merge +.*${old}`, "m"));
-  const refused = await callPd(cluster, "POST", "config/rule", rule);
-  assert.equal(refused.status, 412);
-  assert.match(await refused.text(), new RegExp(`placement-rules is not enabled.*${old}`));
+  const refusal = (feature: string) => new RegExp(`${feature} is not enabled.*${old}`);
+  const refuses = async (path: string, value: object, feature: string): Promise<void> => {
+    const response = await callPd(cluster, "POST", path, value);
+    assert.equal(response.status, 412);
+    assert.match(await response.text(), refusal(feature));
+  };
+  assert.match(status, new RegExp(`^etcd +.*${old}`, "m"));
+  await assert.rejects(putEtcdKey(cluster), refusal("etcd"));
+  await refuses("config/rule_group", group, "rule-groups");
+  if (version !== "0.1.0") return;
+  await refuses("config/rule", rule, "placement-rules");
   assert.ok((await regionCount(cluster)) > splitKeys.length, "regions merged in a mixed cluster");
   assert.deepEqual(
     await safeTimestamps(cluster),
@@ -62,6 +86,11 @@ export async function checkFeaturesOn(cluster: LocalCluster, client: KvClient): 
     async () => (await callPd(cluster, "POST", "config/rule", rule)).ok,
   );
   await until(
+    "a rule group is accepted",
+    async () => (await callPd(cluster, "POST", "config/rule_group", group)).ok,
+  );
+  await until("an etcd key is stored", async () => `${await putEtcdKey(cluster)}` === "yes");
+  await until(
     "the empty regions merge",
     async () => (await regionCount(cluster)) < splitKeys.length,
   );
@@ -74,6 +103,18 @@ export async function checkFeaturesOn(cluster: LocalCluster, client: KvClient): 
   });
   const snapshot = await client.staleSnapshot({ timestamp });
   assert.equal(`${await snapshot.get("upgraded")}`, "yes");
+}
+
+/** Writes and reads a key through the middle member, and returns its value. */
+async function putEtcdKey({ endpoints }: LocalCluster): Promise<Buffer> {
+  const connection = createGrpcTransport().connect(endpoints[1] ?? "");
+  try {
+    const keys = connection.client(etcdserverpb.KV);
+    await keys.Put({ key: etcdKey, value: Buffer.from("yes") });
+    return Buffer.from((await keys.Range({ key: etcdKey })).kvs[0]?.value ?? []);
+  } finally {
+    connection.close();
+  }
 }
 
 async function regionCount(cluster: LocalCluster): Promise<number> {

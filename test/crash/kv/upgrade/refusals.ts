@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { releasedProgram } from "../../../clients/swarm/released.ts";
+import { type ReleasedVersion, releasedProgram } from "../../../clients/swarm/released.ts";
 import { startProgram } from "../../registry/server.ts";
 import type { LocalCluster } from "../cluster.ts";
 
@@ -11,6 +11,7 @@ import type { LocalCluster } from "../cluster.ts";
 export async function checkReleasedIsRefused(
   cluster: LocalCluster,
   directory: string,
+  version: ReleasedVersion,
 ): Promise<void> {
   const pd = cluster.endpoints.join(",");
   const refused = async (role: "kv" | "pd", name: string, error: RegExp): Promise<void> => {
@@ -25,7 +26,7 @@ export async function checkReleasedIsRefused(
           }
         : { SAMPAN_JOIN: pd, SAMPAN_NAME: name, SAMPAN_PD_LISTEN: listen };
     const server = startProgram({
-      program: releasedProgram(),
+      program: releasedProgram(version),
       args: ["serve", role],
       environment: { SAMPAN_DATA: join(directory, name), ...settings },
       logFile: join(directory, `${name}-refused.log`),
@@ -35,7 +36,10 @@ export async function checkReleasedIsRefused(
   };
   await refused("kv", "store-4", /store \d+ runs a release that is too old for this cluster/);
   await refused("pd", "pd-4", /PD member pd-4 runs a release that is too old for this cluster/);
+  // Release 0.1.0 knows no features, so the data format stops it.
+  const onOwnData = version === "0.1.0" ? /has data format 2/ : /too old for this cluster/;
+  await cluster.stores[0]?.server?.kill();
+  await refused("kv", "store-1", onOwnData);
   await cluster.end();
-  await refused("kv", "store-1", /has data format 2/);
-  await refused("pd", "pd-1", /has data format 2/);
+  await refused("pd", "pd-1", onOwnData);
 }

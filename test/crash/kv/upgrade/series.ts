@@ -1,15 +1,14 @@
-// Upgrades a cluster of three PD members and three stores from release 0.1.0, node by node, while
-// clients run. A client that retries must see no error, and no write may be lost.
+// Upgrades a cluster of three PD members and three stores from an earlier release, node by node,
+// while clients run. A client that retries must see no error, and no write may be lost.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { errorMessage } from "@sampan/env";
 import { Count, startClients } from "@sampan/sim/kv-node";
-import { isPrepared, prepare } from "../../../clients/built-programs.ts";
 import {
-  buildReleasedAddon,
-  releasedNeed,
+  prepareReleasedNodes,
+  type ReleasedVersion,
   releasedProgram,
 } from "../../../clients/swarm/released.ts";
 import type { PlainOptions } from "../../command-line.ts";
@@ -35,24 +34,20 @@ const current: Release = { pdEnvironment: { SAMPAN_SPLIT_MERGE_INTERVAL: "1s" } 
 
 /** Stops at the first round that fails. */
 export async function runUpgradeSeries(
-  { rounds, seed }: Pick<PlainOptions, "rounds" | "seed">,
+  { from, rounds, seed }: Pick<PlainOptions, "from" | "rounds" | "seed">,
   report: (round: UpgradeReport) => void,
 ): Promise<KvSeriesResult> {
-  if (!isPrepared(releasedNeed)) {
-    const why = releasedNeed.whyUnavailable();
-    if (why !== null) {
-      process.stdout.write(`skipped: ${why}\n`);
-      return { passed: 0, left: null };
-    }
-    await prepare(releasedNeed);
+  const why = await prepareReleasedNodes(from);
+  if (why !== null) {
+    process.stdout.write(`skipped: ${why}\n`);
+    return { passed: 0, left: null };
   }
-  await buildReleasedAddon();
-  const release = { program: releasedProgram() };
+  const release = { program: releasedProgram(from) };
   for (let round = 1; round <= rounds; round += 1) {
     const directory = mkdtempSync(join(tmpdir(), "sampan-crash-upgrade-"));
     const cluster = await LocalCluster.start(directory, 3, { release });
     try {
-      const done = await runRound(cluster, directory, seed + round - 1);
+      const done = await runRound(cluster, directory, { from, seed: seed + round - 1 });
       report({ round, ...done });
       if (done.failures.length > 0) return { passed: round - 1, left: directory };
     } finally {
@@ -66,7 +61,7 @@ export async function runUpgradeSeries(
 async function runRound(
   cluster: LocalCluster,
   directory: string,
-  seed: number,
+  { from, seed }: { readonly from: ReleasedVersion; readonly seed: number },
 ): Promise<Omit<UpgradeReport, "round">> {
   const failures: string[] = [];
   const notes: string[] = [];
@@ -95,7 +90,7 @@ async function runRound(
     for (const node of nodes.slice(0, -1)) await inTime(node.restartAs(current));
     for (const node of rolledBack) await inTime(node.restartAs(released));
     for (const node of [...last, ...rolledBack]) {
-      await inTime(checkFeaturesOff(cluster, node.name));
+      await inTime(checkFeaturesOff(cluster, node.name, from));
       await inTime(node.restartAs(current));
     }
     notes.push(`upgraded ${nodes.map(({ name }) => name).join(", ")}`);
@@ -108,7 +103,7 @@ async function runRound(
     failures.push(...(await inTime(wrongIn(roundClients))));
     const count = [...operations.tally.values()].reduce((sum, each) => sum + each, 0);
     notes.push(`${count} operations; a client waited ${retrying.longestMs.toFixed(0)} ms at most`);
-    await inTime(checkReleasedIsRefused(cluster, directory));
+    await inTime(checkReleasedIsRefused(cluster, directory, from));
   } catch (error) {
     failures.push(errorMessage(error));
   } finally {
