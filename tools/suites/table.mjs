@@ -97,7 +97,7 @@ const suites = [
     soak: "",
   },
   // Building TiDB takes too long for CI, which replays recorded requests instead.
-  ...["sql gc bank", "queries --count 100000", "files"].map((parts) => ({
+  ...["sql gc bank", "faults upgrade", "queries --count 100000", "files"].map((parts) => ({
     name: `tidb-${parts.split(" ")[0]}`,
     command: `npm run --silent clients -- tidb --install ${parts}`,
     soak: "",
@@ -122,8 +122,9 @@ const suites = [
   { name: "crash-backup", command: `${crash} backup`, ...rounds(1, 4) },
   // Emptied regions merge while stores are killed.
   { name: "crash-kv-merge", command: `${crash} kv-merge`, ...soakRounds(1), alone: true },
-  // A cluster of release 0.1.0 is upgraded node by node under load.
-  { name: "crash-kv-upgrade", command: `${crash} kv-upgrade`, ...soakRounds(4) },
+  // A cluster of each earlier release is upgraded node by node under load.
+  { name: "crash-kv-upgrade", command: `${crash} kv-upgrade --from 0.2.0`, ...soakRounds(4) },
+  { name: "crash-kv-upgrade-0.1", command: `${crash} kv-upgrade --from 0.1.0`, ...soakRounds(4) },
   { name: "crash-kv-cluster", command: `${crash} kv-cluster`, ...rounds(1, 7) },
   // With a fourth store, regions also move.
   { name: "crash-kv-cluster-moves", command: `${crash} kv-cluster --stores 4`, ...soakRounds(3) },

@@ -6,7 +6,7 @@ import type { Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import type { Check } from "../client.ts";
 import { type StartedCluster, storeProcesses } from "../kv/store.ts";
-import { openSession, type Site } from "./servers.ts";
+import { openSession, openWriter, type Site } from "./servers.ts";
 import { isError, type Session } from "./sql.ts";
 
 export interface BankOptions {
@@ -36,18 +36,18 @@ export function bankCheck(
       while (!isOver) await step().then(() => sleep(20));
     };
     const tellers = [...ports, ...ports].map(async (port, teller) => {
-      const session = await openSession(port, site, { database: "bank" });
+      const write = await openWriter(port, site, { database: "bank" });
       const random = createSimulatedRandom(seed, `teller ${teller}`);
       await repeat(async () => {
         const id = random.uuid();
-        if (await transfer(session, id, random)) committed.push(id);
+        if (await write(transfer(id, random))) committed.push(id);
       });
     });
     const killer = async () => {
       const random = createSimulatedRandom(seed, "kills");
       for (let kill = 0; kill < kills && !isOver; kill += 1) {
         const before = committed.length;
-        const victims = storeProcesses(cluster, "kv");
+        const victims = storeProcesses(cluster, "serve");
         const victim = victims[random.int(victims.length)];
         assert.ok(victim !== undefined, "the cluster has no process");
         process.kill(victim, "SIGKILL");
@@ -75,21 +75,18 @@ async function openAccounts(session: Session): Promise<void> {
     split table accounts by (5), (10), (15)`);
 }
 
-/** Returns false if the transfer failed or its outcome is unknown. */
-async function transfer(session: Session, id: string, random: Random): Promise<boolean> {
+/** Returns the SQL of a transfer. */
+function transfer(id: string, random: Random): string {
   const [payer, payee, amount] = [
     random.int(accountCount),
     random.int(accountCount),
     random.int(50),
   ];
-  const outcome =
-    await session.attempt(`begin ${random.int(2) === 0 ? "optimistic" : "pessimistic"};
+  return `begin ${random.int(2) === 0 ? "optimistic" : "pessimistic"};
     update accounts set balance = balance - ${amount} where id = ${payer};
     update accounts set balance = balance + ${amount} where id = ${payee};
     insert into ledger values ('${id}', ${payer}, ${payee}, ${amount});
-    commit`);
-  if (isError(outcome)) await session.rows("rollback");
-  return !isError(outcome);
+    commit`;
 }
 
 /** A read may fail during a kill, but it may not be wrong. */

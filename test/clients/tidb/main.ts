@@ -10,6 +10,7 @@ import { interruptions } from "../command.ts";
 import { install } from "../install.ts";
 import { createEnds, timed } from "../suite.ts";
 import { type BankOptions, bankCheck } from "./bank.ts";
+import { faultChecks } from "./faults.ts";
 import { filesCheck, recordedServer } from "./files/files.ts";
 import { type QueryOptions, queryChecks } from "./queries/queries.ts";
 import { recordCheck } from "./queries/record.ts";
@@ -22,6 +23,7 @@ import {
   tidbNeed,
   tidbProgram,
 } from "./servers.ts";
+import { upgradeChecks } from "./upgrade.ts";
 
 const usage = `usage: npm run clients -- tidb [PART…] [OPTION…]
 
@@ -29,6 +31,8 @@ Parts (default: sql gc):
   sql      DDL, transactions, indexes, analyze and ADMIN CHECK TABLE, through two TiDB servers
   gc       a GC round; takes over ten minutes, because TiDB keeps old versions that long
   bank     transfers on three nodes, while stores and PD members are killed
+  faults   kills during queries, DDL and index builds; splits and merges during a scan; a scatter
+  upgrade  TiDB on a cluster of release 0.2.0, during and after its upgrade
   queries  random queries, with and without pushdown
   files    TiDB's own SQL test files, on unistore and on Sampan
   record   rewrite the recorded requests that the unit tests replay
@@ -90,6 +94,8 @@ function stagesOf(options: Options): Stage[] {
   const others: Readonly<Record<string, Stage["prepare"]>> = {
     record: async (site) => [await recordCheck(options.seed, site)],
     bank: async (site) => [bankCheck(await startTwoServers(3, site), options, site)],
+    faults: faultChecks,
+    upgrade: upgradeChecks,
     queries: async (site) => queryChecks(await startPair(options, {}, site), options, site),
     files: async (site) => [
       filesCheck(await startPair(options, recordedServer, site), options.files),
@@ -121,14 +127,18 @@ async function startPair(options: Options, server: Omit<TidbOptions, "pd">, site
 async function runStage({ subject, prepare }: Stage): Promise<boolean[]> {
   const folder = await mkdtemp(join(tmpdir(), "sampan-tidb-"));
   const ends = createEnds();
-  ends.add(() => rm(folder, { recursive: true, force: true }));
+  const results: boolean[] = [];
+  ends.add(async () => {
+    if (results.includes(false)) console.log(`     the logs and the data are in ${folder}`);
+    else await rm(folder, { recursive: true, force: true });
+  });
   const interrupt = () => void ends.run().then(() => process.exit(1));
   for (const signal of interruptions) process.on(signal, interrupt);
   let checks: readonly Check[] = [];
   const isPrepared = await timed(`${subject} starts`, async () => {
     checks = await prepare({ folder, atEnd: ends.add });
   });
-  const results = [isPrepared];
+  results.push(isPrepared);
   for (const check of checks) results.push(await timed(`${subject} ${check.name}`, check.run));
   await ends.run();
   for (const signal of interruptions) process.off(signal, interrupt);
@@ -157,7 +167,8 @@ function readOptions(): Options {
       process.exit(0);
     }
     const unknown = positionals.find(
-      (part) => !["sql", "gc", "bank", "queries", "files", "record"].includes(part),
+      (part) =>
+        !["sql", "gc", "bank", "faults", "upgrade", "queries", "files", "record"].includes(part),
     );
     if (unknown !== undefined) throw new Error(`there is no part ${unknown}`);
     return {

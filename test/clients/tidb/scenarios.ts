@@ -162,7 +162,11 @@ async function errorCode(session: Session, sql: string): Promise<number | null> 
   return isError(outcome) ? outcome.code : null;
 }
 
-async function until(what: string, msMax: number, isDone: () => Promise<boolean>): Promise<void> {
+export async function until(
+  what: string,
+  msMax: number,
+  isDone: () => Promise<boolean>,
+): Promise<void> {
   const end = Date.now() + msMax;
   while (!(await isDone())) {
     if (Date.now() > end) throw new Error(`waited ${msMax / 1_000} s for ${what}`);

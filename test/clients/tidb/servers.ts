@@ -10,7 +10,7 @@ import type { Bench, BuiltNeed } from "../client.ts";
 import { startDaemon } from "../command.ts";
 import { type StartedCluster, start } from "../kv/store.ts";
 import { rootFolder } from "../registry/registry-under-test.ts";
-import { connect, type Login, type Session } from "./sql.ts";
+import { connect, isError, type Login, type Session } from "./sql.ts";
 
 export type Site = Pick<Bench, "folder" | "atEnd">;
 
@@ -63,6 +63,8 @@ export async function startNodes(nodes: number, site: Site): Promise<StartedClus
 export interface TidbOptions {
   /** PD's address, or null for unistore, TiDB's built-in store. */
   readonly pd: string | null;
+  /** Defaults to `warn`. */
+  readonly logLevel?: "info" | "warn";
   /** Lines of TOML with dotted keys. */
   readonly settings?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
@@ -86,7 +88,7 @@ export async function startTidb(options: TidbOptions, site: Site): Promise<numbe
     "enable-telemetry = false",
     'status.status-host = "127.0.0.1"',
     `status.status-port = ${port + 1}`,
-    'log.level = "warn"',
+    `log.level = "${options.logLevel ?? "warn"}"`,
     `log.slow-query-file = ${inFolder("slow.log")}`,
     ...(options.settings ?? []),
   ];
@@ -103,7 +105,7 @@ export async function startTidb(options: TidbOptions, site: Site): Promise<numbe
   const daemon = startDaemon(tidbProgram(), args, {
     directory: folder,
     environment: { TMPDIR: folder, ...options.environment },
-    logFile: join(folder, "log"),
+    logFile: tidbLog(port, site),
   });
   site.atEnd(daemon.stop);
   const end = Date.now() + bootstrapMsMax;
@@ -122,9 +124,32 @@ export async function startTidb(options: TidbOptions, site: Site): Promise<numbe
   throw new Error(`TiDB did not start:\n${(await readFile(daemon.logFile, "utf8")).slice(-3_000)}`);
 }
 
+/** Returns the path of the log of the TiDB at this port. */
+export function tidbLog(port: number, site: Site): string {
+  return join(site.folder, `tidb-${port}`, "log");
+}
+
 /** Opens a session that is closed at the end of the run. */
 export async function openSession(port: number, site: Site, login: Login = {}): Promise<Session> {
   const session = await connect(port, login);
   site.atEnd(session.close);
   return session;
+}
+
+/**
+ * Returns a function that runs a write, and returns false if it failed or its outcome is unknown. TiDB
+ * reports an unknown outcome by closing the connection, so the function then opens another.
+ */
+export async function openWriter(
+  port: number,
+  site: Site,
+  login: Login,
+): Promise<(sql: string) => Promise<boolean>> {
+  let session = await openSession(port, site, login);
+  return async (sql) => {
+    const outcome = await session.attempt(sql).catch(() => null);
+    if (outcome === null) session = await openSession(port, site, login);
+    else if (isError(outcome)) await session.rows("rollback");
+    return outcome !== null && !isError(outcome);
+  };
 }
