@@ -164,6 +164,7 @@ export const Tikv = service("tikvpb.Tikv", {
   SplitRegion: unary(kvrpcpb.SplitRegionRequest, kvrpcpb.SplitRegionResponse),
   MvccGetByKey: unary(kvrpcpb.MvccGetByKeyRequest, kvrpcpb.MvccGetByKeyResponse),
   Coprocessor: unary(coprocessor.Request, coprocessor.Response),
+  CoprocessorStream: stream(coprocessor.Request, coprocessor.Response),
   RawCoprocessor: unary(kvrpcpb.UnsupportedRequest, kvrpcpb.UnsupportedResponse),
   KvPrepareFlashbackToVersion: unary(kvrpcpb.UnsupportedRequest, kvrpcpb.UnsupportedResponse),
   KvFlashbackToVersion: unary(kvrpcpb.UnsupportedRequest, kvrpcpb.UnsupportedResponse),

@@ -24,6 +24,7 @@ import { createBatchCommands } from "./batch-commands.ts";
 import { countCommands } from "./command-counts.ts";
 import type { Commands } from "./commands.ts";
 import { createCoprocessorCommand } from "./coprocessor/command.ts";
+import { createCoprocessorStream } from "./coprocessor/stream-call.ts";
 import { withBatchedTasks } from "./coprocessor/tasks.ts";
 import { collectGarbage } from "./garbage.ts";
 import { createHealthFeedback } from "./health-feedback.ts";
@@ -267,6 +268,7 @@ export async function createStore(
     tikv: {
       ...unaryCalls(counted.commands),
       BatchCommands: createBatchCommands(counted.commands),
+      CoprocessorStream: createCoprocessorStream(counted.commands),
       ...serve(createRawCalls(raw, apiVersion)),
       ...createRangeCalls({ engine, regions, changes, admission, serve }),
       ...gate.guard({

@@ -98,6 +98,8 @@ export const ChunkMemoryLayout = message<ChunkMemoryLayout>(
 );
 
 const dagRequest = {
+  /** The Java client gives the timestamp of a stream only here. */
+  startTsFallback: uint64(1),
   executors: many(2, Executor),
   timeZoneOffset: int64(3),
   flags: uint64(4),
