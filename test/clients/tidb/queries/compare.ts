@@ -20,6 +20,7 @@ type Disagreement =
   | "as TiDB on unistore"
   | "as TiDB's stream aggregation"
   | "as TiDB in the default sql_mode"
+  | "as TiDB for each row alone"
   | "TiDB varies from run to run";
 
 /** `not pushed` means that TiDB rejects the query, or keeps the work that it is meant to test. */
@@ -33,48 +34,76 @@ export interface Sessions {
 
 const repeatedRuns = 2;
 
-/** `onPushed` is given the arguments of the store's operators, as EXPLAIN shows them. */
+export interface Observer {
+  /** Is given the arguments of the store's operators, as EXPLAIN shows them. */
+  onPushed?(plan: string): void;
+  /** Is given the differences that only unistore shares, which a user would still see. */
+  onSetAside?(difference: Mismatch): void;
+}
+
 export async function compare(
   query: Query,
   { tested, unistore }: Sessions,
-  onPushed?: (plan: string) => void,
+  observer: Observer = {},
 ): Promise<Verdict | Mismatch> {
   const operators = await storeOperators(tested, query, pushedSql(query));
   if (!operators.some(({ name }) => name.includes(query.operator))) return "not pushed";
-  onPushed?.(operators.map(({ info }) => info).join(" "));
+  observer.onPushed?.(operators.map(({ info }) => info).join(" "));
   // The other TiDB scans more cheaply, and its answer owes nothing to the store.
   const [pushed, independent] = await Promise.all([
     answer(tested, pushedSql(query), query),
     answer(unistore, `${query.settings}; ${unpushedSql(query)}`, query),
   ]);
-  const unpushed = agree(pushed, independent)
-    ? independent
-    : await answer(tested, unpushedSql(query), query);
+  const ask = (session: Session, sql: string) =>
+    answer(session, `${query.settings}; ${sql}`, query);
+  const unpushed = agree(pushed, independent) ? independent : await ask(tested, unpushedSql(query));
   if (agree(pushed, unpushed)) return "error" in pushed ? "both fail" : "same";
 
-  await tested.rows("set tidb_enable_vectorized_expression = off");
-  const rowByRow = await answer(tested, unpushedSql(query), query);
+  const rowByRow = await ask(
+    tested,
+    `set tidb_enable_vectorized_expression = off; ${unpushedSql(query)}`,
+  );
   await tested.rows("set tidb_enable_vectorized_expression = on");
   if (agree(pushed, rowByRow)) return "as TiDB row by row";
-  const onUnistore = await answer(unistore, pushedSql(query), query);
+  const onUnistore = await ask(unistore, pushedSql(query));
   // A function that both stores lack is still a fault of ours.
-  if ("error" in pushed ? sameError(pushed, onUnistore) : agree(pushed, onUnistore))
+  if ("error" in pushed ? sameError(pushed, onUnistore) : agree(pushed, onUnistore)) {
+    observer.onSetAside?.({ query, pushed, unpushed });
     return "as TiDB on unistore";
+  }
   const sorted = sortedGroupsSql(query);
-  if (sorted !== null && "lines" in pushed && agree(pushed, await answer(unistore, sorted, query)))
+  if (sorted !== null && "lines" in pushed && agree(pushed, await ask(unistore, sorted)))
     return "as TiDB's stream aggregation";
   // A request does not carry the mode. That is no excuse where unistore gets by without it.
   if (!agree(unpushed, onUnistore)) {
-    await tested.rows("set sql_mode = default");
-    const inDefaultMode = await answer(tested, unpushedSql(query), query);
+    const inDefaultMode = await ask(tested, `set sql_mode = default; ${unpushedSql(query)}`);
     if (agree(pushed, inDefaultMode)) return "as TiDB in the default sql_mode";
   }
   // For example, TiDB's MAX puts values in the wrong groups after a decimal that it cannot round.
   for (let run = 0; run < repeatedRuns; run += 1) {
-    if (!agree(independent, await answer(unistore, unpushedSql(query), query)))
+    if (!agree(independent, await ask(unistore, unpushedSql(query))))
       return "TiDB varies from run to run";
   }
-  return { query, pushed, unpushed };
+  const mismatch = { query, pushed, unpushed };
+  return (await agreesForSingleRows(mismatch, unistore)) ? "as TiDB for each row alone" : mismatch;
+}
+
+/** A warning in one row can make TiDB evaluate all the rows of a chunk again, with other code. */
+async function agreesForSingleRows(
+  { query, pushed, unpushed }: Mismatch,
+  session: Session,
+): Promise<boolean> {
+  const [expression] = query.expressions;
+  if (query.shape !== "values" || expression === undefined) return false;
+  if ("error" in pushed || "error" in unpushed || pushed.lines.length !== unpushed.lines.length)
+    return false;
+  for (const line of difference(pushed, unpushed)) {
+    const n = Number.parseInt(line, 10);
+    const sql = unpushedSql({ ...query, ...valuesOf(expression, n, n) });
+    if (!agree({ lines: [line] }, await answer(session, `${query.settings}; ${sql}`, query)))
+      return false;
+  }
+  return true;
 }
 
 /** Throws if the form without pushdown has the store do more than scan the table. */
@@ -117,18 +146,19 @@ export function culprit({ query }: Mismatch): string {
   return (query.shape === "values" && query.expressions[0]?.template) || query.shape;
 }
 
-export async function describe(
-  { query, pushed, unpushed }: Mismatch,
-  session: Session,
-): Promise<string> {
+export function summarize({ query, pushed, unpushed }: Mismatch): string[] {
   const only = (one: Answer, other: Answer) =>
     "error" in one ? one.error : difference(one, other).slice(0, 4).join("; ") || "no other rows";
-  const lines = [
-    `${query.settings};`,
+  return [
     `${pushedSql(query)};`,
     `store: ${only(pushed, unpushed).slice(0, 400)}`,
     `TiDB:  ${only(unpushed, pushed).slice(0, 400)}`,
   ];
+}
+
+export async function describe(mismatch: Mismatch, session: Session): Promise<string> {
+  const { query } = mismatch;
+  const lines = [`${query.settings};`, ...summarize(mismatch)];
   const n = /between (\d+) and \1 /.exec(query.clauses)?.[1];
   const used = columnsIn(query.select);
   if (n !== undefined && used.length > 0) {

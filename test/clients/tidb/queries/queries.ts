@@ -5,8 +5,16 @@ import { pushedDownFunctions } from "@sampan/coprocessor/pushdown";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import type { Check } from "../../client.ts";
 import { openSession, type Site } from "../servers.ts";
-import type { Session } from "../sql.ts";
-import { assertUnpushed, compare, culprit, describe, type Sessions, shrink } from "./compare.ts";
+import type { Login, Session } from "../sql.ts";
+import {
+  assertUnpushed,
+  compare,
+  culprit,
+  describe,
+  type Sessions,
+  shrink,
+  summarize,
+} from "./compare.ts";
 import { randomQuery } from "./query.ts";
 import { createTable, rowCount, type Table, tables } from "./tables.ts";
 
@@ -46,8 +54,8 @@ export async function queryChecks(
   await Promise.all([prepare(ports.tested), prepare(ports.unistore)]);
   const login = { database: databaseOf(options.seed) };
   const openPair = async (): Promise<Sessions> => ({
-    tested: await openSession(ports.tested, site, login),
-    unistore: await openSession(ports.unistore, site, login),
+    tested: await openLasting(ports.tested, site, login),
+    unistore: await openLasting(ports.unistore, site, login),
   });
   const pairs = await Promise.all(Array.from({ length: concurrency }, openPair));
   return [
@@ -57,6 +65,21 @@ export async function queryChecks(
       run: () => checkQueries(pairs, options),
     },
   ];
+}
+
+/** TiDB drops the connection if it panics. That becomes the statement's error, and the run continues. */
+async function openLasting(port: number, site: Site, login: Login): Promise<Session> {
+  let session = await openSession(port, site, login);
+  return {
+    rows: (sql) => session.rows(sql),
+    value: (sql) => session.value(sql),
+    close: () => session.close(),
+    attempt: (sql) =>
+      session.attempt(sql).catch(async (error: Error) => {
+        session = await openSession(port, site, login);
+        return { code: 2013, state: "HY000", message: error.message };
+      }),
+  };
 }
 
 function databaseOf(seed: number): string {
@@ -107,9 +130,13 @@ async function checkQueries(
   const checkOne = async (number: number, sessions: Sessions) => {
     const query = randomQuery(createSimulatedRandom(seed, `query ${number}`));
     if (number % unpushedCheckEvery === 0) await assertUnpushed(query, sessions.tested);
-    const verdict = await compare(query, sessions, (plan) => {
-      add(operators, query.operator);
-      for (const [name] of plan.matchAll(/\w+(?=\()/g)) functions.add(name);
+    const verdict = await compare(query, sessions, {
+      onPushed(plan) {
+        add(operators, query.operator);
+        for (const [name] of plan.matchAll(/\w+(?=\()/g)) functions.add(name);
+      },
+      onSetAside: (difference) =>
+        console.log(`     query ${number} is as on unistore: ${summarize(difference).join(" ")}`),
     });
     add(verdicts, typeof verdict === "string" ? verdict : "mismatches");
     if (typeof verdict === "string") return;
