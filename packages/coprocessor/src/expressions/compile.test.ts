@@ -326,3 +326,10 @@ test("compile: the parts of a duration are NULL if it fails, but its seconds are
     assert.equal(run(signature), null);
   assert.throws(() => run("TimeToSec"), { code: 1690 });
 });
+
+test("compile: a cast to BINARY gives bytes, although TiDB sends it with the connection's collation", () => {
+  const type = fieldType("string", { charset: "binary", collate: -45, flen: 3 });
+  const cast = compile(callExpr("CastStringAsString", type, stringExpr("a")));
+  assert.equal(cast.type.collate, -63);
+  assert.equal(cast.as("string")([]), "a\0\0");
+});

@@ -56,6 +56,11 @@ function compileColumn(expr: Expr, columns: readonly FieldType[]): Expression {
   return typedExpression(type, produces, (row) => row[offset] ?? null, false);
 }
 
+/** TiDB sends a cast to BINARY with the connection's collation, although it compares the result as bytes. */
+function castTypeOf(type: FieldType): FieldType {
+  return type.charset === "binary" ? { ...type, collate: type.collate < 0 ? -63 : 63 } : type;
+}
+
 function compileCall(
   expr: Expr,
   args: readonly Expression[],
@@ -71,8 +76,8 @@ function compileCall(
         "`sampan kv tidb-blacklist` prints, so that TiDB evaluates such functions itself",
     );
   }
-  const type = expr.fieldType ?? undefined;
-  if (type === undefined) throw malformed(`${name} has no result type`);
+  if (!expr.fieldType) throw malformed(`${name} has no result type`);
+  const type = name.startsWith("Cast") ? castTypeOf(expr.fieldType) : expr.fieldType;
   const call: Call = {
     context,
     type,
