@@ -1,5 +1,6 @@
 // Three-valued logic, truth tests, and the operators on 64 bits.
 
+import { signOfDecimal } from "../types/decimal.ts";
 import { wrapInt } from "../types/int.ts";
 import { compareJson, jsonInt } from "../types/json.ts";
 import { type Int, toInt, type Values } from "../types/value.ts";
@@ -29,7 +30,7 @@ const jsonZero = jsonInt(0, false);
 const zeroTests: { readonly [Type in Testable]: (value: Values[Type]) => boolean } = {
   int: (value) => value === 0,
   real: (value) => value === 0,
-  decimal: (value) => value.units === 0,
+  decimal: (value) => signOfDecimal(value) === 0,
   json: (value) => compareJson(value, jsonZero) === 0,
   vector: (value) => value.length === 0,
 };

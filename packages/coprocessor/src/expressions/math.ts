@@ -7,6 +7,7 @@ import {
   decimalFromInt,
   negateDecimal,
   roundDecimal,
+  signOfDecimal,
   unitsAt,
 } from "../types/decimal.ts";
 import {
@@ -125,7 +126,7 @@ export const mathFunctions: FunctionTable = {
   AbsDecimal: unary(
     "decimal",
     "decimal",
-    () => (value) => (value.units < 0 ? negateDecimal(value) : value),
+    () => (value) => (signOfDecimal(value) < 0 ? negateDecimal(value) : value),
   ),
   Sign: unary("real", "int", () => (value) => Math.sign(value) + 0),
   ...roundingFunctions("Ceil", 1, Math.ceil),

@@ -4,6 +4,7 @@ import { SqlError } from "../context.ts";
 import {
   integerDigitsOf,
   powerOfTen,
+  printedScaleOf,
   resultScaleOf,
   roundDecimal,
   scaleMax,
@@ -122,7 +123,7 @@ export function writeChunkDecimal(value: Decimal, buffer: Buffer, offset: number
     "0",
   );
   buffer[offset] = wholeDigits;
-  buffer[offset + 1] = value.scale;
+  buffer[offset + 1] = printedScaleOf(value);
   buffer[offset + 2] = resultScaleOf(value);
   buffer[offset + 3] = value.units < 0 ? 1 : 0;
   for (let word = 0; word < wordsMax; word += 1) {

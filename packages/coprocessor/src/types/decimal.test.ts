@@ -1,13 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  addDecimals,
   compareDecimals,
   decimalKey,
   divideDecimals,
   formatDecimal,
   multiplyDecimals,
+  negateDecimal,
   parseDecimal,
   roundDecimal,
+  signOfDecimal,
 } from "./decimal.ts";
 import {
   chunkDecimalLength,
@@ -101,4 +104,18 @@ test("decimal: a result with over 30 digits after the point is encoded as TiDB s
     sent({ units: 5n * 10n ** 35n - 1n, scale: 36, resultScale: 0 }),
     `0.4${"9".repeat(29)}`,
   );
+});
+
+test("decimal: the digits that a product does not print still count, as recorded from TiDB", () => {
+  const zeros = "0".repeat(29);
+  const tiny = decimal(`-0.${zeros}1`);
+  const times = (factor: string): Decimal => multiplyDecimals(tiny, decimal(factor));
+  assert.equal(formatDecimal(times("0.01")), `-0.${zeros}00`);
+  assert.equal(compareDecimals(times("0.01"), decimal("0")), -1);
+  assert.equal(formatDecimal(multiplyDecimals(times("0.01"), decimal("100"))), `-0.${zeros}10`);
+  assert.equal(formatDecimal(addDecimals(times("0.05"), times("0.05"))), `-0.${zeros}01`);
+  const square = multiplyDecimals(tiny, tiny);
+  assert.equal(signOfDecimal(square), 1);
+  assert.equal(compareDecimals(square, decimal("0")), 0);
+  assert.equal(compareDecimals(negateDecimal(square), decimal("0")), -1);
 });

@@ -47,6 +47,18 @@ function decimalOf(units: Int, scale: number, resultScale: number): Decimal {
   return scale === resultScale ? { units, scale } : { units, scale, resultScale };
 }
 
+export function printedScaleOf(value: Decimal): number {
+  return value.printedScale ?? value.scale;
+}
+
+function printing(printedScale: number, value: Decimal): Decimal {
+  return printedScale < value.scale ? { ...value, printedScale } : value;
+}
+
+export function signOfDecimal(value: Decimal): number {
+  return value.residue ?? compareNumbers(value.units, 0);
+}
+
 /** The number of digits before the point, without leading zeros. */
 export function integerDigitsOf(value: Decimal): number {
   return value.units === 0 ? 0 : Math.max(0, String(absInt(value.units)).length - value.scale);
@@ -66,6 +78,8 @@ export function unitsAt(value: Decimal, scale: number): Int {
 }
 
 export function compareDecimals(a: Decimal, b: Decimal): number {
+  if (a.residue === -1 && signOfDecimal(b) >= 0) return -1;
+  if (b.residue === -1 && signOfDecimal(a) >= 0) return 1;
   const scale = Math.max(a.scale, b.scale);
   return compareNumbers(unitsAt(a, scale), unitsAt(b, scale));
 }
@@ -97,14 +111,16 @@ function fit(units: Int, scale: number, resultScale: number): Decimal {
 }
 
 export function negateDecimal(value: Decimal): Decimal {
-  return decimalOf(negateInt(value.units), value.scale, resultScaleOf(value));
+  if (value.residue !== undefined) return { ...value, residue: -value.residue };
+  return { ...value, units: negateInt(value.units) };
 }
 
 /** Like the other operations, throws `SqlError` if the result has more than 81 digits before the point. */
 export function addDecimals(a: Decimal, b: Decimal): Decimal {
   const scale = Math.max(a.scale, b.scale);
   const units = addInts(unitsAt(a, scale), unitsAt(b, scale));
-  return fit(units, scale, Math.max(resultScaleOf(a), resultScaleOf(b)));
+  const sum = fit(units, scale, Math.max(resultScaleOf(a), resultScaleOf(b)));
+  return printing(Math.max(printedScaleOf(a), printedScaleOf(b)), sum);
 }
 
 export function subtractDecimals(a: Decimal, b: Decimal): Decimal {
@@ -135,15 +151,18 @@ export function multiplyDecimals(a: Decimal, b: Decimal): Decimal {
   const exact =
     wordsFor(a.scale) <= wordsFor(b.scale) ? productThatFits(a, b) : productThatFits(b, a);
   if (exact.units === 0 && a.units < 0 !== b.units < 0) return { units: 0, scale: resultScale };
-  const scale = Math.min(exact.scale, scaleMax + 1);
-  return fit(unitsAt(exact, scale), scale, resultScale);
+  if (exact.scale <= scaleMax + 1) return fit(exact.units, exact.scale, resultScale);
+  const scale = Math.min(exact.scale, wordsFor(scaleMax + 1) * wordDigits);
+  const product = printing(scaleMax + 1, fit(unitsAt(exact, scale), scale, resultScale));
+  const isLost = product.units === 0 && exact.units !== 0;
+  return isLost ? { ...product, residue: signOfDecimal(exact) } : product;
 }
 
 /** The scale to which MySQL computes a quotient, if there is room. */
 export function quotientScale(a: Decimal, b: Decimal, scaleIncrement: number): number {
   const words = Math.max(
     wordsFor(a.scale) + wordsFor(b.scale),
-    wordsFor(a.scale + b.scale + scaleIncrement),
+    wordsFor(printedScaleOf(a) + printedScaleOf(b) + scaleIncrement),
   );
   return words * wordDigits;
 }
@@ -161,14 +180,17 @@ export function decimalRemainder(a: Decimal, b: Decimal): Decimal {
   const resultScale = Math.max(resultScaleOf(a), resultScaleOf(b));
   if (a.units === 0) return { units: 0, scale: resultScale };
   const scale = Math.max(a.scale, b.scale);
-  return fit(remainderOf(unitsAt(a, scale), unitsAt(b, scale)), scale, resultScale);
+  const remainder = fit(remainderOf(unitsAt(a, scale), unitsAt(b, scale)), scale, resultScale);
+  return printing(Math.max(printedScaleOf(a), printedScaleOf(b)), remainder);
 }
 
-/** Shows every digit that was computed, as CAST does. */
-export function formatDecimal({ units, scale }: Decimal): string {
+/** Shows more digits than a client sees, as CAST does. */
+export function formatDecimal(value: Decimal): string {
+  const scale = printedScaleOf(value);
+  const units = unitsAt(value, scale);
   if (scale === 0) return String(units);
   const digits = String(absInt(units)).padStart(scale + 1, "0");
-  return `${units < 0 ? "-" : ""}${digits.slice(0, -scale)}.${digits.slice(-scale)}`;
+  return `${signOfDecimal(value) < 0 ? "-" : ""}${digits.slice(0, -scale)}.${digits.slice(-scale)}`;
 }
 
 /** The value as a client sees it. */
@@ -177,9 +199,9 @@ export function shownDecimal(value: Decimal): Decimal {
 }
 
 /** A text that is the same for equal numbers, whatever their scales. */
-export function decimalKey(value: Decimal): string {
-  const text = formatDecimal(value);
-  return value.scale === 0 ? text : text.replace(/\.?0*$/, "");
+export function decimalKey({ units, scale }: Decimal): string {
+  const text = formatDecimal({ units, scale });
+  return scale === 0 ? text : text.replace(/\.?0*$/, "");
 }
 
 export function decimalToReal(value: Decimal): number {

@@ -18,6 +18,10 @@ export interface Decimal {
   readonly scale: number;
   /** The digits after the point to show, if a division has computed more. */
   readonly resultScale?: number;
+  /** A product prints at most 31 digits after the point, although arithmetic uses up to 36. */
+  readonly printedScale?: number;
+  /** The sign of a product whose digits all lie beyond those 36. TiDB does not take it for zero. */
+  readonly residue?: number;
 }
 
 /** A DATE, DATETIME or TIMESTAMP, in the request's time zone. Any part may be zero. */
