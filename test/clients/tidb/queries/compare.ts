@@ -20,7 +20,7 @@ type Disagreement =
   | "as TiDB on unistore"
   | "as TiDB's stream aggregation"
   | "as TiDB in the default sql_mode"
-  | "as TiDB for each row alone"
+  | "TiDB's evaluators differ on an operand"
   | "TiDB varies from run to run";
 
 /** `not pushed` means that TiDB rejects the query, or keeps the work that it is meant to test. */
@@ -84,26 +84,34 @@ export async function compare(
     if (!agree(independent, await ask(unistore, unpushedSql(query))))
       return "TiDB varies from run to run";
   }
-  const mismatch = { query, pushed, unpushed };
-  return (await agreesForSingleRows(mismatch, unistore)) ? "as TiDB for each row alone" : mismatch;
+  if (await hasDisputedOperand(query, unistore)) return "TiDB's evaluators differ on an operand";
+  return { query, pushed, unpushed };
 }
 
-/** A warning in one row can make TiDB evaluate all the rows of a chunk again, with other code. */
-async function agreesForSingleRows(
-  { query, pushed, unpushed }: Mismatch,
-  session: Session,
-): Promise<boolean> {
-  const [expression] = query.expressions;
-  if (query.shape !== "values" || expression === undefined) return false;
-  if ("error" in pushed || "error" in unpushed || pushed.lines.length !== unpushed.lines.length)
-    return false;
-  for (const line of difference(pushed, unpushed)) {
-    const n = Number.parseInt(line, 10);
-    const sql = unpushedSql({ ...query, ...valuesOf(expression, n, n) });
-    if (!agree({ lines: [line] }, await answer(session, `${query.settings}; ${sql}`, query)))
-      return false;
+/**
+ * After a warning, functions such as CASE evaluate a whole chunk again, row by row. If an operand has
+ * other values then, TiDB's answer mixes those of its two evaluators.
+ */
+async function hasDisputedOperand(query: Query, session: Session): Promise<boolean> {
+  const operandsOf = ({ operands }: Expression): Expression[] =>
+    operands.flatMap((each) => (each.template === "" ? [] : [each, ...operandsOf(each)]));
+  for (const operand of query.expressions.flatMap(operandsOf)) {
+    const values = {
+      table: query.table,
+      settings: query.settings,
+      ...valuesOf(operand, 0, rowCount),
+    };
+    const ask = (mode: string) =>
+      answer(
+        session,
+        `${query.settings}, tidb_enable_vectorized_expression = ${mode}; ${unpushedSql(values)}`,
+        values,
+      );
+    const rowByRow = await ask("off");
+    const inChunks = await ask("on");
+    if ("lines" in rowByRow && "lines" in inChunks && !agree(rowByRow, inChunks)) return true;
   }
-  return true;
+  return false;
 }
 
 /** Throws if the form without pushdown has the store do more than scan the table. */
