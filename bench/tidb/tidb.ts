@@ -77,7 +77,10 @@ export async function benchTidb({ peers, rounds, only, tableRows }: BenchOptions
   try {
     const store = await createSampanKv("transactional").start(directory);
     stops.push(store.stop);
-    const [ours, theirs] = [await open(store), await open(null)];
+    const opening = [open(store), open(null)] as const;
+    // If one fails, the other must have started its server before the cleanup.
+    await Promise.allSettled(opening);
+    const [ours, theirs] = await Promise.all(opening);
     const [mine, other] = [await answerOf(ours), await answerOf(theirs)];
     if (mine !== other)
       throw new Error(`the aggregate is ${mine} on Sampan and ${other} on unistore`);
