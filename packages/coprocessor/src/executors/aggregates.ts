@@ -5,7 +5,7 @@ import type { Expr } from "../expressions/expr.ts";
 import { hybridFormatter, storedTypeOf } from "../expressions/typed.ts";
 import { type Comparator, comparatorOf } from "../types/compare.ts";
 import { addDecimals, decimalFromInt } from "../types/decimal.ts";
-import { type FieldType, fieldFlags, mysqlTypes } from "../types/field-type.ts";
+import { evalTypeOf, type FieldType, fieldFlags, mysqlTypes } from "../types/field-type.ts";
 import { addInts } from "../types/int.ts";
 import { type Decimal, type Int, type Row, toInt, type Value } from "../types/value.ts";
 import { type Input, invalidRequest, numberType, sizeOf, storedValueOf } from "./stage.ts";
@@ -176,10 +176,12 @@ function addReals(total: number, value: number): number {
 }
 
 function sum(expr: Expr, type: FieldType, input: Input): AggregateColumn {
-  if (type.tp !== mysqlTypes.decimal) {
+  if (evalTypeOf(type) === "real") {
     const real = input.compileAsReal(expr);
-    return { type: numberType(mysqlTypes.double), start: () => new Fold(real, addReals) };
+    return { type: numberType(type.tp), start: () => new Fold(real, addReals) };
   }
+  // The client decodes the result by the type that it has declared.
+  if (type.tp !== mysqlTypes.decimal) throw invalidRequest(`a sum cannot have type ${type.tp}`);
   const arg = input.compile(expr);
   if (storedTypeOf(arg.type) === "int") {
     const int = arg.as("int");

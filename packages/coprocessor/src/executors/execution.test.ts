@@ -345,6 +345,7 @@ test("a request that cannot be run exactly is refused", () => {
     [dagRequest([scan], 2), /column 1 of 1/],
     [dagRequest([scan, where(columnExpr(4, int))], 1), /column 4/],
     [dagRequest([scan, grouped([{ ...countAll, hasDistinct: true }])], 1), /DISTINCT/],
+    [dagRequest([scan, grouped([call("sum", int, column)])], 1), /a sum cannot have type 8/],
     [dagRequest([scan, grouped([{ ...call("sum", int, column), tp: 3007 }])], 1), /function 3007/],
     [dagRequest([scan, grouped([{ ...column, tp: exprTypes.null }])], 1), /lacks an argument/],
     [dagRequest([scan, ...Array(executorsMax).fill(limited(1n))], 1), /more than 64 executors/],
