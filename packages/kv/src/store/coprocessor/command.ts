@@ -47,7 +47,9 @@ export function createCoprocessorCommand(
       return { otherError: `${collectedMessage}: ${readTs} is before ${safePoint.value}` };
     }
     const view = new ReadView({ engine, locks, clock: env.clock }, { readTs, context });
-    const source = { engine, view, readTs, ranges, lockedKeys: locks.list(listedLocksMax) };
+    const lockedKeys =
+      span === null ? [] : locks.listWithin(dataRange(span.start, span.end), listedLocksMax);
+    const source = { engine, view, readTs, ranges, lockedKeys };
     try {
       queries ??= import("./queries.ts").then(({ Queries }) => new Queries(env, options));
       const { response, scanned } = await (await queries).run(request, source, signal);

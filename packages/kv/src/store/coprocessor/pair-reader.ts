@@ -21,7 +21,7 @@ export interface PairSource {
   readonly readTs: Timestamp;
   /** In the request's order. A descending scan starts with the last. */
   readonly ranges: readonly KeyRange[];
-  /** The data keys that may be locked in the view, or null if they are unknown. */
+  /** The sorted data keys that may be locked in the ranges, or null if they are unknown. */
   readonly lockedKeys: readonly Buffer[] | null;
 }
 
@@ -44,8 +44,6 @@ export class PairReader {
   readonly #source: PairSource;
   readonly #isDescending: boolean;
   readonly #isBackground: boolean;
-  /** Sorted. */
-  readonly #lockedKeys: readonly Buffer[] | null;
   readonly #steps: AsyncGenerator<void, Blocked | "end">;
   #iterator: VisibleIterator | null = null;
   #batch = new BatchWriter();
@@ -59,7 +57,6 @@ export class PairReader {
     this.#source = source;
     this.#isDescending = how.isDescending;
     this.#isBackground = how.isBackground;
-    this.#lockedKeys = source.lockedKeys?.toSorted(Buffer.compare) ?? null;
     this.#steps = this.#readRanges();
   }
 
@@ -103,7 +100,7 @@ export class PairReader {
   }
 
   async #firstLock(range: KeyRange): Promise<Sight | null> {
-    const keys = this.#lockedKeys;
+    const keys = this.#source.lockedKeys;
     if (keys?.length === 0 || isEmpty(range)) return null;
     const { view } = this.#source;
     const bounds = dataRange(range.start, range.end);

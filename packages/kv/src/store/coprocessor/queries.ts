@@ -103,6 +103,8 @@ export class Queries {
   async #runSmall({ job, source }: Query): Promise<Run | null> {
     // ANALYZE allocates its sketches and samples, however few rows there are.
     if (job.data.length > smallInput.requestBytesMax || job.tp === RequestType.analyze) return null;
+    // TiDB enlarges its pages as it reads on, so a long page continues a long scan.
+    if (job.pageRows > smallInput.entriesMax) return null;
     await this.#small.acquire();
     let reader: PairReader | null = null;
     try {

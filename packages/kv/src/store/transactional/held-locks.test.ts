@@ -44,3 +44,15 @@ test("beyond the memory limit, every key may have a lock", () =>
     locks.delete(key);
     assert.equal(locks.areNone, false);
   }));
+
+test("the locks within a range are listed in byte order", async () => {
+  const locks = new HeldLocks();
+  await withEngine((engine) => locks.read(engine));
+  for (const byte of [0xfe, 0x01, 0x80, 0x02, 0xff]) locks.add(Buffer.of(byte));
+  const range = { lower: Buffer.of(0x02), upper: Buffer.of(0xff) };
+  assert.deepEqual(
+    locks.listWithin(range, 5),
+    [0x02, 0x80, 0xfe].map((byte) => Buffer.of(byte)),
+  );
+  assert.equal(locks.listWithin(range, 4), null);
+});

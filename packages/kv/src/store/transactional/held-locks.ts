@@ -6,6 +6,7 @@
 // is written, and removed once the lock's deletion is on disk. A failed write may leave an extra
 // key, which only costs a lookup.
 
+import type { DataRange } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 
 /**
@@ -45,6 +46,17 @@ export class HeldLocks {
   list(countMax: number): Buffer[] | null {
     if (this.#names === null || this.#names.size > countMax) return null;
     return Array.from(this.#names, (name) => Buffer.from(name, "latin1"));
+  }
+
+  /** Like `list`, for the data keys in a range, which it sorts. `countMax` applies to all keys. */
+  listWithin({ lower, upper }: DataRange, countMax: number): Buffer[] | null {
+    if (this.#names === null || this.#names.size > countMax) return null;
+    if (this.#names.size === 0) return [];
+    // The names compare like their bytes, and far more cheaply.
+    const [from, to] = [nameOf(lower), nameOf(upper)];
+    const inside: string[] = [];
+    for (const name of this.#names) if (name >= from && name < to) inside.push(name);
+    return inside.sort().map((name) => Buffer.from(name, "latin1"));
   }
 
   /** Returns false only if the key has no lock now. `dataKey` is the key in the engine. */
