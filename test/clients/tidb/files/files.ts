@@ -3,8 +3,7 @@
 import assert from "node:assert/strict";
 import type { Check } from "../../client.ts";
 import type { TidbOptions } from "../servers.ts";
-import { type Difference, describe } from "./compare.ts";
-import { causeOf } from "./known-differences.ts";
+import { describe } from "./compare.ts";
 import { namesIn, runFile, testFolder } from "./run-file.ts";
 
 /** The server settings under which TiDB's results were recorded. */
@@ -41,7 +40,7 @@ export function filesCheck(
       const differences = await runFile(folder, name, ports.tested);
       count.unistore += 1;
       if (differences.length === 0) count.both += 1;
-      print(`${name} ${differences.length === 0 ? "passes" : "FAILS"}`, explain(name, differences));
+      print(`${name} ${differences.length === 0 ? "passes" : "FAILS"}`, differences.map(describe));
     }
     console.log(
       `     ${count.both} of the ${count.unistore} files that pass on unistore pass on Sampan`,
@@ -52,13 +51,6 @@ export function filesCheck(
     name: `passes ${passingShareMin * 100}% of the SQL files that pass on unistore`,
     run: check,
   };
-}
-
-/** Lists the differences without a known cause, and then each known cause once. */
-function explain(name: string, differences: readonly Difference[]): string[] {
-  const causes = new Set(differences.flatMap((each) => causeOf(name, each) ?? []));
-  const unknown = differences.filter((each) => causeOf(name, each) === null);
-  return [...unknown.map(describe), ...[...causes].map((cause) => `known cause: ${cause}`)];
 }
 
 function print(verdict: string, details: readonly string[]): void {

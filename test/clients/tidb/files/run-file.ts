@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { isInstalled, run } from "../../command.ts";
 import { compilers } from "../../compilers.ts";
 import { serverModule } from "../servers.ts";
-import { connect } from "../sql.ts";
+import { connect, type Row } from "../sql.ts";
 import { type Difference, differencesOf } from "./compare.ts";
 import { runScript } from "./script.ts";
 
@@ -35,21 +35,33 @@ export async function runFile(folder: string, name: string, port: number): Promi
   // LOAD STATS asks the client for a file.
   const infileStreamFactory = (path: string) =>
     spawn("unzip", ["-p", join(folder, "s.zip"), path]).stdout;
-  const admin = await connect(port);
-  const databases = async () => (await admin.rows("show databases")).map(([each]) => each ?? "");
-  const before = await databases();
+  const database = name.replaceAll("/", "__");
+  const before = await databasesOf(port);
   try {
-    const database = name.replaceAll("/", "__");
-    await admin.rows(`create database \`${database}\``);
+    await runAlone(port, `create database \`${database}\``);
     const login = { database, infileStreamFactory };
     return differencesOf(await runScript(script, port, login), result);
   } catch (error) {
     return [{ line: 1, statement: "the file", wanted: "", got: `${error}` }];
   } finally {
-    for (const each of await databases()) {
-      const quoted = Buffer.from(each, "latin1").toString().replaceAll("`", "``");
-      if (!before.includes(each)) await admin.attempt(`drop database \`${quoted}\``);
+    for (const each of await databasesOf(port)) {
+      if (before.includes(each)) continue;
+      await runAlone(port, `drop database \`${each.replaceAll("`", "``")}\``);
     }
-    await admin.close();
+  }
+}
+
+async function databasesOf(port: number): Promise<string[]> {
+  const rows = await runAlone(port, "show databases");
+  return rows.map(([name]) => Buffer.from(name ?? "", "latin1").toString());
+}
+
+/** Leaves no connection open, because some files print the process list. */
+async function runAlone(port: number, sql: string): Promise<readonly Row[]> {
+  const session = await connect(port);
+  try {
+    return await session.rows(sql);
+  } finally {
+    await session.close();
   }
 }

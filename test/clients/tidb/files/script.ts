@@ -128,7 +128,7 @@ async function execute(sql: string, state: State): Promise<string[]> {
   const { errors = ["0"] } = next;
   const session = state.sessions.get(state.current);
   if (session === undefined) throw new Error(`there is no connection ${state.current}`);
-  const replies = await session.attempt(sql);
+  const replies = await session.attempt(keepingUtf8(sql));
   if (isError(replies)) {
     const isListed = errors.some((each) => each === `${replies.code}` || /^\D/.test(each));
     if (errors.length === 1 || !isListed) {
@@ -153,6 +153,15 @@ async function execute(sql: string, state: State): Promise<string[]> {
     if (warnings.rows.length > 0) lines.push(...linesOf(warnings, { ...next, isSorted: true }));
   }
   return lines;
+}
+
+/**
+ * The files send UTF-8 whatever character set they declare. mysql2 would transcode after SET NAMES,
+ * but it does not recognise such a statement with five comments in it.
+ */
+function keepingUtf8(sql: string): string {
+  const change = /^set(?=\s+(names|charset|character\s+set)\b)|\bcharacter_set_client(?=\s*:?=)/gi;
+  return /^set\b/i.test(sql) ? sql.replace(change, `$&${" /**/".repeat(5)}`) : sql;
 }
 
 function linesOf({ columns, rows }: Pick<Reply, "columns" | "rows">, next: Next): string[] {
