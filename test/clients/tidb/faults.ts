@@ -162,7 +162,7 @@ async function whileScanning(scene: Scene, fault: () => Promise<void>): Promise<
   // With one request at a time, TiDB asks for the later pages only after the fault has begun.
   await main.rows("set tidb_distsql_scan_concurrency = 1, tidb_projection_concurrency = 1");
   const slowScan =
-    "select id, v, if(id % 1000 = 500, sleep(0.5), 0) from t use index () order by id";
+    "select id, v, sleep(if(id % 1000 = 500, 0.5, 0)) from t use index () order by id";
   let isDescending = false;
   const scan = async () => {
     isDescending = !isDescending;
