@@ -9,7 +9,7 @@ import { LocalCluster } from "../../crash/kv/cluster.ts";
 import type { Check } from "../client.ts";
 import { until } from "./scenarios.ts";
 import { openSession, openWriter, type Site, startTidb, tidbLog } from "./servers.ts";
-import type { Session } from "./sql.ts";
+import { isError, type Session } from "./sql.ts";
 
 interface Scene {
   readonly cluster: LocalCluster;
@@ -140,16 +140,21 @@ async function killInIndexBuild(scene: Scene, aim: Aim): Promise<void> {
 
 async function reshape(scene: Scene): Promise<void> {
   const { operator } = scene;
-  const regionCount = async () => (await operator.rows("show table t regions")).length;
+  const showRegions = "show table t regions";
+  const isMerged = async () => {
+    // TiDB lists the regions and then asks PD about each, which fails if one has merged in between.
+    const outcome = await operator.attempt(showRegions);
+    return !isError(outcome) && (outcome[0]?.rows.length ?? Infinity) <= 2;
+  };
   await operator.rows("set tidb_wait_split_region_finish = off");
   await whileScanning(scene, async () => {
     for (const regions of [12, 17]) {
       await operator.rows(`alter table t attributes 'merge_option=deny';
         split table t between (0) and (${rowCount}) regions ${regions};
         split table t index by_v between (0) and (1000) regions 4`);
-      assert.ok((await regionCount()) >= regions);
+      assert.ok((await operator.rows(showRegions)).length >= regions);
       await operator.rows("alter table t attributes default");
-      await until("the regions to merge", waitMsMax, async () => (await regionCount()) <= 2);
+      await until("the regions to merge", waitMsMax, isMerged);
     }
   });
   await checkTable(scene, "by_v");
