@@ -41,6 +41,8 @@ export interface BuiltNeed {
   readonly version: string;
   /** The source directory, for one of our programs. */
   readonly source?: string;
+  /** Replaces the flags that the Go programs share. */
+  readonly goFlags?: string;
 }
 
 /** A program or a data set that a function downloads or generates, and that is cached. */

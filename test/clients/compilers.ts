@@ -46,7 +46,7 @@ async function buildGo(go: string, { need, building, progress }: Work): Promise<
   const target = need.source === undefined ? `${need.module}@${need.version}` : need.module;
   await compile(go, ["install", "-v", "-ldflags=-s -w", target], {
     directory: need.source,
-    environment: { GOBIN: building, GOFLAGS: goFlags },
+    environment: { GOBIN: building, GOFLAGS: need.goFlags ?? goFlags },
     packageLine: /^[\w./-]+$/,
     progress,
   });

@@ -121,6 +121,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "tidb-faults",
       "tidb-queries",
       "tidb-files",
+      "tidb-locks",
       "crash-kv-growth",
       "crash-kv-partition",
       "crash-kv-geo",

@@ -97,13 +97,15 @@ const suites = [
     soak: "",
   },
   // Building TiDB takes too long for CI, which replays recorded requests instead.
-  ...["sql gc bank", "faults upgrade", "queries --count 100000", "files"].map((parts) => ({
-    name: `tidb-${parts.split(" ")[0]}`,
-    command: `npm run --silent clients -- tidb --install ${parts}`,
-    soak: "",
-    soakOnly: true,
-    alone: true,
-  })),
+  ...["sql gc bank", "faults upgrade", "queries --count 100000", "files", "locks java"].map(
+    (parts) => ({
+      name: `tidb-${parts.split(" ")[0]}`,
+      command: `npm run --silent clients -- tidb --install ${parts}`,
+      soak: "",
+      soakOnly: true,
+      alone: true,
+    }),
+  ),
 
   // The cluster grows from one store to five and shrinks to three under load.
   { name: "crash-kv-growth", command: `${crash} kv-growth`, ...soakRounds(1) },

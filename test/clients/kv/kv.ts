@@ -13,7 +13,7 @@ import { killPeriodically, startCluster, startStore, whileLeadersChange } from "
 import { runYcsb, ycsbKinds, ycsbNeed, ycsbWorkloads } from "./ycsb.ts";
 
 /** The Java runtime and build tools. */
-const java: readonly Need[] = [
+export const javaTools: readonly Need[] = [
   { command: "javac", packages: ["default-jdk-headless"] },
   { command: "mvn", packages: ["maven"] },
 ];
@@ -24,7 +24,7 @@ const rustProgram = "kv-client-rust";
 export const kvClients: readonly Client[] = [
   kvClient("Go"),
   kvClient("Rust"),
-  kvClient("Java", java),
+  kvClient("Java", javaTools),
   { ...kvClient("Go"), name: "kv-cluster", prepare: prepareCluster },
   { ...kvClient("Rust"), name: "kv-cluster-rust", prepare: prepareRustCluster },
   {
@@ -54,17 +54,21 @@ export const kvClients: readonly Client[] = [
   ...etcdClients,
 ];
 
-function kvClient(language: BuiltNeed["language"], needs: readonly Need[] = []): Client {
+export function kvClientProgram(language: BuiltNeed["language"]): BuiltNeed {
   const folder = language.toLowerCase();
-  const program = `kv-client-${folder}`;
   const source = join(rootFolder(), "test", "clients", "kv", folder);
+  return ownProgram(`kv-client-${folder}`, source, language);
+}
+
+function kvClient(language: BuiltNeed["language"], needs: readonly Need[] = []): Client {
+  const program = kvClientProgram(language);
   return {
-    name: `kv-${folder}`,
+    name: `kv-${language.toLowerCase()}`,
     group: "kv",
-    needs: [...needs, ownProgram(program, source, language)],
+    needs: [...needs, program],
     needsRoot: false,
     onlyWay: "http",
-    prepare: (bench) => prepare(program, bench),
+    prepare: (bench) => prepare(program.command, bench),
   };
 }
 

@@ -12,6 +12,8 @@ import { createEnds, timed } from "../suite.ts";
 import { type BankOptions, bankCheck } from "./bank.ts";
 import { faultChecks } from "./faults.ts";
 import { filesCheck, recordedServer } from "./files/files.ts";
+import { pessimisticChecks } from "./go-tests.ts";
+import { javaChecks } from "./java-client.ts";
 import { type QueryOptions, queryChecks } from "./queries/queries.ts";
 import { recordCheck } from "./queries/record.ts";
 import { gcChecks, sqlChecks } from "./scenarios.ts";
@@ -35,6 +37,8 @@ Parts (default: sql gc):
   upgrade  TiDB on a cluster of release 0.2.0, during and after its upgrade
   queries  random queries, with and without pushdown
   files    TiDB's own SQL test files, on unistore and on Sampan
+  locks    TiDB's own Go tests of pessimistic transactions, which it compiles first
+  java     TiSpark's data path: table reads with TiKV's Java client, which it builds first
   record   rewrite the recorded requests that the unit tests replay
 
   --install        build TiDB with Go, unless TIDB_SERVER gives the path of a tidb-server
@@ -96,6 +100,8 @@ function stagesOf(options: Options): Stage[] {
     bank: async (site) => [bankCheck(await startTwoServers(3, site), options, site)],
     faults: faultChecks,
     upgrade: upgradeChecks,
+    locks: pessimisticChecks,
+    java: javaChecks,
     queries: async (site) => queryChecks(await startPair(options, {}, site), options, site),
     files: async (site) => [
       filesCheck(await startPair(options, recordedServer, site), options.files),
@@ -166,10 +172,8 @@ function readOptions(): Options {
       process.stdout.write(usage);
       process.exit(0);
     }
-    const unknown = positionals.find(
-      (part) =>
-        !["sql", "gc", "bank", "faults", "upgrade", "queries", "files", "record"].includes(part),
-    );
+    const parts = "sql gc bank faults upgrade queries files locks java record".split(" ");
+    const unknown = positionals.find((part) => !parts.includes(part));
     if (unknown !== undefined) throw new Error(`there is no part ${unknown}`);
     return {
       parts: positionals.length > 0 ? positionals : ["sql", "gc"],

@@ -20,6 +20,8 @@ export const serverModule = join(rootFolder(), "test", "clients", "tidb", "serve
 export const tidbNeed: BuiltNeed = {
   ...ownProgram("tidb-server", serverModule),
   module: "github.com/pingcap/tidb/cmd/tidb-server",
+  // With Go's default flags, the build reuses any other build of TiDB on the machine.
+  goFlags: "-p=2 -buildvcs=false",
 };
 
 export function tidbProgram(): string {

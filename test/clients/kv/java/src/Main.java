@@ -18,15 +18,17 @@ final class Main {
     try {
       run(words);
       System.exit(0);
-    } catch (Exception error) {
+    } catch (Exception | AssertionError error) {
       error.printStackTrace();
       System.exit(1);
     }
   }
 
-  /** Takes {@code list KIND} or {@code run KIND INDEX}. */
+  /** Takes {@code list KIND}, {@code run KIND INDEX} or {@code tables DATABASE}. */
   private static void run(String[] words) throws Exception {
-    if (words.length < 2) throw new IllegalArgumentException("usage: list KIND | run KIND INDEX");
+    if (words.length < 2) {
+      throw new IllegalArgumentException("usage: list KIND | run KIND INDEX | tables DATABASE");
+    }
     boolean isRaw = words[1].equals("raw");
     List<Check> checks = isRaw ? Raw.CHECKS : Transactions.CHECKS;
     if (words[0].equals("list")) {
@@ -34,7 +36,8 @@ final class Main {
       return;
     }
     try (TiSession session = TiSession.create(configuration(isRaw))) {
-      checks.get(Integer.parseInt(words[2])).body().run(session);
+      if (words[0].equals("tables")) Tables.print(session, words[1]);
+      else checks.get(Integer.parseInt(words[2])).body().run(session);
     }
   }
 
