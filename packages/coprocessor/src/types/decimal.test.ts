@@ -11,6 +11,7 @@ import {
   parseDecimal,
   roundDecimal,
   signOfDecimal,
+  unitsAt,
 } from "./decimal.ts";
 import {
   chunkDecimalLength,
@@ -118,4 +119,8 @@ test("decimal: the digits that a product does not print still count, as recorded
   assert.equal(signOfDecimal(square), 1);
   assert.equal(compareDecimals(square, decimal("0")), 0);
   assert.equal(compareDecimals(negateDecimal(square), decimal("0")), -1);
+});
+
+test("decimal: a huge scale is an error", () => {
+  assert.throws(() => unitsAt(decimal("1"), 2 ** 31 - 1), { code: 1105 });
 });

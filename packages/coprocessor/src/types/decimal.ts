@@ -1,6 +1,7 @@
 // Exact decimal arithmetic with MySQL's limits. MySQL stores a decimal as nine words of nine digits, with
 // the point between two words, so the scale of a quotient and the digits that get cut depend on words.
 
+import { SqlError } from "../context.ts";
 import {
   absInt,
   addInts,
@@ -27,7 +28,11 @@ const powers = Array.from({ length: 2 * digitsMax }, (_, exponent) =>
   toInt(10n ** BigInt(exponent)),
 );
 
+/** Far more than any real scale. A request's types could otherwise ask for minutes of work. */
+const exponentMax = 10_000;
+
 export function powerOfTen(exponent: number): Int {
+  if (exponent > exponentMax) throw new SqlError(1105, `a decimal cannot have ${exponent} digits`);
   return powers[exponent] ?? 10n ** BigInt(exponent);
 }
 
