@@ -253,18 +253,20 @@ export function compileAggregate(expr: Expr, input: Input): AggregateColumn[] {
   if (!child || !type)
     throw invalidRequest(`aggregate function ${expr.tp} lacks an argument or a type`);
   const arg = input.compile(child);
+  // The Java client declares a TIMESTAMP result as DATETIME, but expects it in UTC, as TiKV sends it.
+  const kept = arg.type.tp === mysqlTypes.timestamp ? arg.type : type;
   switch (expr.tp) {
     case aggregateTypes.sum:
       return [sum(child, type, input)];
     case aggregateTypes.avg:
       return [count([arg]), sum(child, type, input)];
     case aggregateTypes.min:
-      return [extreme(arg, type, -1)];
+      return [extreme(arg, kept, -1)];
     case aggregateTypes.max:
-      return [extreme(arg, type, 1)];
+      return [extreme(arg, kept, 1)];
     case aggregateTypes.first: {
-      const evaluate = arg.as(storedTypeOf(type));
-      return [{ type, start: () => new First(evaluate) }];
+      const evaluate = arg.as(storedTypeOf(kept));
+      return [{ type: kept, start: () => new First(evaluate) }];
     }
     case aggregateTypes.bitAnd:
       return [bitwise(arg, and)];

@@ -280,6 +280,17 @@ test("rows are grouped as TiDB compares them", () => {
   assert.deepEqual(counts([string, string], pairs), [2, 1, 1, 1, 1]);
 });
 
+test("an aggregate of a TIMESTAMP is sent in UTC, even if it is declared as a DATETIME", () => {
+  const stamp = fieldType("timestamp");
+  const noon = makeTime(2024, 1, 2, 12, 0, 0, 0, mysqlTypes.timestamp, 0);
+  for (const name of ["min", "max", "first"] as const) {
+    const stage = grouped([call(name, fieldType("datetime"), columnExpr(0, stamp))]);
+    const request = dagRequest([scanOf([stamp]), stage], 1, { timeZoneOffset: 28_800n });
+    const { chunks } = execute(request, pairsOf([stamp], [[noon]]));
+    assert.deepEqual(rowsOf(chunks, [stamp]), [[noon]], name);
+  }
+});
+
 test("stream aggregation emits a group when the next one starts", () => {
   const aggregation = { aggFunc: [countAll], groupBy: [columnExpr(0, int)] };
   const request = dagRequest([scanOf([int]), executor("streamAggregation", { aggregation })], 2);
