@@ -103,16 +103,18 @@ test("a damaged request of TiDB gets a result or an error", async (t) => {
 
 test("a request of TiDB for a damaged row or index entry gets a result or an error", async (t) => {
   const { query, write } = await openRecordedStore(t);
-  await write(pairs);
   await fuzz(100, async (random) => {
     const request = pick(random, random.int(4) === 0 ? others : recorded);
     const read = pairs.filter(({ key }) =>
       request.ranges.some(({ start, end }) => key.compare(start) >= 0 && key.compare(end) < 0),
     );
     if (read.length === 0) return;
-    const { key, value } = pick(random, read);
-    await write([{ key, value: damageBytes(random, value) }]);
+    const good = pick(random, read);
+    const isKeyDamaged = random.int(3) === 0;
+    const key = isKeyDamaged
+      ? Buffer.concat([Buffer.from("t"), damageBytes(random, good.key.subarray(1))])
+      : good.key;
+    await write([{ key, value: isKeyDamaged ? good.value : damageBytes(random, good.value) }]);
     await query({ ...request, ranges: [{ start: key, end: Buffer.concat([key, Buffer.of(0)]) }] });
-    await write([{ key, value }]);
   });
 });
