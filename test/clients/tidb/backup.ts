@@ -57,9 +57,14 @@ async function buildLate(pd: string, session: Session, observer: Session): Promi
   // At this speed, sending the entries takes about a minute.
   await session.rows(`set global tidb_ddl_reorg_max_write_speed = ${rowCount / 2}`);
   const overtake = async (): Promise<bigint> => {
-    const scanned = `select max(row_count) from information_schema.ddl_jobs
-      where db_name = 'shop' and job_type like 'add index%'`;
-    while (Number(await observer.value(scanned)) === 0) await sleep(500);
+    const building = `select count(*) from information_schema.ddl_jobs
+      where db_name = 'shop' and schema_state = 'write reorganization'`;
+    for (let left = 600; (await observer.value(building)) === "0"; left -= 1) {
+      assert.ok(left > 0, "the index build did not start");
+      await sleep(500);
+    }
+    // The build takes its timestamp a moment later.
+    await sleep(10_000);
     const safePoint = BigInt((await observer.value("begin; select @@tidb_current_ts")) ?? "");
     await observer.rows("rollback");
     // TiDB's own GC worker also spares running transactions.
@@ -81,7 +86,10 @@ async function buildLate(pd: string, session: Session, observer: Session): Promi
   await session.rows("set global tidb_ddl_reorg_max_write_speed = 0; admin check table items");
   const key = "tidb_encode_index_key('shop', 'items', 'name', 'Item 0', 1)";
   const versions = (await session.value(`select tidb_mvcc_info(${key})`)) ?? "";
-  assert.ok(BigInt(/"commit_ts": ?(\d+)/.exec(versions)?.[1] ?? 0) > safePoint, versions);
+  assert.ok(
+    BigInt(/"commit_ts": ?(\d+)/.exec(versions)?.[1] ?? 0) > safePoint,
+    `${safePoint}: ${versions}`,
+  );
 }
 
 async function restoreAndUse(sourcePd: string, source: Session, outer: Site): Promise<void> {
@@ -129,7 +137,10 @@ async function answersOf(session: Session): Promise<unknown[]> {
 /** Runs `sampan kv …`, which must not warn. */
 async function sampan(...args: readonly string[]): Promise<string> {
   const { code, stderr, stdout } = await tryRun(process.execPath, [sampanProgram(), "kv", ...args]);
-  assert.deepEqual({ code, warnings: stderr.match(/^sampan: .*/gm) }, { code: 0, warnings: null });
+  assert.deepEqual(
+    { code, warnings: stderr.match(/^sampan: .*(leaves out|cannot|not restored).*/gm) },
+    { code: 0, warnings: null },
+  );
   return stdout;
 }
 

@@ -409,7 +409,11 @@ scenario("a backup has what TiDB keeps in PD, and names what it leaves out", asy
   };
   const labels = [{ key: "merge_option", value: "deny" }];
   const posts = {
-    "config/placement-rule?partial=true": [bundleOf("TiDB_DDL_100"), bundleOf("own")],
+    "config/placement-rule?partial=true": [
+      bundleOf("TiDB_DDL_100"),
+      bundleOf("own"),
+      { group_id: "tiflash", group_index: 120 },
+    ],
     "config/region-label/rule": {
       id: "schema/shop/t",
       labels,
@@ -435,7 +439,7 @@ scenario("a backup has what TiDB keeps in PD, and names what it leaves out", asy
   const warnings: string[] = [];
   const { destination } = await source.backUp({ onWarning: (text) => warnings.push(text) });
   assert.equal(warnings.length, 2);
-  assert.match(warnings.join("\n"), /placement rules of "own".*\n.*etcd keys.*"\/app\/leader"/);
+  assert.match(warnings.join("\n"), /placement rules of "own";.*\n.*etcd keys.*"\/app\/leader"/);
 
   const target = await start();
   assert.deepEqual((await target.restore(destination)).warnings, []);

@@ -7,7 +7,7 @@ import { Backoffer } from "../client/routing/backoffer.ts";
 import type { RangeRequest } from "../proto/etcdserverpb.ts";
 import type { Draft } from "../proto/message.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
-import { haveTexts, type PdSettings } from "./records.ts";
+import { haveTexts, type PdSettings, type RuleBundle } from "./records.ts";
 
 /** Calls PD's HTTP API. The path is relative to `/pd/api/v1/`, and the body is JSON. */
 export type CallPd = (request: {
@@ -33,7 +33,7 @@ const absentStatuses = [404, 412];
 
 /** Returns null if there are no settings. Warns of everything that it leaves out. */
 export async function readPdSettings(env: Env, deps: SettingsDeps): Promise<PdSettings | null> {
-  const bundles = await readList<{ readonly group_id: string }>(deps, "placement-rule", "group_id");
+  const bundles = await readList<RuleBundle>(deps, "placement-rule", "group_id");
   const labels = await readList<{ readonly id: string }>(deps, "region-label/rules", "id");
   const groups = await readKeys(env, deps, {
     key: Buffer.from(groupPrefix),
@@ -49,7 +49,11 @@ export async function readPdSettings(env: Env, deps: SettingsDeps): Promise<PdSe
     })),
   };
   // An operator's rules describe the stores of this cluster, which the next one need not have.
-  const own = bundles.map(({ group_id }) => group_id).filter((id) => !/^(TiDB_|pd$)/.test(id));
+  // Every TiDB also creates the group `tiflash`, without rules.
+  const own = bundles
+    .filter(({ rules }) => rules?.length)
+    .map(({ group_id }) => group_id)
+    .filter((id) => !/^(TiDB_|pd$)/.test(id));
   if (own.length > 0) {
     deps.warn(
       `the backup leaves out the placement rules of ${listed(own)}; set them before a restore`,

@@ -57,10 +57,15 @@ export interface ClusterRecord {
   readonly pd?: PdSettings;
 }
 
+export interface RuleBundle {
+  readonly group_id: string;
+  readonly rules?: readonly unknown[] | null;
+}
+
 /** What TiDB keeps in PD, and does not write again when it starts. */
 export interface PdSettings {
   /** The rules of placement policies, as PD's HTTP API gives them. */
-  readonly ruleBundles: readonly { readonly group_id: string }[];
+  readonly ruleBundles: readonly RuleBundle[];
   /** Table attributes, in the same form. */
   readonly labelRules: readonly { readonly id: string }[];
   /** Each value is a protobuf `ResourceGroup` in base64. */
