@@ -90,7 +90,9 @@ function secureServer(identity: ServerIdentity, greet: (socket: Socket) => void)
       ...contextOf(identity),
       requestCert: isMutual,
       rejectUnauthorized: isMutual,
-      ALPNProtocols: ["h2", "http/1.1"],
+      // HTTP/2 connections go to gRPC, whose clients offer only h2. An HTTP client that offers both,
+      // as TiDB's and curl do, must therefore get HTTP/1.1.
+      ALPNProtocols: ["http/1.1", "h2"],
       handshakeTimeout: greetingMs,
       noDelay: true,
     },

@@ -1,10 +1,12 @@
 // The node as clients meet it: found by its placement driver, written to, and found again as it was.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { test } from "node:test";
+import { connect as connectTls } from "node:tls";
 import { createNodeEnv } from "@sampan/env/node";
 import { health, pdpb, tikvpb } from "@sampan/kv/proto";
 import { connectRpc, type RpcConnection, type TlsIdentity } from "@sampan/kv/rpc/client";
@@ -289,6 +291,17 @@ test("kv: with authorities both ports are open to those alone who have a certifi
           assert.equal((await ask(address, { authorities, own })).status, 1);
           await assert.rejects(ask(address, { authorities }), "without a certificate");
           await assert.rejects(ask(address, null), "without TLS");
+          // Go's HTTP client offers both protocols, and HTTP/2 would reach only gRPC.
+          const socket = connectTls(Number(address.split(":")[1]), "127.0.0.1", {
+            ca: authorities,
+            cert: own.certificate,
+            key: own.key,
+            ALPNProtocols: ["h2", "http/1.1"],
+          });
+          await once(socket, "secureConnect");
+          const { alpnProtocol } = socket;
+          socket.destroy();
+          assert.equal(alpnProtocol, "http/1.1");
         }
         const connection = connectRpc(
           { host: "127.0.0.1", port: Number(ready.pd.split(":")[1]) },
