@@ -97,7 +97,7 @@ const suites = [
     soak: "",
   },
   // Building TiDB takes too long for CI, which replays recorded requests instead.
-  ...["sql gc bank", "faults upgrade", "queries --count 100000", "files", "locks java"].map(
+  ...["sql gc bank", "faults upgrade backup", "queries --count 100000", "files", "locks java"].map(
     (parts) => ({
       name: `tidb-${parts.split(" ")[0]}`,
       command: `npm run --silent clients -- tidb --install ${parts}`,

@@ -9,6 +9,7 @@ import type { Check } from "../client.ts";
 import { interruptions } from "../command.ts";
 import { install } from "../install.ts";
 import { createEnds, timed } from "../suite.ts";
+import { backupChecks } from "./backup.ts";
 import { type BankOptions, bankCheck } from "./bank.ts";
 import { faultChecks } from "./faults.ts";
 import { filesCheck, recordedServer } from "./files/files.ts";
@@ -35,6 +36,7 @@ Parts (default: sql gc):
   bank     transfers on three nodes, while stores and PD members are killed
   faults   kills during queries, DDL and index builds; splits and merges during a scan; a scatter
   upgrade  TiDB on a cluster of release 0.2.0, during and after its upgrade
+  backup   an index build that GC overtakes; a backup, and TiDB with TLS on the restored store
   queries  random queries, with and without pushdown
   files    TiDB's own SQL test files, on unistore and on Sampan
   locks    TiDB's own Go tests of pessimistic transactions, which it compiles first
@@ -100,6 +102,7 @@ function stagesOf(options: Options): Stage[] {
     bank: async (site) => [bankCheck(await startTwoServers(3, site), options, site)],
     faults: faultChecks,
     upgrade: upgradeChecks,
+    backup: backupChecks,
     locks: pessimisticChecks,
     java: javaChecks,
     queries: async (site) => queryChecks(await startPair(options, {}, site), options, site),
@@ -172,7 +175,7 @@ function readOptions(): Options {
       process.stdout.write(usage);
       process.exit(0);
     }
-    const parts = "sql gc bank faults upgrade queries files locks java record".split(" ");
+    const parts = "sql gc bank faults upgrade backup queries files locks java record".split(" ");
     const unknown = positionals.find((part) => !parts.includes(part));
     if (unknown !== undefined) throw new Error(`there is no part ${unknown}`);
     return {

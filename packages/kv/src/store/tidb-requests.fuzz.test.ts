@@ -58,8 +58,15 @@ const types = new Map<bigint, Message<unknown>>([
   [RequestType.checksum, ChecksumRequest],
 ]);
 
-const runtimeError =
-  /Cannot (read|convert|mix|destructure)|is not (a function|iterable|defined)|call stack|Invalid (\w+ )*(length|value)|is out of range\. It|outside (the|buffer) bounds|BigInt|allocation failed|Division by zero|argument must be/;
+const runtimeError = RegExp(
+  [
+    "Cannot (read|convert|mix|destructure)",
+    "is not (a function|iterable|defined)",
+    "Invalid (\\w+ )*(length|value)",
+    "is out of range\\. It|outside (the|buffer) bounds",
+    "call stack|BigInt|allocation failed|Division by zero|argument must be",
+  ].join("|"),
+);
 
 async function openRecordedStore(t: Parameters<typeof openTableStore>[0]) {
   const { store, context: contextOf } = await openTableStore(t);
