@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { type Expr, exprTypes } from "../expressions/expr.ts";
-import { type DagRequest, type Executor } from "../request.ts";
+import type { DagRequest, Executor } from "../request.ts";
 import {
   callExpr,
   columnExpr,

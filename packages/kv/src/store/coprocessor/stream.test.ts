@@ -23,7 +23,12 @@ async function openTable(t: TestContext) {
   async function stream(draft: Draft<Request>): Promise<Response[]> {
     const request = { tp: RequestType.dag, data: scanOf(false), startTs: 100n, pagingSize: 3n };
     const requests = (async function* () {
-      yield copied<Request>(Request, { ...request, context: context(), ranges: [rangeOf(0, 99)], ...draft });
+      yield copied<Request>(Request, {
+        ...request,
+        context: context(),
+        ranges: [rangeOf(0, 99)],
+        ...draft,
+      });
     })();
     const { signal } = new AbortController();
     const messages: Response[] = [];
