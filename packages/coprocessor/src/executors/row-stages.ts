@@ -4,6 +4,7 @@ import type { Evaluate } from "../expressions/call.ts";
 import type { Expr } from "../expressions/expr.ts";
 import { isHybrid, mapValue, storedTypeOf } from "../expressions/typed.ts";
 import type { Limit } from "../request.ts";
+import { signOfDecimal } from "../types/decimal.ts";
 import { evalTypeOf } from "../types/field-type.ts";
 import { compareJson, jsonInt } from "../types/json.ts";
 import { isZeroTime } from "../types/time.ts";
@@ -28,7 +29,7 @@ function truthOf(expr: Expr, input: Input): Evaluate<Int> {
     case "string":
       return input.compileAsReal(expr);
     case "decimal":
-      return mapValue(condition.as("decimal"), ({ units }) => units);
+      return mapValue(condition.as("decimal"), signOfDecimal);
     case "time":
       return mapValue(condition.as("time"), (time) => Number(!isZeroTime(time)));
     case "duration":
