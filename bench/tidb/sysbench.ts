@@ -23,13 +23,13 @@ export interface Report {
   readonly p99Ms: number;
 }
 
-/** Every call writes the same rows. */
+/** The rows are random. They differ between calls, because `prepare` ignores `--rand-seed`. */
 export async function prepare(
   table: Table,
   { isIndexed }: { readonly isIndexed: boolean },
 ): Promise<void> {
   const index = `--create_secondary=${isIndexed ? "on" : "off"}`;
-  await sysbench(table, ["oltp_read_write", "--rand-seed=1", index, "prepare"]);
+  await sysbench(table, ["oltp_read_write", index, "prepare"]);
 }
 
 export async function run(table: Table, { script, threads, seconds, rate }: Load): Promise<Report> {

@@ -15,6 +15,9 @@ import { type Load, prepare, run, type Table } from "./sysbench.ts";
 const threads = 16;
 const secondsPerRound = 5;
 const aggregate = "SELECT COUNT(*), SUM(k) FROM large.sbtest1 WHERE c < '5'";
+/** TiDB pushes nothing down through a limit. */
+const aggregateInTidb =
+  "SELECT COUNT(*), SUM(k) FROM (SELECT k, c FROM large.sbtest1 LIMIT 1000000000) t WHERE c < '5'";
 const pointReads: Load = {
   script: "oltp_point_select",
   threads,
@@ -81,9 +84,9 @@ export async function benchTidb({ peers, rounds, only, tableRows }: BenchOptions
     // If one fails, the other must have started its server before the cleanup.
     await Promise.allSettled(opening);
     const [ours, theirs] = await Promise.all(opening);
-    const [mine, other] = [await answerOf(ours), await answerOf(theirs)];
-    if (mine !== other)
-      throw new Error(`the aggregate is ${mine} on Sampan and ${other} on unistore`);
+    const pushed = await answerOf(ours);
+    const expected = (await ours.session.rows(aggregateInTidb)).join();
+    if (pushed !== expected) throw new Error(`the aggregate is ${pushed}, not ${expected}`);
     const rows: Row[] = [];
     for (const workload of workloadsOf(tableRows)) {
       if (workload.name.includes(only))
