@@ -27,7 +27,7 @@ test("integers around every power of two survive both encodings", () => {
 });
 
 test("comparable doubles and strings sort as their values do, and read back", () => {
-  const doubles = [-1e308, -1.5, -5e-324, 0, 5e-324, 1.5, 1e308];
+  const doubles = [-1e308, -1.5, -5e-324, -0, 0, 5e-324, 1.5, 1e308];
   const strings = ["", "\0", "a", "abcdefgh", "abcdefgh\0", "abcdefghi".repeat(40), "\xff"];
   const doubleKeys = doubles.map((value) => written((writer) => writer.float(value)));
   const stringKeys = strings.map((value) => written((writer) => writer.bytes(value)));

@@ -234,14 +234,14 @@ export class DatumWriter {
     this.buffer[this.length - 8] = (this.buffer[this.length - 8] as number) ^ 0x80;
   }
 
-  /** Writes a comparable double. */
+  /** Writes a comparable double. Unlike TiDB's encoder it keeps the sign of -0, which TiDB can decode. */
   float(value: number): void {
     const at = this.reserve(8);
     floatBits.setFloat64(0, value);
     const high = floatBits.getInt32(0);
     const low = floatBits.getInt32(4);
-    this.buffer.writeInt32BE(value >= 0 ? high | (1 << 31) : ~high, at);
-    this.buffer.writeInt32BE(value >= 0 ? low : ~low, at + 4);
+    this.buffer.writeInt32BE(high >= 0 ? high | (1 << 31) : ~high, at);
+    this.buffer.writeInt32BE(high >= 0 ? low : ~low, at + 4);
   }
 
   uvarint(value: Int): void {
