@@ -8,7 +8,7 @@ import { addDecimals, decimalFromInt } from "../types/decimal.ts";
 import { evalTypeOf, type FieldType, fieldFlags, mysqlTypes } from "../types/field-type.ts";
 import { addInts } from "../types/int.ts";
 import { type Decimal, type Int, type Row, toInt, type Value } from "../types/value.ts";
-import { type Input, invalidRequest, numberType, sizeOf, storedValueOf } from "./stage.ts";
+import { detached, type Input, invalidRequest, numberType, sizeOf, storedValueOf } from "./stage.ts";
 
 /** The values of tipb's `ExprType` for aggregate functions. */
 export const aggregateTypes = {
@@ -138,7 +138,7 @@ class Extreme implements Accumulator {
     const { best } = this;
     const value = this.arg(row);
     if (value === null || (best !== null && this.compare(value, best) <= 0)) return 0;
-    this.best = value;
+    this.best = detached(value);
     return sizeOf(value) - sizeOf(best);
   }
 
@@ -157,7 +157,7 @@ class First implements Accumulator {
 
   add(row: Row): number {
     if (this.value !== undefined) return 0;
-    this.value = this.arg(row);
+    this.value = detached(this.arg(row));
     return sizeOf(this.value);
   }
 

@@ -5,7 +5,7 @@ import type { Aggregation } from "../request.ts";
 import type { Row } from "../types/value.ts";
 import { type Accumulator, compileAggregate } from "./aggregates.ts";
 import { Grouping, type GroupKey } from "./group-key.ts";
-import { heldBytesMax, type Input, type Sink, type Stage, sizeOf } from "./stage.ts";
+import { detached, heldBytesMax, type Input, type Sink, type Stage, sizeOf } from "./stage.ts";
 
 /** Estimates of the memory that an empty group and each of its accumulators take. */
 const groupBytes = 160;
@@ -42,9 +42,9 @@ export function aggregation(executor: Aggregation, input: Input, isStreamed: boo
     }
 
     function addGroup(key: GroupKey): Group {
-      const values = grouping.values.slice();
+      const values = grouping.values.map(detached);
       const group = { values, accumulators: columns.map((column) => column.start()) };
-      groups.set(key, group);
+      groups.set(detached(key), group);
       bytes += groupBytes + columns.length * accumulatorBytes + 2 * sizeOf(key);
       for (const value of values) bytes += sizeOf(value);
       return group;

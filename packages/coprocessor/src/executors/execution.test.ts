@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { type Expr, exprTypes } from "../expressions/expr.ts";
 import type { DagRequest, Executor } from "../request.ts";
 import {
@@ -21,12 +23,13 @@ import {
   tableScan,
 } from "../testing/requests.ts";
 import { type FieldType, mysqlTypes } from "../types/field-type.ts";
+import { decodeJson } from "../types/json.ts";
 import { parseJson } from "../types/json-text.ts";
 import { makeTime, zeroTime } from "../types/time.ts";
 import type { Row, Value } from "../types/value.ts";
 import { aggregateTypes } from "./aggregates.ts";
 import { createExecution, executorsMax } from "./execution.ts";
-import { heldBytesMax } from "./stage.ts";
+import { detached, heldBytesMax } from "./stage.ts";
 import { heldRowsMax } from "./top-n.ts";
 
 const { int, unsigned, real, decimal, string } = types;
@@ -323,6 +326,56 @@ test("hash aggregation passes on partial groups when it holds too much", () => {
     [columnExpr(0, int)],
   );
   assert.deepEqual(run([int, string], rows, [stage], [int]).flat(), [1, 1, 2]);
+});
+
+function liveHeapBytes(): number {
+  setFlagsFromString("--expose-gc");
+  runInNewContext("gc()");
+  return getHeapStatistics().used_heap_size;
+}
+
+test("a substring that a stage holds does not keep its source alive", () => {
+  const id = columnExpr(0, int);
+  const prefix = callExpr("Substring3Args", string, columnExpr(1, string), intExpr(1), intExpr(20));
+  const projected = executor("projection", { projection: { exprs: [prefix] } });
+  const extremes = (["min", "max", "first"] as const).map((name) => call(name, string, prefix));
+  const plans = [
+    [grouped([countAll], [prefix])],
+    [grouped([countAll], [prefix, id])],
+    [grouped(extremes, [id])],
+    [projected, top(100n, columnExpr(0, string))],
+  ];
+  const pairs = Array.from({ length: 100 }, (_, n) =>
+    pairsOf([int, string], [[n, `${n}`.padEnd(100_000, "x")]]),
+  ).flat();
+  const before = liveHeapBytes();
+  const executions = plans.map((stages) => {
+    const request = dagRequest([scanOf([int, string]), ...stages], 1);
+    const execution = createExecution(request, testContext().host);
+    for (const [key, value] of pairs) execution.push(key, value);
+    return execution;
+  });
+  const held = liveHeapBytes() - before;
+  assert.ok(held < 5_000_000, `the stages hold ${held} bytes`);
+  const counts = executions.map((execution, index) => {
+    return rowsOf(execution.finish().chunks, [index < 2 ? int : string]).length;
+  });
+  assert.deepEqual(counts, [pairs.length, pairs.length, pairs.length, pairs.length]);
+});
+
+test("a part of a JSON document that a stage holds has a buffer of its own", () => {
+  const part = decodeJson(Buffer.concat([hex("0c 01 61"), Buffer.alloc(100_000)]), 0);
+  assert.deepEqual(detached(part), part);
+  assert.equal(detached(part).bytes.buffer.byteLength, 2);
+});
+
+test("a result keeps the sign of a double that is -0", () => {
+  const negated = callExpr("UnaryMinusReal", real, columnExpr(0, real));
+  const { chunks } = execute(
+    dagRequest([scanOf([real]), grouped([call("max", real, negated)])], 1),
+    pairsOf([real], [[0]]),
+  );
+  assert.deepEqual(Buffer.concat(chunks), hex("05 7fffffffffffffff"));
 });
 
 test("a result counts the rows of each range and executor, and carries the warnings", () => {

@@ -114,3 +114,21 @@ export function sizeOf(value: Value): number {
   if (value instanceof Float32Array) return 200 + value.byteLength;
   return "bytes" in value ? 200 + value.bytes.length : 100;
 }
+
+/** V8 copies a shorter substring. A longer one points into its source. */
+const slicedLengthMin = 13;
+
+/**
+ * Returns a value that keeps no more memory alive than `sizeOf` says. A substring, or a part of a JSON
+ * document, otherwise keeps its whole source.
+ */
+export function detached<Type extends Value>(value: Type): Type;
+export function detached(value: Value): Value {
+  // To slice a concatenation, V8 first copies its parts into one new string.
+  if (typeof value === "string") return value.length < slicedLengthMin ? value : ` ${value}`.slice(1);
+  if (value === null || typeof value !== "object" || !("bytes" in value)) return value;
+  // A buffer from Node's pool would keep the rest of its slab.
+  const bytes = Buffer.allocUnsafeSlow(value.bytes.length);
+  bytes.set(value.bytes);
+  return { typeCode: value.typeCode, bytes };
+}

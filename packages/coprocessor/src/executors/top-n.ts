@@ -6,7 +6,7 @@ import type { TopN } from "../request.ts";
 import { comparatorOf } from "../types/compare.ts";
 import type { Row, Value } from "../types/value.ts";
 import { Grouping, type GroupKey } from "./group-key.ts";
-import { heldBytesMax, type Input, type Sink, type Stage, sizeOf, storedValueOf } from "./stage.ts";
+import { detached, heldBytesMax, type Input, type Sink, type Stage, sizeOf, storedValueOf } from "./stage.ts";
 
 /** Sorting fewer rows than this is not worth the call. */
 const batchMin = 64;
@@ -80,8 +80,8 @@ export function topN(executor: TopN, input: Input): Stage {
       if (cutoff !== undefined && compareKeys(keys, cutoff) >= 0) return true;
       complete();
       const candidate = {
-        keys: keys.slice(),
-        row: row.slice(),
+        keys: keys.map(detached),
+        row: row.map(detached),
         bytes: bytesOf(keys) + bytesOf(row),
       };
       candidates.push(candidate);
