@@ -13,18 +13,17 @@ export class SqlError extends Error {
   }
 }
 
-/** The bits of a request's `flags`. */
+/** MySQL's ER_UNKNOWN_ERROR. */
+export const unknownErrorCode = 1105;
+
+/** The bits of a request's `flags` that have an effect. */
 export const statementFlags = {
   ignoreTruncate: 1 << 0,
   truncateAsWarning: 1 << 1,
   inInsert: 1 << 3,
   inUpdateOrDelete: 1 << 4,
-  inSelect: 1 << 5,
-  overflowAsWarning: 1 << 6,
   ignoreZeroInDate: 1 << 7,
   dividedByZeroAsWarning: 1 << 8,
-  inSetOperation: 1 << 9,
-  inLoadData: 1 << 10,
 } as const;
 
 export interface Statement {

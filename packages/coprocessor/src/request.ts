@@ -29,7 +29,6 @@ export interface ColumnInfo {
   readonly defaultVal: Uint8Array;
   /** True if the column's value is the row's integer handle. */
   readonly pkHandle: boolean;
-  readonly array: boolean;
 }
 
 export interface TableScan {

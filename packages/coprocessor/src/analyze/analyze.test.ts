@@ -10,7 +10,7 @@ import { FmSketch } from "./sketches.ts";
 
 const hashOf = (bytes: Buffer) => murmur3(bytes, 0, bytes.length);
 const sizes = { bucketSize: 4n, sketchSize: 1000n, cmsketchDepth: 2, cmsketchWidth: 2048 };
-const plain = { collation: -63, columnLen: -1, decimal: -1, flag: 0, elems: [], array: false };
+const plain = { collation: -63, columnLen: -1, decimal: -1, flag: 0, elems: [] };
 const column = (columnId: bigint, tp: number, more: Partial<ColumnInfo> = {}): ColumnInfo => {
   return { ...plain, columnId, tp, defaultVal: Buffer.alloc(0), pkHandle: false, ...more };
 };

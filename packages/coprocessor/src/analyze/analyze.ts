@@ -3,7 +3,7 @@
 import { EvalContext, type Host } from "../context.ts";
 import { ColumnCollector, type ColumnsResult } from "./column-collector.ts";
 import { IndexCollector, type IndexResult } from "./index-collector.ts";
-import { type AnalyzeRequest, analyzeTypes, type Collector, invalidRequest } from "./request.ts";
+import { type AnalyzeRequest, analyzeTypes, type Collector, invalidAnalysis } from "./request.ts";
 import { RowCollector, type RowsResult } from "./row-collector.ts";
 
 /** A request of the mixed type has both. */
@@ -20,7 +20,7 @@ export function startAnalysis(
 ): Collector<Statistics> {
   const { tp } = request;
   if (!Object.values<number>(analyzeTypes).includes(tp))
-    throw invalidRequest(`its type ${tp} is unknown`);
+    throw invalidAnalysis(`its type ${tp} is unknown`);
   const statement = {
     timeZoneName: "",
     timeZoneOffsetSeconds: 0,
@@ -57,6 +57,6 @@ export function startAnalysis(
 }
 
 function required<Part>(part: Part | null, name: string): Part {
-  if (part === null) throw invalidRequest(`it does not describe the ${name}`);
+  if (part === null) throw invalidAnalysis(`it does not describe the ${name}`);
   return part;
 }

@@ -10,7 +10,7 @@ import {
 import { Greatest } from "./greatest.ts";
 import { Histogram, type HistogramResult } from "./histogram.ts";
 import { murmur3 } from "./murmur3.ts";
-import { type Collector, type IndexRequest, invalidRequest } from "./request.ts";
+import { type Collector, type IndexRequest, invalidAnalysis } from "./request.ts";
 import { type CountMinResult, CountMinSketch, FmSketch, type FmSketchResult } from "./sketches.ts";
 
 export interface IndexResult {
@@ -38,7 +38,7 @@ export class IndexCollector implements Collector<IndexResult> {
   #rows = 0;
 
   constructor(request: IndexRequest, isCommonHandle: boolean) {
-    if (request.numColumns <= 0) throw invalidRequest("the index has no columns");
+    if (request.numColumns <= 0) throw invalidAnalysis("the index has no columns");
     this.#request = request;
     this.#isCommonHandle = isCommonHandle;
     this.#histogram = new Histogram(request.bucketSize);

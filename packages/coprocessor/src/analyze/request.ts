@@ -1,7 +1,6 @@
 // An analyze request, in the shape of TiDB's tipb.AnalyzeReq, and the limits on its sizes.
 
-import { unknownErrorCode } from "../codec/datum.ts";
-import { SqlError } from "../context.ts";
+import { SqlError, unknownErrorCode } from "../context.ts";
 import type { ColumnInfo } from "../request.ts";
 
 export const analyzeTypes = {
@@ -57,6 +56,6 @@ export const countersMax = 2 ** 25;
 /** TiDB's own limit is 4,096 columns and 512 indexes. */
 export const columnsMax = 8192;
 
-export function invalidRequest(why: string): SqlError {
+export function invalidAnalysis(why: string): SqlError {
   return new SqlError(unknownErrorCode, `invalid analyze request: ${why}`);
 }

@@ -5,7 +5,7 @@ import { DatumList } from "../codec/table-key.ts";
 import type { EvalContext } from "../context.ts";
 import { Greatest } from "./greatest.ts";
 import { murmur3 } from "./murmur3.ts";
-import { type Collector, type ColumnsRequest, invalidRequest } from "./request.ts";
+import { type Collector, type ColumnsRequest, invalidAnalysis } from "./request.ts";
 import { type ColumnDatum, RowDatums } from "./row-datums.ts";
 import { FmSketch, type FmSketchResult } from "./sketches.ts";
 
@@ -80,7 +80,7 @@ export class RowCollector implements Collector<RowsResult> {
     const groups = request.columnGroups.map(({ columnOffsets }) => {
       const members = columnOffsets.map((offset) => {
         const single = singles[Number(offset)];
-        if (single === undefined) throw invalidRequest(`it has no column at offset ${offset}`);
+        if (single === undefined) throw invalidAnalysis(`it has no column at offset ${offset}`);
         return single;
       });
       return members.length === 1

@@ -17,7 +17,7 @@ import {
   toInt,
   type Value,
 } from "../types/value.ts";
-import { type ColumnsRequest, columnsMax, invalidRequest } from "./request.ts";
+import { type ColumnsRequest, columnsMax, invalidAnalysis } from "./request.ts";
 
 const decimalDigitsMax = 65;
 
@@ -59,7 +59,7 @@ export class RowDatums {
   constructor(request: ColumnsRequest, context: EvalContext) {
     const { columnsInfo: columns, columnGroups } = request;
     if (columns.length === 0 || columns.length + columnGroups.length > columnsMax) {
-      throw invalidRequest(`it must have between 1 and ${columnsMax} columns and indexes`);
+      throw invalidAnalysis(`it must have between 1 and ${columnsMax} columns and indexes`);
     }
     const decoder = new TableDecoder({ ...request, columns }, context);
     this.#decoder = decoder;

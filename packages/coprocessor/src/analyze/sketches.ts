@@ -2,7 +2,7 @@
 // of tipb's messages.
 
 import type { Hash } from "./murmur3.ts";
-import { countersMax, invalidRequest, type SketchSizes } from "./request.ts";
+import { countersMax, invalidAnalysis, type SketchSizes } from "./request.ts";
 
 export interface FmSketchResult {
   readonly mask: bigint;
@@ -46,7 +46,7 @@ export class CountMinSketch {
     if (depth <= 0 || width <= 0) return null;
     // A row costs about as much as 64 counters.
     if (depth * Math.max(width, 64) * count > countersMax) {
-      throw invalidRequest(`its count-min sketches have more than ${countersMax} counters`);
+      throw invalidAnalysis(`its count-min sketches have more than ${countersMax} counters`);
     }
     return new CountMinSketch(depth, width);
   }

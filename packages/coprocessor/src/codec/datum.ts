@@ -1,7 +1,7 @@
 // The parts of TiDB's datum encoding. A datum is a flag byte and a payload. The comparable forms sort
 // bytewise as their values do, and are used in keys and literals; the compact forms are used in rows.
 
-import { SqlError } from "../context.ts";
+import { SqlError, unknownErrorCode } from "../context.ts";
 import { type Bytes, type Int, toInt } from "../types/value.ts";
 
 export const datumFlags = {
@@ -19,10 +19,7 @@ export const datumFlags = {
   vector: 20,
 } as const;
 
-/** MySQL's ER_UNKNOWN_ERROR. */
-export const unknownErrorCode = 1105;
-
-export function malformed(what: string): SqlError {
+export function undecodable(what: string): SqlError {
   return new SqlError(unknownErrorCode, `cannot decode ${what}`);
 }
 
@@ -66,7 +63,8 @@ export class DatumReader {
   /** Moves past some bytes, and returns the offset of the first. */
   skip(length: number): number {
     const start = this.offset;
-    if (!(length >= 0 && length <= this.end - start)) throw malformed("a value: it ends too early");
+    if (!(length >= 0 && length <= this.end - start))
+      throw undecodable("a value: it ends too early");
     this.offset = start + length;
     return start;
   }
@@ -110,7 +108,7 @@ export class DatumReader {
       large |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80 && large >> 64n === 0n) return toInt(large);
     }
-    throw malformed("an integer: it has more than 64 bits");
+    throw undecodable("an integer: it has more than 64 bits");
   }
 
   varint(): Int {
@@ -139,7 +137,7 @@ export class DatumReader {
   /** Moves past one group of a comparable string, and returns how many of its bytes count. */
   group(): number {
     const padding = 0xff - (this.buffer[this.skip(groupBytes + 1) + groupBytes] as number);
-    if (padding > groupBytes) throw malformed("a string in a key: its padding is invalid");
+    if (padding > groupBytes) throw undecodable("a string in a key: its padding is invalid");
     return groupBytes - padding;
   }
 }

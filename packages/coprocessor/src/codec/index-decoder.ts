@@ -11,7 +11,7 @@ import { storedTypeOf } from "../expressions/typed.ts";
 import type { ColumnInfo, IndexScan } from "../request.ts";
 import type { FieldType } from "../types/field-type.ts";
 import type { Bytes, Int, Value } from "../types/value.ts";
-import { DatumReader, intOfHalves, latin1Of, malformed } from "./datum.ts";
+import { DatumReader, intOfHalves, latin1Of, undecodable } from "./datum.ts";
 import {
   fieldTypeOf,
   intHandleConverterOf,
@@ -62,7 +62,7 @@ export class IndexDecoder implements PairDecoder {
     const intHandles = last !== undefined && isHandleColumn(last) ? 1 : 0;
     this.indexedCount = this.handleEnd - (scan.primaryColumnIds.length || intHandles);
     if (this.indexedCount < 0)
-      throw malformed("an index scan: it lacks columns of the primary key");
+      throw undecodable("an index scan: it lacks columns of the primary key");
   }
 
   load(key: Buffer, value: Buffer, start: number, end: number): void {
@@ -80,12 +80,12 @@ export class IndexDecoder implements PairDecoder {
 
   private loadSegments(value: Buffer, start: number, end: number): void {
     const tailBytes = value[start] as number;
-    if (tailBytes >= end - start) throw malformed("an index entry: its tail is too long");
+    if (tailBytes >= end - start) throw undecodable("an index entry: its tail is too long");
     const reader = this.reader.reset(value, start + 1, end - tailBytes);
     this.intHandleAt = tailBytes >= 8 ? reader.end : none;
     if (tailBytes <= 1 && this.accept(segmentFlags.version)) {
       this.version = reader.byte();
-      if (this.version !== 1) throw malformed(`an index entry of version ${this.version}`);
+      if (this.version !== 1) throw undecodable(`an index entry of version ${this.version}`);
     }
     if (this.accept(segmentFlags.commonHandle)) {
       const handleAt = reader.skip(value.readUInt16BE(reader.skip(2)));
@@ -95,7 +95,7 @@ export class IndexDecoder implements PairDecoder {
     if (this.accept(segmentFlags.partitionId)) this.partitionId = reader.int();
     if (reader.offset === reader.end) return;
     if (value[reader.offset] !== newRowVersion)
-      throw malformed("an index entry: a part is unknown");
+      throw undecodable("an index entry: a part is unknown");
     this.restored.load(value, reader.offset, reader.end);
     this.hasRestored = true;
   }
@@ -129,7 +129,7 @@ export class IndexDecoder implements PairDecoder {
   private intHandle(): Int {
     const { key, value, intHandleAt: at } = this;
     if (at !== none) return intOfHalves(value.readInt32BE(at), value.readUInt32BE(at + 4));
-    if (key.length < indexPrefixBytes + 9) throw malformed("an index entry: it has no handle");
+    if (key.length < indexPrefixBytes + 9) throw undecodable("an index entry: it has no handle");
     return this.reader.reset(key, key.length - 8, key.length).int();
   }
 
@@ -145,7 +145,7 @@ export class IndexDecoder implements PairDecoder {
       const { buffer, start, end } = restored;
       if (this.version === 0 || !losesOnlyPadding) return latin1Of(buffer, start, end);
       const padding = unsignedCell(buffer, start, end);
-      if (padding > paddingMax) throw malformed("an index entry: its padding is too long");
+      if (padding > paddingMax) throw undecodable("an index entry: its padding is too long");
       const text = fromKey() as Bytes | null;
       return text === null ? null : text + " ".repeat(Number(padding));
     };

@@ -4,10 +4,10 @@ import { storedTypeOf } from "../expressions/typed.ts";
 import type { ColumnInfo } from "../request.ts";
 import { type FieldType, hasFlag } from "../types/field-type.ts";
 import type { Int, Value } from "../types/value.ts";
-import { malformed } from "./datum.ts";
+import { undecodable } from "./datum.ts";
 import { asUnsigned } from "./values.ts";
 
-/** The ids of the columns that TiDB adds to those of a table. */
+/** The ids of the columns that TiDB adds to those of a table. Only older versions send -2. */
 export const extraColumnIds = { handle: -1n, partitionId: -2n, physicalTableId: -3n } as const;
 
 export interface PairDecoder {
@@ -29,13 +29,13 @@ export function isTableIdColumn({ columnId }: ColumnInfo): boolean {
 }
 
 export function fieldTypeOf(column: ColumnInfo): FieldType {
-  const { tp, flag, columnLen: flen, decimal, collation: collate, elems, array } = column;
-  return { tp, flag, flen, decimal, collate, charset: "", elems, array };
+  const { tp, flag, columnLen: flen, decimal, collation: collate, elems } = column;
+  return { tp, flag, flen, decimal, collate, charset: "", elems };
 }
 
 /** Handles and table ids are stored as signed integers, even for an unsigned column. */
 export function intHandleConverterOf(type: FieldType): (stored: Int) => Int {
   if (storedTypeOf(type) !== "int")
-    throw malformed(`a handle or table id as MySQL type ${type.tp}`);
+    throw undecodable(`a handle or table id as MySQL type ${type.tp}`);
   return hasFlag(type, "unsigned") ? asUnsigned : (stored) => stored;
 }

@@ -4,7 +4,7 @@
 // byte, a flag byte, the counts of cells and of NULLs, the sorted ids of each, the end offset of each
 // cell, and the cells. A checksum may follow; as in TiKV, a scan does not verify it.
 
-import { DatumReader, datumFlags, malformed } from "./datum.ts";
+import { DatumReader, datumFlags, undecodable } from "./datum.ts";
 import { int32At, skipDatum, uint16At } from "./values.ts";
 
 export const newRowVersion = 128;
@@ -30,7 +30,7 @@ export class CellRow {
   private rowEnd = 0;
 
   load(buffer: Buffer, start: number, end: number): void {
-    if (end - start < headerBytes) throw malformed("a row: its header is incomplete");
+    if (end - start < headerBytes) throw undecodable("a row: its header is incomplete");
     this.buffer = buffer;
     this.isLarge = ((buffer[start + 1] as number) & largeFlag) !== 0;
     this.cellCount = uint16At(buffer, start + 2);
@@ -39,7 +39,7 @@ export class CellRow {
     this.offsetsAt = this.idsAt + this.idCount * (this.isLarge ? 4 : 1);
     this.cellsAt = this.offsetsAt + this.cellCount * (this.isLarge ? 4 : 2);
     this.rowEnd = end;
-    if (this.cellsAt > end) throw malformed("a row: its header is incomplete");
+    if (this.cellsAt > end) throw undecodable("a row: its header is incomplete");
   }
 
   /**
@@ -54,7 +54,7 @@ export class CellRow {
     }
     const start = position === 0 ? this.cellsAt : this.endOf(position - 1);
     const end = this.endOf(position);
-    if (start > end || end > this.rowEnd) throw malformed(`a row: column ${id} lies outside it`);
+    if (start > end || end > this.rowEnd) throw undecodable(`a row: column ${id} lies outside it`);
     this.start = start;
     this.end = end;
     return position;
@@ -94,7 +94,7 @@ export class DatumRow {
     this.offsets.clear();
     if (end - start === 1 && buffer[start] === datumFlags.null) return;
     while (reader.offset < end) {
-      if (reader.byte() !== datumFlags.varint) throw malformed("a row: a column id is invalid");
+      if (reader.byte() !== datumFlags.varint) throw undecodable("a row: a column id is invalid");
       const id = Number(reader.varint());
       this.offsets.set(id, reader.offset);
       skipDatum(reader);

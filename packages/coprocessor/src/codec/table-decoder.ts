@@ -4,7 +4,7 @@ import type { EvalContext } from "../context.ts";
 import type { ColumnInfo, TableScan } from "../request.ts";
 import { type FieldType, hasFlag } from "../types/field-type.ts";
 import type { Value } from "../types/value.ts";
-import { DatumReader, malformed } from "./datum.ts";
+import { DatumReader, undecodable } from "./datum.ts";
 import {
   fieldTypeOf,
   intHandleConverterOf,
@@ -77,7 +77,7 @@ export class TableDecoder implements PairDecoder {
     const convert = intHandleConverterOf(type);
     return () => {
       if (this.key.length !== recordPrefixBytes + 8)
-        throw malformed("a key: it has no integer handle");
+        throw undecodable("a key: it has no integer handle");
       return convert(this.commonHandle.at(0).int());
     };
   }
@@ -102,7 +102,7 @@ export class TableDecoder implements PairDecoder {
     }
     if (!hasFlag(type, "notNull")) return () => null;
     return () => {
-      throw malformed(`a row: it lacks column ${columnId}, which is NOT NULL`);
+      throw undecodable(`a row: it lacks column ${columnId}, which is NOT NULL`);
     };
   }
 }

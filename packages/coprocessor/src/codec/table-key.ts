@@ -2,7 +2,7 @@
 // "t", the table's id, "_i", the index's id and the indexed datums.
 
 import type { Int } from "../types/value.ts";
-import { DatumReader, malformed } from "./datum.ts";
+import { DatumReader, undecodable } from "./datum.ts";
 import { skipDatum } from "./values.ts";
 
 export const recordPrefixBytes = 11;
@@ -13,11 +13,12 @@ function hasPrefix(key: Buffer, length: number, letter: number): boolean {
 }
 
 export function checkRecordKey(key: Buffer): void {
-  if (!hasPrefix(key, recordPrefixBytes, 0x72)) throw malformed("a key: it is not that of a row");
+  if (!hasPrefix(key, recordPrefixBytes, 0x72)) throw undecodable("a key: it is not that of a row");
 }
 
 export function checkIndexKey(key: Buffer): void {
-  if (!hasPrefix(key, indexPrefixBytes, 0x69)) throw malformed("a key: it is not that of an index");
+  if (!hasPrefix(key, indexPrefixBytes, 0x69))
+    throw undecodable("a key: it is not that of an index");
 }
 
 const idReader = new DatumReader();

@@ -28,7 +28,7 @@ import {
   groupBytes,
   intOfHalves,
   latin1Of,
-  malformed,
+  undecodable,
 } from "./datum.ts";
 
 function isUnsigned(type: FieldType): boolean {
@@ -75,7 +75,7 @@ export function skipDatum(reader: DatumReader): void {
       reader.skip(vectorLength(reader.buffer, reader.offset));
       return;
     default:
-      throw malformed(`a value: its flag ${flag} is unknown`);
+      throw undecodable(`a value: its flag ${flag} is unknown`);
   }
 }
 
@@ -114,7 +114,7 @@ function zoneOf(type: FieldType, context: EvalContext) {
 }
 
 function unexpected(flag: number, type: FieldType): never {
-  throw malformed(`a value with flag ${flag} as MySQL type ${type.tp}`);
+  throw undecodable(`a value with flag ${flag} as MySQL type ${type.tp}`);
 }
 
 function readInteger(reader: DatumReader, flag: number, type: FieldType): Int {
@@ -198,7 +198,7 @@ function signedCell(buffer: Buffer, start: number, end: number): Int {
     case 8:
       return intOfHalves(int32At(buffer, start + 4), int32At(buffer, start) >>> 0);
     default:
-      throw malformed(`an integer of ${end - start} bytes`);
+      throw undecodable(`an integer of ${end - start} bytes`);
   }
 }
 
@@ -213,7 +213,7 @@ export function unsignedCell(buffer: Buffer, start: number, end: number): Int {
     case 8:
       return intOfHalves(int32At(buffer, start + 4) >>> 0, int32At(buffer, start) >>> 0);
     default:
-      throw malformed(`an integer of ${end - start} bytes`);
+      throw undecodable(`an integer of ${end - start} bytes`);
   }
 }
 

@@ -8,7 +8,14 @@ import { addDecimals, decimalFromInt } from "../types/decimal.ts";
 import { evalTypeOf, type FieldType, fieldFlags, mysqlTypes } from "../types/field-type.ts";
 import { addInts } from "../types/int.ts";
 import { type Decimal, type Int, type Row, toInt, type Value } from "../types/value.ts";
-import { detached, type Input, invalidRequest, numberType, sizeOf, storedValueOf } from "./stage.ts";
+import {
+  detached,
+  type Input,
+  invalidRequest,
+  numberType,
+  sizeOf,
+  storedValueOf,
+} from "./stage.ts";
 
 /** The values of tipb's `ExprType` for aggregate functions. */
 export const aggregateTypes = {

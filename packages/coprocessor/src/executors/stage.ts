@@ -1,7 +1,6 @@
 // What the executors after a scan have in common. Each is a stage that rows are pushed through.
 
-import { unknownErrorCode } from "../codec/datum.ts";
-import { type EvalContext, SqlError } from "../context.ts";
+import { type EvalContext, SqlError, unknownErrorCode } from "../context.ts";
 import type { Evaluate, Expression } from "../expressions/call.ts";
 import { columnOffsetOf, compileExpression, type Expr, exprTypes } from "../expressions/compile.ts";
 import { isHybrid, storedTypeOf } from "../expressions/typed.ts";
@@ -18,9 +17,9 @@ export interface Sink {
 export interface Stage {
   /** The types of the rows that it produces, or null if it passes on some of the rows that it is given. */
   readonly types: readonly FieldType[] | null;
-  /** True if it passes on rows later. It must then call `complete` before it copies the current one. */
+  /** True if it passes on rows later. It must then call `decodeRest` before it copies the current one. */
   readonly keepsRows?: true;
-  open(next: Sink, complete: () => void): Sink;
+  open(next: Sink, decodeRest: () => void): Sink;
 }
 
 export function numberType(tp: number, flag = 0): FieldType {
@@ -32,7 +31,6 @@ export function numberType(tp: number, flag = 0): FieldType {
     collate: -63,
     charset: "binary",
     elems: [],
-    array: false,
   };
 }
 
@@ -125,7 +123,8 @@ const slicedLengthMin = 13;
 export function detached<Type extends Value>(value: Type): Type;
 export function detached(value: Value): Value {
   // To slice a concatenation, V8 first copies its parts into one new string.
-  if (typeof value === "string") return value.length < slicedLengthMin ? value : ` ${value}`.slice(1);
+  if (typeof value === "string")
+    return value.length < slicedLengthMin ? value : ` ${value}`.slice(1);
   if (value === null || typeof value !== "object" || !("bytes" in value)) return value;
   // A buffer from Node's pool would keep the rest of its slab.
   const bytes = Buffer.allocUnsafeSlow(value.bytes.length);

@@ -6,7 +6,15 @@ import type { TopN } from "../request.ts";
 import { comparatorOf } from "../types/compare.ts";
 import type { Row, Value } from "../types/value.ts";
 import { Grouping, type GroupKey } from "./group-key.ts";
-import { detached, heldBytesMax, type Input, type Sink, type Stage, sizeOf, storedValueOf } from "./stage.ts";
+import {
+  detached,
+  heldBytesMax,
+  type Input,
+  type Sink,
+  type Stage,
+  sizeOf,
+  storedValueOf,
+} from "./stage.ts";
 
 /** Sorting fewer rows than this is not worth the call. */
 const batchMin = 64;
@@ -41,7 +49,7 @@ export function topN(executor: TopN, input: Input): Stage {
     return 0;
   }
 
-  function open(next: Sink, complete: () => void): Sink {
+  function open(next: Sink, decodeRest: () => void): Sink {
     const keys: Value[] = order.map(() => null);
     let candidates: Candidate[] = [];
     let bytes = 0;
@@ -78,7 +86,7 @@ export function topN(executor: TopN, input: Input): Stage {
       }
       for (const { index, evaluate } of order) keys[index] = evaluate(row);
       if (cutoff !== undefined && compareKeys(keys, cutoff) >= 0) return true;
-      complete();
+      decodeRest();
       const candidate = {
         keys: keys.map(detached),
         row: row.map(detached),

@@ -1,6 +1,6 @@
 // Compiles an expression of a request to a closure, and checks its shape and types on the way.
 
-import { type EvalContext, SqlError } from "../context.ts";
+import { type EvalContext, SqlError, unknownErrorCode } from "../context.ts";
 import { type FieldType, mysqlTypes } from "../types/field-type.ts";
 import type { Call, Expression } from "./call.ts";
 import { type Expr, exprTypes } from "./expr.ts";
@@ -71,7 +71,7 @@ function compileCall(
   const implementation = sqlFunctions.get(name);
   if (implementation === undefined) {
     throw new SqlError(
-      1105,
+      unknownErrorCode,
       `the store does not implement the function signature ${name}; run the SQL that ` +
         "`sampan kv tidb-blacklist` prints, so that TiDB evaluates such functions itself",
     );

@@ -1,6 +1,7 @@
 // Makes a value fit the type that it is cast to, and reports what is lost as the statement asks.
 
 import { type EvalContext, SqlError } from "../context.ts";
+import { hasBinaryCollation } from "../types/collation.ts";
 import {
   compareDecimals,
   formatDecimal,
@@ -15,6 +16,7 @@ import { absInt, clampInt, fitsInt, outOfRange, truncatedMessage, wrapInt } from
 import { describeReal, roundToEven } from "../types/real.ts";
 import { characterCount, skipCharacters } from "../types/utf8.ts";
 import { type Bytes, type Decimal, type Int, toInt } from "../types/value.ts";
+import { resultBytesMax, tooLarge } from "./string/result-size.ts";
 import { malformed } from "./typed.ts";
 
 /** Reports an overflow as `error`, or as a warning that the value `shown` was truncated. */
@@ -90,24 +92,15 @@ export function fitDecimal(value: Decimal, type: FieldType, context: EvalContext
   return result.units < 0 && hasFlag(type, "unsigned") ? zeroDecimal : result;
 }
 
-/** TiDB's default `max_allowed_packet`, which requests do not carry. */
-const paddedLengthMax = 64 * 2 ** 20;
-
 /** Cuts a string to the type's length, and pads a BINARY(N) with zeros. NULL if that is too long. */
 export function fitString(text: Bytes, type: FieldType, context: EvalContext): Bytes | null {
   if (type.flen < 0) return text;
   if (text.length > type.flen) return cutString(text, type, context);
-  if (type.tp !== mysqlTypes.string || !isBinary(type)) return text;
-  if (type.flen <= paddedLengthMax) return text.padEnd(type.flen, "\0");
-  context.truncated(
-    1301,
-    `Result of cast_as_binary() was larger than max_allowed_packet (${paddedLengthMax}) - truncated`,
-  );
+  if (type.tp !== mysqlTypes.string || !hasBinaryCollation(type)) return text;
+  if (type.flen <= resultBytesMax) return text.padEnd(type.flen, "\0");
+  const { code, message } = tooLarge("cast_as_binary");
+  context.truncated(code, message);
   return null;
-}
-
-function isBinary(type: FieldType): boolean {
-  return Math.abs(type.collate) === 63;
 }
 
 /** The length of a binary string or a TEXT counts bytes, and that of the others counts characters. */
@@ -122,7 +115,7 @@ function cutString(text: Bytes, type: FieldType, context: EvalContext): Bytes {
   }
   const isChar = type.tp === mysqlTypes.string || type.tp === mysqlTypes.varchar;
   const sizes = `field len ${type.flen}, data len ${length}`;
-  if (!isChar || isBinary(type) || /[^ \t\n\r]/.test(text.slice(end))) {
+  if (!isChar || hasBinaryCollation(type) || /[^ \t\n\r]/.test(text.slice(end))) {
     context.truncated(1406, `Data Too Long, ${sizes}`);
   } else if (type.tp === mysqlTypes.varchar) {
     context.warn(1265, `Data truncated, ${sizes}`);

@@ -2,6 +2,7 @@
 
 import { asBuffer } from "../codec/datum.ts";
 import type { EvalContext } from "../context.ts";
+import { hasBinaryCollation } from "../types/collation.ts";
 import { roundDecimal } from "../types/decimal.ts";
 import { decodeDecimal } from "../types/decimal-codec.ts";
 import { durationOfNanoseconds } from "../types/duration.ts";
@@ -26,7 +27,6 @@ const untyped: FieldType = {
   collate: 63,
   charset: "binary",
   elems: [],
-  array: false,
 };
 
 export function compileLiteral(expr: Expr, context: EvalContext): Expression {
@@ -85,8 +85,7 @@ function stringLiteral(
   context: EvalContext,
 ): Expression {
   const string = typedExpression(type, "string", () => text, true);
-  const isBinary =
-    isBit || type.tp === mysqlTypes.bit || Math.abs(type.collate) === untyped.collate;
+  const isBinary = isBit || type.tp === mysqlTypes.bit || hasBinaryCollation(type);
   function read(wanted: EvalType): Evaluate<Value> {
     if (isBinary && wanted === "int")
       return () => wrapInt(bigEndian(text, context), isBit || hasFlag(type, "unsigned"));

@@ -1,12 +1,12 @@
 // Gives an evaluator its type, and the other readings that BIT, ENUM and SET values have.
 
-import { SqlError } from "../context.ts";
+import { SqlError, unknownErrorCode } from "../context.ts";
 import { type EvalType, evalTypeOf, type FieldType, mysqlTypes } from "../types/field-type.ts";
 import type { Bytes, Int, Value, Values } from "../types/value.ts";
 import type { Evaluate, Expression } from "./call.ts";
 
 export function malformed(problem: string): SqlError {
-  return new SqlError(1105, `malformed expression: ${problem}`);
+  return new SqlError(unknownErrorCode, `malformed expression: ${problem}`);
 }
 
 export function isHybrid({ tp }: FieldType): boolean {

@@ -22,7 +22,7 @@ export function fieldType(
   const collation = isText
     ? { collate: -46, charset: "utf8mb4" }
     : { collate: -63, charset: "binary" };
-  return { tp, flag: 0, flen: -1, decimal: -1, ...collation, elems: [], array: false, ...fields };
+  return { tp, flag: 0, flen: -1, decimal: -1, ...collation, elems: [], ...fields };
 }
 
 export const types = {
@@ -40,21 +40,10 @@ export const types = {
 
 /** The context of a SELECT in UTC, at noon on 2024-06-15. */
 export function testContext(statement: Partial<Statement> = {}): EvalContext {
-  const {
-    inSelect,
-    truncateAsWarning,
-    overflowAsWarning,
-    ignoreZeroInDate,
-    dividedByZeroAsWarning,
-  } = statementFlags;
+  const { truncateAsWarning, ignoreZeroInDate, dividedByZeroAsWarning } = statementFlags;
   return new EvalContext(
     {
-      flags:
-        inSelect |
-        truncateAsWarning |
-        overflowAsWarning |
-        ignoreZeroInDate |
-        dividedByZeroAsWarning,
+      flags: truncateAsWarning | ignoreZeroInDate | dividedByZeroAsWarning,
       sqlMode: 0n,
       timeZoneName: "",
       timeZoneOffsetSeconds: 0,

@@ -27,8 +27,8 @@ export function columnInfo(
   type: FieldType,
   fields: Partial<ColumnInfo> = {},
 ): ColumnInfo {
-  const { tp, flag, flen: columnLen, decimal, collate: collation, elems, array } = type;
-  const column = { tp, flag, columnLen, decimal, collation, elems, array };
+  const { tp, flag, flen: columnLen, decimal, collate: collation, elems } = type;
+  const column = { tp, flag, columnLen, decimal, collation, elems };
   return { columnId: BigInt(id), ...column, defaultVal: hex(""), pkHandle: false, ...fields };
 }
 

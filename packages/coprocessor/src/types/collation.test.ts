@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { collationOf, compareBytes, needsRestoredData } from "./collation.ts";
-import { mysqlTypes } from "./field-type.ts";
+import { collationOf, compareBytes } from "./collation.ts";
 import { encodeUtf8 } from "./utf8.ts";
 
 /** TiDB 8.4's MD5(WEIGHT_STRING(…)) of the text in the test below. */
@@ -63,18 +62,4 @@ test("an old collation compares bytes, and an unknown new one is an error that n
   assert.equal(collationOf(45).compare("a", "A"), 1);
   assert.equal(collationOf(46).compare("a", "a "), -1);
   assert.throws(() => collationOf(-2048), /Unsupported collation with id 2048/);
-});
-
-test("an index needs restored data where its key loses letter case or a VARCHAR's spaces", () => {
-  const needs = (type: keyof typeof mysqlTypes, collate: number): boolean =>
-    needsRestoredData({ tp: mysqlTypes[type], collate });
-  assert.deepEqual(
-    [needs("varchar", -46), needs("string", -45), needs("string", -87)],
-    [true, true, true],
-  );
-  for (const collate of [-63, -309, 45]) assert.equal(needs("varchar", collate), false);
-  assert.deepEqual(
-    [needs("string", -46), needs("blob", -46), needs("enum", -45)],
-    [false, false, false],
-  );
 });

@@ -1,7 +1,7 @@
 // The collations that TiDB supports, by their id in a request.
 
 import { SqlError } from "../context.ts";
-import { type FieldType, mysqlTypes } from "./field-type.ts";
+import type { FieldType } from "./field-type.ts";
 import { gbkChineseWeights } from "./gbk-chinese-tables.generated.ts";
 import { gbkCodes } from "./gbk-tables.generated.ts";
 import {
@@ -14,10 +14,6 @@ import type { Bytes } from "./value.ts";
 
 export interface Collation {
   readonly name: string;
-  /** True if trailing spaces are ignored. */
-  readonly isPadded: boolean;
-  /** True if a sort key is the string itself, less any padding. */
-  readonly isBytewise: boolean;
   /** Returns -1, 0 or 1. */
   compare(left: Bytes, right: Bytes): number;
   /** Returns the key that an index holds. Keys compare bytewise as their strings do. */
@@ -39,8 +35,6 @@ export function trimTrailingSpaces(text: Bytes): Bytes {
 function unpadded(name: string): Collation {
   return {
     name,
-    isPadded: false,
-    isBytewise: true,
     compare: compareBytes,
     sortKey: (text) => text,
   };
@@ -49,8 +43,6 @@ function unpadded(name: string): Collation {
 function padded(name: string): Collation {
   return {
     name,
-    isPadded: true,
-    isBytewise: true,
     compare: (left, right) => compareBytes(trimTrailingSpaces(left), trimTrailingSpaces(right)),
     sortKey: trimTrailingSpaces,
   };
@@ -63,8 +55,6 @@ function weighted(name: string, weigh: Weigh, isPadded = true): Collation {
   const trim = isPadded ? trimTrailingSpaces : (text: Bytes): Bytes => text;
   return {
     name,
-    isPadded,
-    isBytewise: false,
     compare: (left, right) => (left === right ? 0 : compareWeights(trim(left), trim(right), weigh)),
     sortKey: (text) => mapCharacters(trim(text), weigh),
   };
@@ -168,15 +158,4 @@ export function hasBinaryCollation(type: Pick<FieldType, "collate">): boolean {
 /** True if a regular expression ignores case, which it does with the old collations too. */
 export function isCaseInsensitive(id: number): boolean {
   return collations.get(Math.abs(id))?.likeKey !== undefined;
-}
-
-/** True if a sort key loses part of the column's value, so that an index stores the value too. */
-export function needsRestoredData(type: Pick<FieldType, "tp" | "collate">): boolean {
-  const { tp, collate } = type;
-  const isVarchar = tp === mysqlTypes.varchar || tp === mysqlTypes.varString;
-  const isBlob = tp >= mysqlTypes.tinyBlob && tp <= mysqlTypes.blob;
-  if (!(isVarchar || isBlob || tp === mysqlTypes.string || tp === mysqlTypes.unspecified))
-    return false;
-  const { isBytewise, isPadded } = collationOf(collate);
-  return !isBytewise || (isPadded && isVarchar);
 }

@@ -57,7 +57,6 @@ export interface FieldType {
   readonly charset: string;
   /** The members of an ENUM or SET. */
   readonly elems: readonly string[];
-  readonly array: boolean;
 }
 
 /** How the values of a type are represented and compared. See `Values`. */

@@ -4,7 +4,6 @@ import { SqlError } from "../context.ts";
 import {
   compareJson,
   decodeJson,
-  encodeJson,
   jsonArray,
   jsonDouble,
   jsonHashKey,
@@ -12,6 +11,11 @@ import {
   jsonOpaque,
 } from "./json.ts";
 import { formatJson, parseJson } from "./json-text.ts";
+import type { Json } from "./value.ts";
+
+function encodeJson(json: Json): Buffer {
+  return Buffer.concat([Buffer.of(json.typeCode), json.bytes]);
+}
 
 test("a document has TiDB's binary layout", () => {
   const object = "01000000 23000000 13000000 0100 03 14000000 61";

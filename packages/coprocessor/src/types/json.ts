@@ -10,6 +10,7 @@
 import { SqlError } from "../context.ts";
 import { compareBytes } from "./collation.ts";
 import { mysqlTypes } from "./field-type.ts";
+import { compareNumbers } from "./int.ts";
 import { type Bytes, type Int, type Json, toInt } from "./value.ts";
 
 export const jsonTypes = {
@@ -47,7 +48,7 @@ function malformed(): SqlError {
   return new SqlError(3142, "The JSON binary value contains invalid data.");
 }
 
-export function jsonTooDeep(): SqlError {
+function jsonTooDeep(): SqlError {
   return new SqlError(3157, "The JSON document exceeds the maximum depth.");
 }
 
@@ -114,10 +115,6 @@ function entriesEnd(typeCode: number, count: number): number {
 /** Reads a type code and the value after it, which takes `1 + bytes.length` bytes. Copies nothing. */
 export function decodeJson(buffer: Buffer, offset: number): Json {
   return valueAt(buffer[offset] ?? 0, buffer, offset + 1);
-}
-
-export function encodeJson(json: Json): Buffer {
-  return Buffer.concat([Buffer.of(json.typeCode), json.bytes]);
 }
 
 function valueAt(typeCode: number, buffer: Buffer, offset: number): Json {
@@ -339,27 +336,23 @@ export function jsonTypeName(json: Json): keyof typeof typeRanks {
 /** TiDB takes an integer and a double as equal if they are closer than this. */
 const mixedNumberTolerance = 1e-8;
 
-function order(left: Int, right: Int): number {
-  return left < right ? -1 : left > right ? 1 : 0;
-}
-
 /** Returns -1, 0 or 1. */
 export function compareJson(left: Json, right: Json): number {
   return compareAt(left, right, 0);
 }
 
 function compareAt(left: Json, right: Json, depth: number): number {
-  const byType = order(typeRanks[jsonTypeName(left)], typeRanks[jsonTypeName(right)]);
+  const byType = compareNumbers(typeRanks[jsonTypeName(left)], typeRanks[jsonTypeName(right)]);
   if (byType !== 0) return byType;
   switch (left.typeCode) {
     case jsonTypes.literal:
-      return order(right.bytes[0] ?? 0, left.bytes[0] ?? 0);
+      return compareNumbers(right.bytes[0] ?? 0, left.bytes[0] ?? 0);
     case jsonTypes.int:
     case jsonTypes.uint:
     case jsonTypes.double: {
       const isMixed =
         (left.typeCode === jsonTypes.double) !== (right.typeCode === jsonTypes.double);
-      if (!isMixed) return order(numberOf(left), numberOf(right));
+      if (!isMixed) return compareNumbers(numberOf(left), numberOf(right));
       const difference = Number(numberOf(left)) - Number(numberOf(right));
       return Math.abs(difference) < mixedNumberTolerance ? 0 : Math.sign(difference);
     }
@@ -370,16 +363,19 @@ function compareAt(left: Json, right: Json, depth: number): number {
     case jsonTypes.object:
       return compareContainers(left, right, deeper(depth));
     case jsonTypes.duration:
-      return order(left.bytes.readBigInt64LE(0), right.bytes.readBigInt64LE(0));
+      return compareNumbers(left.bytes.readBigInt64LE(0), right.bytes.readBigInt64LE(0));
     default:
       // The lowest four bits of a time hold its type and precision.
-      return order(left.bytes.readBigUInt64LE(0) >> 4n, right.bytes.readBigUInt64LE(0) >> 4n);
+      return compareNumbers(
+        left.bytes.readBigUInt64LE(0) >> 4n,
+        right.bytes.readBigUInt64LE(0) >> 4n,
+      );
   }
 }
 
 function compareContainers(left: Json, right: Json, depth: number): number {
   const isObject = left.typeCode === jsonTypes.object;
-  const byCount = order(childCount(left), childCount(right));
+  const byCount = compareNumbers(childCount(left), childCount(right));
   if (isObject && byCount !== 0) return byCount;
   for (const [index, child] of childrenOf(left).slice(0, childCount(right)).entries()) {
     const byKey = isObject ? compareBytes(keyAt(left, index), keyAt(right, index)) : 0;
@@ -399,7 +395,7 @@ function hashKeyAt(json: Json, depth: number): Bytes {
   if (typeCode === jsonTypes.int || typeCode === jsonTypes.uint) {
     const value = numberOf(json);
     const double = Number(value);
-    if (order(value, double) === 0) return hashKeyAt(jsonDouble(double), depth);
+    if (compareNumbers(value, double) === 0) return hashKeyAt(jsonDouble(double), depth);
   }
   const tag = String.fromCharCode(typeCode);
   if (!isJsonContainer(json)) return tag + bytes.toString("latin1");

@@ -1,6 +1,6 @@
 // TiDB's VECTOR type. Its encoding is a count and that many floats, all little-endian and 4 bytes wide.
 
-import { SqlError } from "../context.ts";
+import { SqlError, unknownErrorCode } from "../context.ts";
 import { quoteValue } from "./number-text.ts";
 import { formatReal } from "./real.ts";
 import type { Bytes } from "./value.ts";
@@ -10,7 +10,8 @@ const dimensionsMax = 16_383;
 /** Returns the length of the encoded vector at `offset`. Throws `SqlError` if it is cut short. */
 export function vectorLength(buffer: Buffer, offset: number): number {
   const length = offset + 4 <= buffer.length ? 4 + 4 * buffer.readUInt32LE(offset) : 4;
-  if (offset + length > buffer.length) throw new SqlError(1105, "malformed vector value");
+  if (offset + length > buffer.length)
+    throw new SqlError(unknownErrorCode, "malformed vector value");
   return length;
 }
 
@@ -51,10 +52,13 @@ export function parseVector(text: Bytes): Float32Array {
     elements = undefined;
   }
   if (!Array.isArray(elements) || !elements.every(Number.isFinite)) {
-    throw new SqlError(1105, `Invalid vector text: ${quoteValue(text)}`);
+    throw new SqlError(unknownErrorCode, `Invalid vector text: ${quoteValue(text)}`);
   }
   if (elements.length > dimensionsMax) {
-    throw new SqlError(1105, `vector cannot have more than ${dimensionsMax} dimensions`);
+    throw new SqlError(
+      unknownErrorCode,
+      `vector cannot have more than ${dimensionsMax} dimensions`,
+    );
   }
   return Float32Array.from(elements);
 }

@@ -43,7 +43,7 @@ import type { Bytes, Decimal, Duration, Int, Json, Time } from "../../types/valu
 import { isUnsigned, unary } from "../build.ts";
 import type { Call, FunctionTable } from "../call.ts";
 import { fitDecimal, fitString, realToInt } from "../fit.ts";
-import { checkResultSize } from "../string/basic.ts";
+import { checkResultSize } from "../string/result-size.ts";
 import { durationAsTime } from "../time/casts.ts";
 import { isHybrid } from "../typed.ts";
 

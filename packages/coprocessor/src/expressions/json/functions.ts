@@ -41,7 +41,7 @@ import {
   replace,
   set,
 } from "./modify.ts";
-import { type JsonPath, parsePath, select, selectsMany, single } from "./path.ts";
+import { type JsonPath, parsePath, select, selectsMany, requireSingle } from "./path.ts";
 
 function pathArgument(argument: Expression): Evaluate<JsonPath> {
   return mapValue(argument.as("string"), rememberLast(parsePath));
@@ -85,7 +85,7 @@ function optionalPath(argument: Expression | undefined): (document: Json, row: R
   const pathOf = pathArgument(argument);
   return (document, row) => {
     const path = pathOf(row);
-    return path && (select(document, single(path))[0] ?? null);
+    return path && (select(document, requireSingle(path))[0] ?? null);
   };
 }
 

@@ -12,7 +12,7 @@ import {
   membersOf,
 } from "../../types/json.ts";
 import type { Json } from "../../types/value.ts";
-import { type JsonPath, select, single } from "./path.ts";
+import { type JsonPath, select, requireSingle } from "./path.ts";
 
 /** True if `part`, which was selected from the same document, is `value` or lies within it. */
 function holds({ bytes }: Json, part: Json): boolean {
@@ -38,12 +38,12 @@ export function elementsOf(value: Json): Json[] {
 export type Change = (document: Json, path: JsonPath, value: Json) => Json;
 
 export function replace(document: Json, path: JsonPath, value: Json): Json {
-  const [old] = select(document, single(path));
+  const [old] = select(document, requireSingle(path));
   return old === undefined ? document : swap(document, old, value);
 }
 
 export function insert(document: Json, path: JsonPath, value: Json): Json {
-  const leg = single(path).at(-1);
+  const leg = requireSingle(path).at(-1);
   const [parent] = select(document, path.slice(0, -1));
   if (leg === undefined || parent === undefined || select(document, path).length > 0)
     return document;
@@ -59,13 +59,13 @@ export function set(document: Json, path: JsonPath, value: Json): Json {
 
 /** Unlike MySQL, TiDB appends the elements of an array and not the array. */
 export function append(document: Json, path: JsonPath, value: Json): Json {
-  const [old] = select(document, single(path));
+  const [old] = select(document, requireSingle(path));
   if (old === undefined) return document;
   return swap(document, old, jsonArray([...elementsOf(old), ...elementsOf(value)]));
 }
 
 export function remove(document: Json, path: JsonPath): Json {
-  const leg = single(path).at(-1);
+  const leg = requireSingle(path).at(-1);
   if (leg === undefined)
     throw new SqlError(3153, "The path expression '$' is not allowed in this context.");
   const [old] = select(document, path);

@@ -105,7 +105,7 @@ export function selectsMany(path: JsonPath): boolean {
 }
 
 /** Returns the path. Throws `SqlError` if it could select more than one value. */
-export function single(path: JsonPath): JsonPath {
+export function requireSingle(path: JsonPath): JsonPath {
   if (!selectsMany(path)) return path;
   const message =
     "In this situation, path expressions may not contain the * and ** tokens or an array range.";

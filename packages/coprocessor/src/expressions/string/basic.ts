@@ -1,7 +1,6 @@
 // String functions that measure, cut, join, compare and hash.
 
 import { createHash } from "node:crypto";
-import { type EvalContext, SqlError } from "../../context.ts";
 import { collationOf, trimTrailingSpaces } from "../../types/collation.ts";
 import type { EvalType } from "../../types/field-type.ts";
 import { signedMax, wrapInt } from "../../types/int.ts";
@@ -16,28 +15,10 @@ import type { Bytes, Int, Values } from "../../types/value.ts";
 import { unary } from "../build.ts";
 import { type Call, type FunctionTable, returning, type SqlFunction } from "../call.ts";
 import { countArgument, toSigned } from "./arguments.ts";
+import { checkResultSize, exceedsPacket, resultBytesMax } from "./result-size.ts";
 
-/** The default of `max_allowed_packet`. TiDB does not send the setting with a request. */
-const resultBytesMax = 64 * 1024 * 1024;
 /** SPACE returns NULL for more. */
 const spacesMax = 16 * 1024 * 1024;
-
-function tooLarge(name: string): SqlError {
-  const limit = `max_allowed_packet (${resultBytesMax})`;
-  return new SqlError(1301, `Result of ${name}() was larger than ${limit} - truncated`);
-}
-
-/** For a function whose result TiDB does not limit, where NULL would be a wrong result. */
-export function checkResultSize(name: string, size: number): void {
-  if (size > resultBytesMax) throw tooLarge(name);
-}
-
-function overflowed(context: EvalContext, name: string): null {
-  const error = tooLarge(name);
-  if (!context.has("truncateAsWarning") && !context.has("ignoreTruncate")) throw error;
-  context.warn(error.code, error.message);
-  return null;
-}
 
 // These two write to a buffer, because an array of a long text's pieces would exhaust the heap.
 
@@ -183,7 +164,7 @@ export const basicFunctions: FunctionTable = {
 
   Space: unary("int", "string", ({ context }) => (value) => {
     const count = Number(toSigned(value));
-    if (count > resultBytesMax) return overflowed(context, "space");
+    if (count > resultBytesMax) return exceedsPacket(context, "space");
     return count > spacesMax ? null : " ".repeat(Math.max(0, count));
   }),
 
@@ -196,7 +177,7 @@ export const basicFunctions: FunctionTable = {
         const part = partOf(row);
         if (part === null || result === null) result = null;
         else if (result.length + part.length > resultBytesMax)
-          result = overflowed(context, "concat");
+          result = exceedsPacket(context, "concat");
         else result += part;
       }
       return result;
@@ -214,7 +195,7 @@ export const basicFunctions: FunctionTable = {
         const part = partOf(row);
         if (part === null) continue;
         result = result === undefined ? part : result + separator + part;
-        if (result.length > resultBytesMax) return overflowed(call.context, "concat_ws");
+        if (result.length > resultBytesMax) return exceedsPacket(call.context, "concat_ws");
       }
       return result ?? "";
     };

@@ -16,7 +16,7 @@ const wildcards = new Map([
 /** A wildcard, or what the collation compares of one character. */
 type Token = Bytes | number;
 
-export function compileLike(
+function compileLike(
   pattern: Bytes,
   escapeCharacter: number,
   collation: Collation,

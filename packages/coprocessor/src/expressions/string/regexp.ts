@@ -14,7 +14,7 @@ import {
 import type { Bytes } from "../../types/value.ts";
 import { type Call, type Evaluate, type FunctionTable, returning } from "../call.ts";
 import { countArgument, rememberLast } from "./arguments.ts";
-import { checkResultSize } from "./basic.ts";
+import { checkResultSize } from "./result-size.ts";
 
 const patternBytesMax = 1024 * 1024;
 

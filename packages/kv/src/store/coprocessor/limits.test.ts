@@ -110,5 +110,5 @@ test("a batch ends with the first long value that fills it", async () => {
   } as Partial<ReadView> as ReadView;
   const source = { engine: {}, view, readTs: 1n, ranges: [rangeOf(0, 9)], lockedKeys: [] };
   const batch = await new PairReader(source, { isDescending: false, isBackground: false }).next();
-  assert.deepEqual([batch.entries, batch.next, reads], [1, "more", 1]);
+  assert.deepEqual([batch.entries, batch.follows, reads], [1, "more", 1]);
 });

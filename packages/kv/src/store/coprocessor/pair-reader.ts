@@ -31,7 +31,7 @@ export interface Batch {
   readonly bytes: Buffer;
   readonly entries: number;
   /** What follows the batch: more pairs, nothing, or a lock. */
-  readonly next: "more" | "end" | Blocked;
+  readonly follows: "more" | "end" | Blocked;
 }
 
 /** Batches start small, for queries with a limit, and double. A page of rows is never divided. */
@@ -65,7 +65,11 @@ export class PairReader {
     const batch = this.#batch;
     this.#batch = new BatchWriter();
     this.#entriesWanted = Math.min(2 * this.#entriesWanted, entriesMax);
-    return { bytes: batch.finish(), entries: batch.entries, next: step.done ? step.value : "more" };
+    return {
+      bytes: batch.finish(),
+      entries: batch.entries,
+      follows: step.done ? step.value : "more",
+    };
   }
 
   close(): void {

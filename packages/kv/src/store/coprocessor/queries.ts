@@ -121,10 +121,10 @@ export class Queries {
         if (entries > smallInput.entriesMax || bytes > smallInput.bytesMax) return null;
         while (this.#usedMs >= sliceMs) await this.#paused();
         const started = this.#env.clock.monotonic();
-        const outcome = evaluation.push(batch.bytes, batch.next === "end");
+        const outcome = evaluation.push(batch.bytes, batch.follows === "end");
         this.#usedMs += this.#env.clock.monotonic() - started;
         if (outcome !== null) return { ending: outcome, isDescending };
-        if (typeof batch.next === "object") return { ending: batch.next, isDescending };
+        if (typeof batch.follows === "object") return { ending: batch.follows, isDescending };
       }
     } finally {
       reader?.close();
@@ -165,16 +165,16 @@ export class Queries {
   async #feed(query: Query, reader: PairReader, evaluator: Evaluator): Promise<Ending> {
     const { clock } = this.#env;
     for (let batch = await reader.next(); ; ) {
-      const { bytes, next } = batch;
+      const { bytes, follows } = batch;
       // The next batch is read while a thread evaluates this one.
       const started = clock.monotonic();
-      const pushed = evaluator.push(bytes, next === "end");
+      const pushed = evaluator.push(bytes, follows === "end");
       if (!(pushed instanceof Promise)) this.#usedMs += clock.monotonic() - started;
-      if (next === "more") batch = await reader.next();
+      if (follows === "more") batch = await reader.next();
       const outcome = await pushed;
       if (outcome?.type === "result") return outcome;
       const ending =
-        this.#interruption(query) ?? outcome ?? (typeof next === "object" ? next : null);
+        this.#interruption(query) ?? outcome ?? (typeof follows === "object" ? follows : null);
       if (ending !== null) return ending;
       if (!(pushed instanceof Promise) && this.#usedMs >= sliceMs) await this.#paused();
     }
