@@ -30,7 +30,8 @@ import {
 import { describeReal } from "../types/real.ts";
 import type { Decimal, Int } from "../types/value.ts";
 import { binary, isUnsigned, unary } from "./build.ts";
-import type { FunctionTable, SqlFunction } from "./call.ts";
+import type { Call, FunctionTable, SqlFunction } from "./call.ts";
+import { isPadded } from "./padding.ts";
 
 function divisionByZero(context: EvalContext): null {
   if (!context.has("dividedByZeroAsWarning")) throw new SqlError(1365, "Division by 0");
@@ -38,13 +39,13 @@ function divisionByZero(context: EvalContext): null {
   return null;
 }
 
-type Operation<Type> = (a: Type, b: Type, context: EvalContext) => Type | null;
+type Operation<Type> = (a: Type, b: Type, call: Call) => Type | null;
 
 function intOperator(symbol: string, operate: Operation<Int>): SqlFunction {
   return binary("int", "int", (call) => {
     const unsigned = isUnsigned(call);
     return (a, b) => {
-      const result = operate(a, b, call.context);
+      const result = operate(a, b, call);
       if (result === null || fitsInt(result, unsigned)) return result;
       throw outOfRange(intTypeName(unsigned), `(${a} ${symbol} ${b})`);
     };
@@ -52,8 +53,8 @@ function intOperator(symbol: string, operate: Operation<Int>): SqlFunction {
 }
 
 function realOperator(symbol: string, operate: Operation<number>): SqlFunction {
-  return binary("real", "real", ({ context }) => (a, b) => {
-    const result = operate(a, b, context);
+  return binary("real", "real", (call) => (a, b) => {
+    const result = operate(a, b, call);
     if (result === null || Number.isFinite(result)) return result;
     throw outOfRange("DOUBLE", `(${describeReal(a)} ${symbol} ${describeReal(b)})`);
   });
@@ -79,11 +80,15 @@ function quotient(a: Decimal, b: Decimal, context: EvalContext): Decimal | null 
 }
 
 const plusInt = intOperator("+", addInts);
-const minusInt = intOperator("-", subtractInts);
-const intDivideInt = intOperator("DIV", (a, b, context) =>
+const smallestInt = -(2n ** 63n);
+/** TiDB's check for overflow misses a signed 0 minus the smallest integer, which wraps around. */
+const minusInt = intOperator("-", (a, b, call) =>
+  a === 0 && b === smallestInt && !isUnsigned(call.arg(0)) ? b : subtractInts(a, b),
+);
+const intDivideInt = intOperator("DIV", (a, b, { context }) =>
   b === 0 ? divisionByZero(context) : divideInts(a, b),
 );
-const modInt = intOperator("%", (a, b, context) =>
+const modInt = intOperator("%", (a, b, { context }) =>
   b === 0 ? divisionByZero(context) : remainderOf(a, b),
 );
 
@@ -110,13 +115,16 @@ export const arithmeticFunctions: FunctionTable = {
   PlusReal: realOperator("+", (a, b) => a + b),
   MinusReal: realOperator("-", (a, b) => a - b),
   MultiplyReal: realOperator("*", (a, b) => a * b),
-  DivideReal: realOperator("/", (a, b, context) => (b === 0 ? divisionByZero(context) : a / b)),
-  ModReal: realOperator("%", (a, b, context) => (b === 0 ? divisionByZero(context) : a % b)),
+  DivideReal: realOperator("/", (a, b, { context }) => (b === 0 ? divisionByZero(context) : a / b)),
+  ModReal: realOperator("%", (a, b, { context }) => (b === 0 ? divisionByZero(context) : a % b)),
   UnaryMinusReal: unary("real", "real", () => (value) => -value),
 
   PlusDecimal: exactSum(addDecimals),
   MinusDecimal: exactSum(subtractDecimals),
-  MultiplyDecimal: binary("decimal", "decimal", () => multiplyDecimals),
+  MultiplyDecimal: binary("decimal", "decimal", (call) => {
+    const padding = [isPadded(call.arg(0)), isPadded(call.arg(1))] as const;
+    return (a, b) => multiplyDecimals(a, b, padding);
+  }),
   DivideDecimal: binary("decimal", "decimal", ({ context, type }) => (a, b) => {
     const result = quotient(a, b, context);
     const isShort = result !== null && result.scale < type.decimal;

@@ -12,6 +12,8 @@ export interface Expression {
   readonly type: FieldType;
   /** True for a literal, which can be evaluated once, with an empty row. */
   readonly isConstant: boolean;
+  /** Present for a call. */
+  readonly origin?: { readonly signature: string; readonly args: readonly Expression[] };
   /**
    * Returns the evaluator. A BIT, ENUM or SET can be read as an integer, a real or a string. Any other
    * mismatch throws `SqlError`, because TiDB sends its casts explicitly.
@@ -30,6 +32,10 @@ export interface Call {
   readonly isInUnion: boolean;
   /** The signature of the call that this one is an argument of. */
   readonly caller: string | undefined;
+  /** True if TiDB would evaluate the expression row by row, and not by chunks. */
+  readonly isRowByRow: boolean;
+  /** True if TiDB would not report the error of an argument that the result does not need. */
+  readonly skipsArguments: boolean;
 }
 
 export interface SqlFunction {

@@ -1,6 +1,8 @@
 // Casts among integers, reals, decimals and strings.
 
+import { SqlError } from "../context.ts";
 import {
+  compareDecimals,
   decimalFromInt,
   decimalFromReal,
   decimalToReal,
@@ -17,6 +19,7 @@ import {
   intTypeName,
   outOfRange,
   parseIntPrefix,
+  truncatedMessage,
   truncatedValue,
   wrapInt,
 } from "../types/int.ts";
@@ -77,7 +80,8 @@ function stringToInt(text: Bytes, call: Call): Int {
 
 function stringToDecimal(text: Bytes, call: Call): Decimal {
   const trimmed = trimSpace(text);
-  if (trimmed[0] === "-" && dropsNegatives(call)) return zeroDecimal;
+  if (trimmed[0] === "-" && dropsNegatives(call))
+    return fitDecimal(zeroDecimal, call.type, call.context);
   const { value, problem } = parseDecimal(trimmed);
   if (problem === "overflow")
     call.context.truncated(1690, outOfRange("DECIMAL", quoteValue(trimmed)).message);
@@ -85,11 +89,15 @@ function stringToDecimal(text: Bytes, call: Call): Decimal {
   else if (problem === "invalid")
     truncatedValue(call.context, "DECIMAL", trimmed.replace(/^[+-]/, ""));
   else if (problem === "truncated") truncatedValue(call.context, "DECIMAL", trimmed);
-  return value;
+  const fitted = fitDecimal(value, call.type, call.context);
+  // The last 81 digits of a longer number leave no room after the point, even if they are zeros.
+  return problem === "overflow" && compareDecimals(fitted, value) === 0 ? value : fitted;
 }
 
 function realToDecimal(real: number, call: Call): Decimal {
   if (call.isInUnion && real < 0) return zeroDecimal;
+  if (!Number.isFinite(real))
+    throw new SqlError(1292, truncatedMessage("DECIMAL", Number.isNaN(real) ? "NaN" : "Inf"));
   const { value, problem } = decimalFromReal(real);
   if (problem === "overflow") {
     overflowed(
@@ -157,11 +165,7 @@ export const castFunctions: FunctionTable = {
         call.context,
       ),
   ),
-  CastStringAsDecimal: unary(
-    "string",
-    "decimal",
-    (call) => (text) => fitDecimal(stringToDecimal(text, call), call.type, call.context),
-  ),
+  CastStringAsDecimal: unary("string", "decimal", (call) => (text) => stringToDecimal(text, call)),
 
   CastIntAsString: unary("int", "string", (call) => {
     const zero = call.arg(0).type.tp === mysqlTypes.year ? "0000" : "0";

@@ -75,8 +75,9 @@ function isIn<Type extends EvalType>(call: Call, type: Type): Evaluate<Int> {
     const value = operand(row);
     let isFound = value !== null && constants.size > 0 && constants.has(keyOf?.(value));
     let hasNull = value === null;
-    // The candidates after a match are evaluated too, because they may fail.
     for (const evaluate of others) {
+      // Otherwise the remaining candidates are evaluated too, because they may fail.
+      if (call.skipsArguments && (isFound || value === null)) break;
       const candidate = evaluate(row);
       if (value === null || candidate === null) hasNull = true;
       else isFound ||= compare(value, candidate) === 0;

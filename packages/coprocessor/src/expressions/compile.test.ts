@@ -213,6 +213,8 @@ test("comparison: IN is the same for constants and for columns", () => {
           args,
           arg,
           caller: undefined,
+          isRowByRow: false,
+          skipsArguments: false,
           isInUnion: false,
         };
         return sqlFunctions.get(`In${name}`)?.build(call)([]);

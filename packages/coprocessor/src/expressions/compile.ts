@@ -3,6 +3,7 @@
 import { type EvalContext, SqlError, unknownErrorCode } from "../context.ts";
 import { type FieldType, mysqlTypes } from "../types/field-type.ts";
 import type { Call, Expression } from "./call.ts";
+import { buildInOrder, isEvaluatedRowByRow, isRetriedRowByRow } from "./evaluation-order.ts";
 import { type Expr, exprTypes } from "./expr.ts";
 import { sqlFunctions } from "./functions.ts";
 import { compileLiteral, signedOf } from "./literal.ts";
@@ -15,27 +16,32 @@ export { type Expr, exprTypes } from "./expr.ts";
 export const expressionDepthMax = 1000;
 const regexpWork = 1024 * 1024;
 
+/** What a call knows of the expression around it. */
+type Place = Pick<Call, "caller" | "isRowByRow" | "skipsArguments">;
+
 /** `columns` are the types of the rows that the expression will be given. Throws `SqlError`. */
 export function compileExpression(
   expr: Expr,
   columns: readonly FieldType[],
   context: EvalContext,
 ): Expression {
-  function compile(node: Expr, depth: number, caller?: string): Expression {
+  function compile(node: Expr, depth: number, place: Place): Expression {
     if (depth > expressionDepthMax)
       throw malformed(`it is nested more than ${expressionDepthMax} levels deep`);
     if (node.tp === exprTypes.columnRef) return compileColumn(node, columns);
     if (node.tp !== exprTypes.scalarFunction) return compileLiteral(node, context);
-    return compileCall(
-      node,
-      node.children.map((child) =>
-        context.budget.meter(compile(child, depth + 1, signatureNames.get(node.sig))),
-      ),
-      context,
-      caller,
+    const caller = signatureNames.get(node.sig);
+    const skipsArguments = place.skipsArguments || isRetriedRowByRow(caller ?? "");
+    const inside = { ...place, caller, skipsArguments };
+    const args = node.children.map((child) =>
+      context.budget.meter(compile(child, depth + 1, inside)),
     );
+    return compileCall(node, args, context, place);
   }
-  return context.budget.meter(compile(expr, 1));
+  const isRowByRow = isEvaluatedRowByRow(expr);
+  return context.budget.meter(
+    compile(expr, 1, { caller: undefined, isRowByRow, skipsArguments: isRowByRow }),
+  );
 }
 
 /** The offset in the row that a column reference names. */
@@ -65,7 +71,7 @@ function compileCall(
   expr: Expr,
   args: readonly Expression[],
   context: EvalContext,
-  caller: string | undefined,
+  place: Place,
 ): Expression {
   const name = signatureNames.get(expr.sig) ?? `number ${expr.sig}`;
   const implementation = sqlFunctions.get(name);
@@ -82,7 +88,7 @@ function compileCall(
     context,
     type,
     args,
-    caller,
+    ...place,
     arg(index: number): Expression {
       const arg = args[index];
       if (arg === undefined) throw malformed(`${name} needs more than ${args.length} arguments`);
@@ -93,6 +99,7 @@ function compileCall(
   };
   // A short pattern can compile to a long program.
   if (name.startsWith("Regexp")) context.budget.spend(regexpWork);
-  const evaluate = context.budget.call(() => implementation.build(call));
-  return typedExpression(type, implementation.returns, evaluate, false);
+  const evaluate = context.budget.call(() => buildInOrder(name, implementation, call));
+  const origin = { signature: name, args };
+  return { ...typedExpression(type, implementation.returns, evaluate, false), origin };
 }

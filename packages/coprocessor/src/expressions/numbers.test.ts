@@ -6,6 +6,7 @@ import { statementFlags } from "../context.ts";
 import {
   type Argument,
   callExpr,
+  columnExpr,
   evaluateCall,
   fieldType,
   intExpr,
@@ -16,7 +17,7 @@ import { formatDecimal, parseDecimal } from "../types/decimal.ts";
 import { evalTypeOf, type FieldType, mysqlTypes } from "../types/field-type.ts";
 import { encodeUtf8 } from "../types/utf8.ts";
 import { type Decimal, toInt, type Value } from "../types/value.ts";
-import { compileExpression } from "./compile.ts";
+import { compileExpression, type Expr } from "./compile.ts";
 
 const namedTypes: Readonly<Record<string, FieldType>> = {
   ...types,
@@ -125,6 +126,64 @@ test("numbers: a signed result of unsigned operands may be negative, as NO_UNSIG
   assert.equal(
     evaluateCall("MinusInt", types.int, ["unsigned 1", "unsigned 3"].map(argumentOf)).value,
     -2,
+  );
+});
+
+test("numbers: only a signed 0 minus the smallest integer wraps around", () => {
+  const minus = (left: string) =>
+    evaluateCall("MinusInt", types.int, [left, "int -9223372036854775808"].map(argumentOf));
+  assert.equal(minus("int 0").value, -(2n ** 63n));
+  assert.match(minus("int 1").error ?? "", /^1690/);
+  assert.match(minus("unsigned 0").error ?? "", /^1690/);
+});
+
+test("numbers: an infinite double is no decimal", () => {
+  assert.equal(
+    evaluateCall("CastRealAsDecimal", typeOf("decimal(65,30)"), [argumentOf("real -Infinity")])
+      .error,
+    "1292 Truncated incorrect DECIMAL value: 'Inf'",
+  );
+});
+
+test("numbers: a text of more than 81 digits keeps the last ones, and none after the point", () => {
+  const cast = (zeros: number): unknown =>
+    comparable(
+      evaluateCall("CastStringAsDecimal", typeOf("decimal(10,2)"), [
+        [types.string, `-17${"0".repeat(zeros)}`],
+      ]).value,
+    );
+  assert.equal(cast(307), "0");
+  assert.equal(cast(80), "-99999999.99");
+});
+
+test("numbers: a computed factor takes whole words, so a long product keeps fewer digits", () => {
+  const { decimal } = types;
+  const times = (a: Expr, b: Expr): Expr => callExpr("MultiplyDecimal", decimal, a, b);
+  const [a, b] = [columnExpr(0, decimal), columnExpr(1, decimal)];
+  const run = (expr: Expr, ...row: string[]): unknown =>
+    comparable(
+      compileExpression(expr, [decimal, decimal], testContext()).as("decimal")(
+        row.map((text) => parseDecimal(text).value),
+      ),
+    );
+  const nines = `${"9".repeat(35)}.${"9".repeat(30)}`;
+  const whole = `2${"9".repeat(35)}`;
+  const three = callExpr("CastIntAsDecimal", typeOf("decimal(20,6)"), intExpr(3));
+  assert.equal(run(times(a, b), "3.000000", nines), `${whole}.${"9".repeat(29)}70`);
+  assert.equal(run(times(three, b), "0", nines), `${whole}.${"9".repeat(26)}70000`);
+  const chosen = (condition: number): Expr =>
+    callExpr("IfDecimal", decimal, intExpr(condition), three, a);
+  assert.equal(run(times(chosen(0), b), "3.000000", nines), run(times(a, b), "3.000000", nines));
+  assert.equal(run(times(chosen(1), b), "3.000000", nines), run(times(three, b), "0", nines));
+  const difference = callExpr("MinusDecimal", decimal, callExpr("FloorDecToDec", decimal, b), a);
+  assert.equal(
+    run(times(difference, callExpr("ModDecimal", decimal, b, a)), "1.00", nines),
+    `${"9".repeat(29)}899998.${"0".repeat(29)}20`,
+  );
+  const product = times(callExpr("CastIntAsDecimal", decimal, intExpr(31)), b);
+  assert.equal(
+    run(times(a, product), `64.${"0".repeat(30)}`, `-0.${"0".repeat(29)}1`),
+    `0.${"0".repeat(30)}`,
   );
 });
 

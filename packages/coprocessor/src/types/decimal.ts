@@ -132,11 +132,21 @@ export function subtractDecimals(a: Decimal, b: Decimal): Decimal {
   return addDecimals(a, negateDecimal(b));
 }
 
-/** If the product has too many words, both factors lose words after the point. `b` has at least as many. */
-function productThatFits(a: Decimal, b: Decimal): Decimal {
+/** For each factor, whether TiDB counts the zeros that fill its first word among its digits. */
+export type Padding = readonly [boolean, boolean];
+
+export function countedDigitsOf(value: Decimal, isPadded: boolean): number {
+  if (value.countedDigits !== undefined && !isPadded) return value.countedDigits;
+  const digits = Math.max(1, integerDigitsOf(value));
+  return isPadded ? wordsFor(digits) * wordDigits : digits;
+}
+
+/** If the product has too many words, both factors lose words after the point. */
+function productThatFits(a: Decimal, b: Decimal, padding: Padding): Decimal {
+  if (wordsFor(a.scale) > wordsFor(b.scale)) return productThatFits(b, a, [padding[1], padding[0]]);
   const exact = { units: multiplyInts(a.units, b.units), scale: a.scale + b.scale };
-  if (typeof exact.units === "number" || b.scale === 0) return exact;
-  const wholeWords = wordsFor(Math.max(1, integerDigitsOf(a)) + Math.max(1, integerDigitsOf(b)));
+  if ((typeof exact.units === "number" && exact.scale <= scaleMax) || b.scale === 0) return exact;
+  const wholeWords = wordsFor(countedDigitsOf(a, padding[0]) + countedDigitsOf(b, padding[1]));
   const excess = wholeWords + wordsFor(a.scale) + wordsFor(b.scale) - wordsMax;
   if (excess <= 0) return exact;
   const lost = Math.min(excess >> 1, wordsFor(a.scale));
@@ -151,10 +161,13 @@ function productThatFits(a: Decimal, b: Decimal): Decimal {
   return { units: unitsAt(cut, scale), scale };
 }
 
-export function multiplyDecimals(a: Decimal, b: Decimal): Decimal {
+export function multiplyDecimals(
+  a: Decimal,
+  b: Decimal,
+  padding: Padding = [false, false],
+): Decimal {
   const resultScale = Math.min(resultScaleOf(a) + resultScaleOf(b), scaleMax);
-  const exact =
-    wordsFor(a.scale) <= wordsFor(b.scale) ? productThatFits(a, b) : productThatFits(b, a);
+  const exact = productThatFits(a, b, padding);
   if (exact.units === 0 && a.units < 0 !== b.units < 0) return { units: 0, scale: resultScale };
   if (exact.scale <= scaleMax + 1) return fit(exact.units, exact.scale, resultScale);
   const scale = Math.min(exact.scale, wordsFor(scaleMax + 1) * wordDigits);
@@ -186,7 +199,11 @@ export function decimalRemainder(a: Decimal, b: Decimal): Decimal {
   if (a.units === 0) return { units: 0, scale: resultScale };
   const scale = Math.max(a.scale, b.scale);
   const remainder = fit(remainderOf(unitsAt(a, scale), unitsAt(b, scale)), scale, resultScale);
-  return printing(Math.max(printedScaleOf(a), printedScaleOf(b)), remainder);
+  const countedDigits = Math.min(
+    wordsFor(integerDigitsOf(remainder)) * wordDigits,
+    integerDigitsOf(b),
+  );
+  return printing(Math.max(printedScaleOf(a), printedScaleOf(b)), { ...remainder, countedDigits });
 }
 
 /** Shows more digits than a client sees, as CAST does. */

@@ -40,17 +40,23 @@ interface ClockText {
   readonly length: number;
 }
 
+/** The largest 64-bit integers round to 2 ** 63 as doubles. */
+function overflows(digits: Bytes = ""): boolean {
+  const rounded = Number(digits);
+  return rounded === 2 ** 63 ? BigInt(digits) >= 2n ** 63n : rounded > 2 ** 63;
+}
+
 function readClock(text: Bytes): ClockText | undefined {
   for (const form of separatedForms) {
     const match = form.exec(text);
     if (match === null) continue;
+    if (match.slice(1).some(overflows)) continue;
     const parts = match.slice(1).map((part) => Number(part ?? 0));
-    if (parts.some((part) => part >= 2 ** 63)) continue;
     const [days = 0, hours = 0, minutes = 0, seconds = 0] = parts;
     return { hours: days * 24 + hours, minutes, seconds, length: match[0].length };
   }
   const digits = /^\d+/.exec(text)?.[0];
-  if (digits === undefined || Number(digits) >= 2 ** 63) return undefined;
+  if (digits === undefined || overflows(digits)) return undefined;
   const [hours, minutes, seconds] = [digits.slice(0, -4), digits.slice(-4, -2), digits.slice(-2)];
   return {
     hours: Number(hours),

@@ -22,6 +22,8 @@ export interface Decimal {
   readonly printedScale?: number;
   /** The sign of a product whose digits all lie beyond those 36. TiDB does not take it for zero. */
   readonly residue?: number;
+  /** The digits before the point that TiDB counts, with leading zeros, when this is a factor. */
+  readonly countedDigits?: number;
 }
 
 /** A DATE, DATETIME or TIMESTAMP, in the request's time zone. Any part may be zero. */

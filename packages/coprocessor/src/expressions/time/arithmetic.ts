@@ -151,8 +151,9 @@ function movedDate(
   const readDate = dateReader(call, unit, timeRulesOf(context));
   const readInterval = intervalReader(call, type, unit);
   return (row) => {
-    const interval = readInterval(row);
     const time = orNull(context, readDate(row));
+    if (time === null && call.skipsArguments) return null;
+    const interval = readInterval(row);
     if (time === null || interval === null) return null;
     if (interval.invalid !== undefined) reject(context, interval.invalid);
     const tp =
@@ -185,8 +186,8 @@ function movedDuration(type: IntervalType, sign: Sign): SqlFunction {
     const readDuration = call.arg(0).as("duration");
     const readInterval = intervalReader(call, type, unit);
     return (row) => {
-      const interval = readInterval(row);
       const duration = readDuration(row);
+      const interval = readInterval(row);
       if (duration === null || interval === null) return null;
       const length = lengthOf(interval, unit, call.context);
       return length === null

@@ -92,8 +92,11 @@ function timeAsTime(call: Call): (time: Time) => Time | null {
   };
 }
 
+/** As in TiDB, a DATE keeps the time of day. It is not shown, but counts in comparisons and arithmetic. */
 export function durationAsTime(call: Call): (duration: Duration) => Time | null {
   const today = todayAt(timeRulesOf(call.context));
+  if (call.type.tp === mysqlTypes.date)
+    return (duration) => withType(today(duration), mysqlTypes.date);
   const convert = timeAsTime(call);
   return (duration) => convert(today(duration));
 }
@@ -164,7 +167,13 @@ export const timeCasts: FunctionTable = {
   }),
   CastStringAsTime: unary("string", "time", stringAsTime),
   CastTimeAsTime: unary("time", "time", timeAsTime),
-  CastDurationAsTime: unary("duration", "time", durationAsTime),
+  CastDurationAsTime: unary("duration", "time", (call) => {
+    const convert = durationAsTime(call);
+    if (call.isRowByRow) return convert;
+    // By chunks, TiDB takes the duration as rounded already, so the other digits are only hidden.
+    const fsp = fspOf(call.type.decimal);
+    return ({ microseconds }) => convert({ microseconds, fsp });
+  }),
 
   CastIntAsDuration: unary("int", "duration", ({ context, type }) => {
     const rules = timeRulesOf(context);

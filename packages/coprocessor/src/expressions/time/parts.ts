@@ -171,9 +171,10 @@ export const timePartFunctions: FunctionTable = {
     const fsp = fspOf(call.type.decimal);
     const rules = timeRulesOf(call.context);
     return (row) => {
-      const [hour, minute, second] = [readHour(row), readMinute(row), readSecond(row)];
-      if (hour === null || minute === null || second === null) return null;
-      if (minute < 0 || minute >= 60 || second < 0 || second >= 60) return null;
+      const [hour, minute] = [readHour(row), readMinute(row)];
+      const isMinute = minute !== null && minute >= 0 && minute < 60;
+      const second = isMinute || !call.skipsArguments ? readSecond(row) : null;
+      if (hour === null || !isMinute || second === null || second < 0 || second >= 60) return null;
       const { duration, invalid } = parseDuration(clockText(hour, minute, second), fsp, rules);
       if (invalid !== undefined) throw new SqlError(invalid.code, invalid.message);
       return duration;

@@ -18,7 +18,7 @@ import { intFromDigits } from "../../types/int.ts";
 import { formatTime, makeTime } from "../../types/time.ts";
 import { decodeUtf8, encodeUtf8 } from "../../types/utf8.ts";
 import type { Decimal, Duration, Time, Value } from "../../types/value.ts";
-import { compileExpression } from "../compile.ts";
+import { compileExpression, type Expr } from "../compile.ts";
 
 const namedTypes: Readonly<Record<string, FieldType>> = {
   ...types,
@@ -111,13 +111,54 @@ test("the current date and time are those of the statement's zone", () => {
   const zone = { timeZoneName: "Pacific/Kiritimati" };
   check("SysDateWithoutFsp |  | datetime '2024-06-16 02:00:00'", zone);
   check("SysDateWithFsp | int '3' | datetime(3) '2024-06-16 02:00:00.000'", zone);
-  check("CastDurationAsTime | time(1) '-00:00:20.4' | datetime '2024-06-15 23:59:40'", zone);
+  check("CastDurationAsTime | time(1) '-00:00:20.4' | datetime '2024-06-15 23:59:39'", zone);
   check("CastDurationAsTime | time '49:00:00' | date '2024-06-18'", zone);
   check("CastDurationAsInt | time '49:00:00' | year '2024'", zone);
   check(
     "SubDateDurationIntDatetime | time '01:02:03' ; int '4' ; MONTH | datetime '2024-02-16 01:02:03'",
     zone,
   );
+});
+
+test("a TIME cast to DATE keeps its time of day, and is rounded to a DATETIME only row by row", () => {
+  const time = typeOf("time(1)");
+  const shown = (expr: Expr): string =>
+    show(
+      compileExpression(expr, [time], testContext()).as("time")([read("01:02:03.5", time)]),
+      types.time,
+    );
+  const cast = (type: string): Expr =>
+    callExpr("CastDurationAsTime", typeOf(type), columnExpr(0, time));
+  const widened = (expr: Expr): Expr => callExpr("CastTimeAsTime", typeOf("datetime(2)"), expr);
+  assert.equal(shown(cast("date")), "'2024-06-15'");
+  assert.equal(shown(widened(cast("date"))), "'2024-06-15 01:02:03.50'");
+  assert.equal(shown(cast("datetime")), "'2024-06-15 01:02:03'");
+  assert.equal(shown(widened(cast("datetime"))), "'2024-06-15 01:02:03.50'");
+  const rowByRow = callExpr("JsonValidStringSig", types.int, stringExpr("1"));
+  assert.equal(
+    shown(callExpr("IfTime", types.time, rowByRow, cast("datetime"), cast("datetime"))),
+    "'2024-06-15 01:02:04'",
+  );
+});
+
+test("COALESCE gives a DATE no fractional digits", () => {
+  const date = typeOf("date");
+  const first = callExpr("CoalesceTime", typeOf("datetime(3)"), columnExpr(0, date));
+  const cast = compileExpression(
+    callExpr("CastTimeAsTime", typeOf("datetime(6)"), first),
+    [date],
+    testContext(),
+  );
+  assert.equal(
+    show(cast.as("time")([read("0000-00-00", date)]), types.time),
+    "'0000-00-00 00:00:00'",
+  );
+});
+
+test("digits are a TIME that is too large as long as they fit in 64 bits", () => {
+  check("CastStringAsDuration | string '9223372036854775807' | time '838:59:59' | 1292");
+  check("CastStringAsDuration | string '9223372036854775807:00' | time '838:59:59' | 1292");
+  check("CastStringAsDuration | string '9223372036854775808' | time NULL | 1292");
 });
 
 test("adding months keeps the day within the month", () => {
