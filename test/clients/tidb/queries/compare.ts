@@ -2,7 +2,14 @@
 
 import { errorText, isError, type Session } from "../sql.ts";
 import type { Expression } from "./expressions.ts";
-import { pushedSql, type Query, sortedGroupsSql, unpushedSql, valuesOf } from "./query.ts";
+import {
+  pushedSql,
+  type Query,
+  sortedGroupsSql,
+  ungroupedSql,
+  unpushedSql,
+  valuesOf,
+} from "./query.ts";
 import { columnsIn, rowCount } from "./tables.ts";
 
 /** The rows as lines of text, or the error. */
@@ -23,8 +30,14 @@ type Disagreement =
   | "TiDB's evaluators differ on an operand"
   | "TiDB varies from run to run";
 
+/** The answers differ for a reason that no store can remove. These are listed, and are no failure. */
+type Limitation =
+  | "TiDB fails by its own fault"
+  | "a DATE has a clock without chunks"
+  | "top N sorted in two sql_modes";
+
 /** `not pushed` means that TiDB rejects the query, or keeps the work that it is meant to test. */
-export type Verdict = "same" | "both fail" | "not pushed" | Disagreement;
+export type Verdict = "same" | "both fail" | "not pushed" | Disagreement | Limitation;
 
 export interface Sessions {
   readonly tested: Session;
@@ -37,8 +50,8 @@ const repeatedRuns = 2;
 export interface Observer {
   /** Is given the arguments of the store's operators, as EXPLAIN shows them. */
   onPushed?(plan: string): void;
-  /** Is given the differences that only unistore shares, which a user would still see. */
-  onSetAside?(difference: Mismatch): void;
+  /** Is given the differences that are no failure, but that a user would still see. */
+  onSetAside?(difference: Mismatch, verdict: Verdict): void;
 }
 
 export async function compare(
@@ -68,7 +81,7 @@ export async function compare(
   const onUnistore = await ask(unistore, pushedSql(query));
   // A function that both stores lack is still a fault of ours.
   if ("error" in pushed ? sameError(pushed, onUnistore) : agree(pushed, onUnistore)) {
-    observer.onSetAside?.({ query, pushed, unpushed });
+    observer.onSetAside?.({ query, pushed, unpushed }, "as TiDB on unistore");
     return "as TiDB on unistore";
   }
   const sorted = sortedGroupsSql(query);
@@ -85,7 +98,61 @@ export async function compare(
       return "TiDB varies from run to run";
   }
   if (await hasDisputedOperand(query, unistore)) return "TiDB's evaluators differ on an operand";
-  return { query, pushed, unpushed };
+  const mismatch = { query, pushed, unpushed };
+  const limitation = await limitationOf(mismatch, independent, { tested, unistore });
+  if (limitation !== null) observer.onSetAside?.(mismatch, limitation);
+  return limitation ?? mismatch;
+}
+
+/** `independent` is the answer of TiDB on unistore, without pushdown. */
+async function limitationOf(
+  { query, pushed, unpushed }: Mismatch,
+  independent: Answer,
+  { tested, unistore }: Sessions,
+): Promise<Limitation | null> {
+  if ("error" in pushed) return null;
+  const ask = (setting: string, sql: string) =>
+    answer(tested, `${query.settings}, ${setting}; ${sql}`, query);
+  if ("error" in unpushed) {
+    const isOwn = isInternalFault(unpushed, query) && isInternalFault(independent, query);
+    return isOwn ? "TiDB fails by its own fault" : null;
+  }
+  // TiDB's MAX drops a group whose decimal it cannot round, such as a 0 that has 81 digits.
+  if (query.shape === "values" && unpushed.lines.length < pushed.lines.length) {
+    const plain = await answer(tested, `${query.settings}; ${ungroupedSql(query)}`, query);
+    if (agree(without(/\.0+$/, pushed), without(/\.0+$/, plain)))
+      return "TiDB fails by its own fault";
+  }
+  // Only a chunk says of each value whether it is a DATE. Otherwise TiDB goes by the expression's type.
+  const midnight = /"(\d{4}-\d\d-\d\d) 00:00:00(?:\.0+)?"/g;
+  if (agree(without(midnight, pushed, "$1"), without(midnight, unpushed, "$1"))) {
+    const inChunks = await ask("tidb_enable_chunk_rpc = 1", pushedSql(query));
+    if (agree(inChunks, unpushed)) return "a DATE has a clock without chunks";
+  }
+  // The store picks rows without knowing the mode, and TiDB sorts them again with it.
+  const [key] = query.expressions;
+  if (query.operator === "TopN" && key !== undefined) {
+    const keys = { table: query.table, settings: query.settings, ...valuesOf(key, 0, rowCount) };
+    const keysOn = (session: Session) =>
+      answer(session, `${keys.settings}; ${pushedSql(keys)}`, keys);
+    if (!agree(await keysOn(tested), await keysOn(unistore))) return null;
+    const lenient = await ask("sql_mode = ''", unpushedSql(query));
+    if (!agree(lenient, unpushed) && agree(lenient, await ask("sql_mode = ''", pushedSql(query))))
+      return "top N sorted in two sql_modes";
+  }
+  return null;
+}
+
+/** A panic, or IN failing to make a hash key of a quotient with more than 30 digits after the point. */
+function isInternalFault(result: Answer, query: Query): boolean {
+  if (!("error" in result)) return false;
+  if (/Bad Number/.test(result.error)) return / \/ .* in \(/s.test(pushedSql(query));
+  return /^Error 2013 |runtime error: |Invalid byteSize/.test(result.error);
+}
+
+function without(pattern: RegExp, result: Answer, rest = ""): Answer {
+  if ("error" in result) return result;
+  return { lines: result.lines.map((line) => line.replace(pattern, rest)) };
 }
 
 /**

@@ -135,8 +135,8 @@ async function checkQueries(
         add(operators, query.operator);
         for (const [name] of plan.matchAll(/\w+(?=\()/g)) functions.add(name);
       },
-      onSetAside: (difference) =>
-        console.log(`     query ${number} is as on unistore: ${summarize(difference).join(" ")}`),
+      onSetAside: (difference, reason) =>
+        console.log(`     query ${number}, ${reason}: ${summarize(difference).join(" ")}`),
     });
     add(verdicts, typeof verdict === "string" ? verdict : "mismatches");
     if (typeof verdict === "string") return;

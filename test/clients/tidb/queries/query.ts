@@ -97,6 +97,12 @@ export function valuesOf(expression: Expression, first: number, last: number): B
   };
 }
 
+/** Selects the values of a query that `valuesOf` made, without its aggregate. */
+export function ungroupedSql(query: Query): string {
+  const where = query.clauses.replace(/ group by n$/, "");
+  return `select n, ${query.expressions[0]?.sql} from ${scanOf(query)} ${where}`;
+}
+
 const call = (random: Random): Expression => randomCall(random, pick(random, [1, 1, 2, 2, 3]));
 
 /** One overflow fails the whole query, so some queries read only a few rows. */
