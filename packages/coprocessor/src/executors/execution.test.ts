@@ -104,6 +104,19 @@ test("a condition of any type passes a row unless it is zero or NULL", () => {
   }
 });
 
+test("a product that is too small for any of its digits is still true", () => {
+  const tiny = { units: 1, scale: 30 };
+  const square = callExpr(
+    "MultiplyDecimal",
+    decimal,
+    columnExpr(0, decimal),
+    columnExpr(0, decimal),
+  );
+  assert.deepEqual(run([decimal], single([tiny, { units: 0, scale: 30 }]), [where(square)]), [
+    [tiny],
+  ]);
+});
+
 test("the invalid value of an ENUM with an empty member is true, as in TiDB", () => {
   const type = fieldType("enum", { elems: ["a", ""] });
   assert.deepEqual(run([type], single([0, null, 2]), [where(columnExpr(0, type))]), [[0], [2]]);
