@@ -37,7 +37,7 @@ function dropsNegatives(call: Call): boolean {
 }
 
 /** The number that an integer stands for in a real or a decimal. */
-function widen(value: Int, call: Call): Int {
+function reinterpretSign(value: Int, call: Call): Int {
   if (value >= 0 || !isUnsigned(call)) return value;
   return call.isInUnion ? 0 : wrapInt(value, true);
 }
@@ -129,7 +129,7 @@ export const castFunctions: FunctionTable = {
     return mapValue(arg.as("string"), (text) => stringToInt(text, call));
   }),
 
-  CastIntAsReal: unary("int", "real", (call) => (value) => Number(widen(value, call))),
+  CastIntAsReal: unary("int", "real", (call) => (value) => Number(reinterpretSign(value, call))),
   CastRealAsReal: unary(
     "real",
     "real",
@@ -148,7 +148,8 @@ export const castFunctions: FunctionTable = {
   CastIntAsDecimal: unary(
     "int",
     "decimal",
-    (call) => (value) => fitDecimal(decimalFromInt(widen(value, call)), call.type, call.context),
+    (call) => (value) =>
+      fitDecimal(decimalFromInt(reinterpretSign(value, call)), call.type, call.context),
   ),
   CastRealAsDecimal: unary(
     "real",

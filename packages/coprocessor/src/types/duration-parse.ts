@@ -8,7 +8,7 @@ import {
 } from "./duration.ts";
 import { mysqlTypes } from "./field-type.ts";
 import { trimSpace } from "./number-text.ts";
-import { Invalid, type TimeRules, truncated } from "./time-check.ts";
+import { Invalid, type TimeRules, truncatedTime } from "./time-check.ts";
 import { fspOfText, parseFraction, parseTime, timeOfNumber } from "./time-parse.ts";
 import type { Bytes, Duration, Int, Time } from "./value.ts";
 
@@ -99,9 +99,9 @@ export function parseDuration(text: Bytes, fsp: number, rules: TimeRules): Parse
   const read = readDuration(trimmed, fsp);
   if (read?.isExact) return read;
   if (!datetimePattern.test(trimmed))
-    return { duration: read?.duration ?? null, invalid: truncated("time", text) };
+    return { duration: read?.duration ?? null, invalid: truncatedTime("time", text) };
   const time = parseTime(trimmed, mysqlTypes.datetime, fspOfText(trimmed), rules);
-  if (time instanceof Invalid) return { duration: null, invalid: truncated("time", text) };
+  if (time instanceof Invalid) return { duration: null, invalid: truncatedTime("time", text) };
   return { duration: durationOfTime(time, fsp) };
 }
 
@@ -120,6 +120,6 @@ export function durationOfNumber(number: Int, fsp: number, rules: TimeRules): Du
     second: digits % 100,
     microsecond: 0,
   };
-  if (clock.minute > 59 || clock.second > 59) return truncated("time", String(digits));
+  if (clock.minute > 59 || clock.second > 59) return truncatedTime("time", String(digits));
   return makeDuration(number < 0 ? -microsecondsOf(clock) : microsecondsOf(clock), fsp);
 }

@@ -1,6 +1,6 @@
 // Which times a statement accepts, and how it reports the others.
 
-import { type EvalContext, SqlError } from "../context.ts";
+import { type EvalContext, SqlError, unknownErrorCode } from "../context.ts";
 import { roundMicroseconds } from "./duration.ts";
 import { mysqlTypes } from "./field-type.ts";
 import { truncatedMessage } from "./int.ts";
@@ -31,14 +31,11 @@ export class Invalid {
   }
 }
 
-/** TiDB's code for an error without one of its own. Such an error is never turned into a warning. */
-export const unknownErrorCode = 1105;
-
 export function incorrect(kind: "datetime" | "time", text: Bytes): Invalid {
   return new Invalid(1292, `Incorrect ${kind} value: '${quoteValue(text)}'`);
 }
 
-export function truncated(kind: string, text: Bytes): Invalid {
+export function truncatedTime(kind: string, text: Bytes): Invalid {
   return new Invalid(1292, truncatedMessage(kind, text));
 }
 
@@ -48,6 +45,7 @@ export function fieldOverflow(kind: "datetime" | "time"): Invalid {
 
 /** Reports a value as a warning or an error, as the statement asks, and returns NULL for it. */
 export function reject(context: EvalContext, { code, message }: Invalid): null {
+  // TiDB never turns an error without a code of its own into a warning.
   if (code === unknownErrorCode) throw new SqlError(code, message);
   context.truncated(code, message);
   return null;

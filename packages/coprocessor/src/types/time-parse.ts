@@ -1,5 +1,6 @@
 // MySQL's lenient reading of strings and numbers as dates and times, with TiDB's variations.
 
+import { unknownErrorCode } from "../context.ts";
 import { roundMicroseconds } from "./duration.ts";
 import { mysqlTypes } from "./field-type.ts";
 import { quoteValue, trimSpace } from "./number-text.ts";
@@ -10,8 +11,7 @@ import {
   Invalid,
   incorrect,
   type TimeRules,
-  truncated,
-  unknownErrorCode,
+  truncatedTime,
 } from "./time-check.ts";
 import { fixedZone, timeAt } from "./time-zone.ts";
 import type { Bytes, Int, Time } from "./value.ts";
@@ -236,7 +236,7 @@ function offsetOf({ sign, hours, minutes }: ZoneSuffix): number | undefined {
 /** Text that is ignored adds a warning. A DATE keeps the time of day that the text has. */
 export function parseTime(text: Bytes, tp: number, fsp: number, rules: TimeRules): Time | Invalid {
   const warn = (): void => {
-    const { code, message } = truncated("datetime", text);
+    const { code, message } = truncatedTime("datetime", text);
     rules.context.warn(code, message);
   };
   const pieces = splitPieces(text);

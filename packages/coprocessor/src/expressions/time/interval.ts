@@ -5,7 +5,7 @@ import { formatDecimal, parseDecimal, roundDecimal, shownDecimal } from "../../t
 import { clampInt, fitsInt, truncatedValue } from "../../types/int.ts";
 import { trimSpace } from "../../types/number-text.ts";
 import { formatReal } from "../../types/real.ts";
-import { type Invalid, incorrect, truncated } from "../../types/time-check.ts";
+import { type Invalid, incorrect, truncatedTime } from "../../types/time-check.ts";
 import type { Bytes, Decimal, Values } from "../../types/value.ts";
 import type { Call, Evaluate } from "../call.ts";
 import { malformed, mapValue } from "../typed.ts";
@@ -91,7 +91,7 @@ function parseSingle(text: string, unit: Unit): Interval {
   if (unit.name === "SECOND")
     return intervalOf(sizeOfCount(count, unit) + sign * millionths, unit, invalid);
   const rounded = millionths >= 500_000n ? count + sign : count;
-  return intervalOf(sizeOfCount(rounded, unit), unit, invalid ?? truncated("INTEGER", text));
+  return intervalOf(sizeOfCount(rounded, unit), unit, invalid ?? truncatedTime("INTEGER", text));
 }
 
 /** TiDB adds up the seconds and then the nanoseconds in 64 bits, so a huge field wraps around. */
