@@ -13,8 +13,8 @@ export interface PdHttpApiOptions {
   readonly loopbackOnly: boolean;
 }
 
-/** Enough for a list of all placement rules. */
-const bodyBytesMax = 256 * 1024;
+/** To drop a database, TiDB sends the name of a label rule for every partition of its tables. */
+const bodyBytesMax = 16 * 1024 * 1024;
 
 /** The pages that read their query. An earlier release, as the leader, finds no other with one. */
 const takesQuery = /^\/pd\/api\/(v2\/|v1\/(stats\/region|regions\/(key|replicated)))/;
@@ -60,12 +60,14 @@ async function answer(
 
 /** Returns null if the body is too large. */
 async function readBody(request: IncomingMessage): Promise<string | null> {
-  let body = Buffer.alloc(0);
+  const parts: Buffer[] = [];
+  let bytes = 0;
   for await (const part of request.iterator({ destroyOnReturn: false })) {
-    body = Buffer.concat([body, part]);
-    if (body.length > bodyBytesMax) return null;
+    parts.push(part);
+    bytes += part.length;
+    if (bytes > bodyBytesMax) return null;
   }
-  return body.toString();
+  return Buffer.concat(parts).toString();
 }
 
 function send(response: ServerResponse, status: number, body: string | object): void {

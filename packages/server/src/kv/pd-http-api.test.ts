@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import type { AddressInfo } from "node:net";
+import test from "node:test";
+import { createPdHttpApi } from "./pd-http-api.ts";
+
+test("PD reads the request that drops a table of 8,192 partitions, and refuses over 16 MiB", async (t) => {
+  const bodies: unknown[] = [];
+  const server = createPdHttpApi({
+    loopbackOnly: true,
+    async ask({ body }) {
+      bodies.push(body);
+      return { status: 200, body: "{}" };
+    },
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const { port } = server.address() as AddressInfo;
+  const patch = (body: string) =>
+    fetch(`http://127.0.0.1:${port}/pd/api/v1/config/region-label/rules`, {
+      method: "PATCH",
+      body,
+    });
+
+  const name = "n".repeat(64);
+  const deletes = Array.from({ length: 8_192 }, (_, at) => `schema/${name}/${name}/${name}${at}`);
+  const body = JSON.stringify({ sets: [], deletes });
+  assert.equal((await patch(body)).status, 200);
+  assert.equal((await patch(" ".repeat(16 * 2 ** 20 + 1))).status, 413);
+  assert.deepEqual(bodies, [body]);
+});
