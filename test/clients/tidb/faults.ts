@@ -148,7 +148,7 @@ async function reshape(scene: Scene): Promise<void> {
   };
   await operator.rows("set tidb_wait_split_region_finish = off");
   await whileScanning(scene, async () => {
-    for (const regions of [12, 17]) {
+    for (const regions of [12, 9]) {
       await operator.rows(`alter table t attributes 'merge_option=deny';
         split table t between (0) and (${rowCount}) regions ${regions};
         split table t index by_v between (0) and (1000) regions 4`);
