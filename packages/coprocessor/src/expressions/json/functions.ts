@@ -41,7 +41,7 @@ import {
   replace,
   set,
 } from "./modify.ts";
-import { type JsonPath, parsePath, select, selectsMany, requireSingle } from "./path.ts";
+import { type JsonPath, parsePath, requireSingle, select, selectsMany } from "./path.ts";
 
 function pathArgument(argument: Expression): Evaluate<JsonPath> {
   return mapValue(argument.as("string"), rememberLast(parsePath));

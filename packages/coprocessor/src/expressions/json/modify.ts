@@ -12,7 +12,7 @@ import {
   membersOf,
 } from "../../types/json.ts";
 import type { Json } from "../../types/value.ts";
-import { type JsonPath, select, requireSingle } from "./path.ts";
+import { type JsonPath, requireSingle, select } from "./path.ts";
 
 /** True if `part`, which was selected from the same document, is `value` or lies within it. */
 function holds({ bytes }: Json, part: Json): boolean {
