@@ -4,7 +4,7 @@
 
 import type { Server as PageServer } from "node:http";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
-import { createServer as createTlsServer, type Server as TlsServer } from "node:tls";
+import { createServer as createTlsServer, type Server as TlsServer, TLSSocket } from "node:tls";
 import { type Clock, errorMessage, IoError } from "@sampan/env";
 
 /** Contents of PEM files. */
@@ -49,7 +49,13 @@ export async function openPort(
   address: PortAddress,
   takes: PortOptions & { readonly calls: (socket: Socket) => void },
 ): Promise<Port> {
-  const { calls, tls = null, pages = null } = takes;
+  const { tls = null, pages = null } = takes;
+  const calls = (socket: Socket): void => {
+    // Node refuses HTTP/2 on a connection that negotiated HTTP/1.1. Some gRPC clients in TiDB offer
+    // both, because they share their TLS settings with its HTTP client.
+    if (socket instanceof TLSSocket) socket.alpnProtocol = "h2";
+    takes.calls(socket);
+  };
   /** All sockets except gRPC's, which close on their own or with the gRPC server. */
   const others = new Set<Socket>();
   const handleHttpApi = (server: PageServer, socket: Socket): void => {
@@ -90,8 +96,8 @@ function secureServer(identity: ServerIdentity, greet: (socket: Socket) => void)
       ...contextOf(identity),
       requestCert: isMutual,
       rejectUnauthorized: isMutual,
-      // HTTP/2 connections go to gRPC, whose clients offer only h2. An HTTP client that offers both,
-      // as TiDB's and curl do, must therefore get HTTP/1.1.
+      // HTTP/2 connections go to gRPC. An HTTP client that offers both protocols, as TiDB's and curl
+      // do, must therefore get HTTP/1.1.
       ALPNProtocols: ["http/1.1", "h2"],
       handshakeTimeout: greetingMs,
       noDelay: true,

@@ -300,8 +300,11 @@ test("kv: with authorities both ports are open to those alone who have a certifi
           });
           await once(socket, "secureConnect");
           const { alpnProtocol } = socket;
+          // A gRPC client that offers both sends the HTTP/2 preface anyway, and expects SETTINGS.
+          socket.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+          const [frame] = await once(socket, "data");
           socket.destroy();
-          assert.equal(alpnProtocol, "http/1.1");
+          assert.deepEqual([alpnProtocol, frame[3]], ["http/1.1", 4]);
         }
         const connection = connectRpc(
           { host: "127.0.0.1", port: Number(ready.pd.split(":")[1]) },
