@@ -12,6 +12,8 @@ export interface Limits {
   readonly heldBytesMax: number;
   /** The bytes of one row of the result, which can repeat a column many times. */
   readonly outputRowBytesMax: number;
+  /** The bytes of the whole result. */
+  readonly responseBytesMax: number;
   /** The bytes of all values that pass through expressions, for one row and for all rows. */
   readonly rowWorkMax: number;
   readonly workMax: number;
@@ -25,6 +27,7 @@ export const noLimits: Limits = {
   valueBytesMax: none,
   heldBytesMax: none,
   outputRowBytesMax: none,
+  responseBytesMax: none,
   rowWorkMax: none,
   workMax: none,
   externalBytesMax: none,
@@ -37,6 +40,11 @@ export class OverBudget extends Error {
   constructor(what: string, limit: number) {
     super(`${what} has more than ${limit} bytes`);
   }
+}
+
+export function checkResponseSize(bytes: number, { responseBytesMax }: Limits): void {
+  if (bytes > responseBytesMax)
+    throw new OverBudget("the response from one region", responseBytesMax);
 }
 
 /** A small value can keep a large one alive, as a substring does, so memory is also measured. */

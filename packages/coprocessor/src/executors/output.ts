@@ -1,5 +1,6 @@
 // The last sink of an execution, which collects its rows in encoded chunks.
 
+import { checkResponseSize, type Limits } from "../budget.ts";
 import { type ChunkEncoder, createColumnarEncoder, createDefaultEncoder } from "../codec/chunk.ts";
 import type { EvalContext } from "../context.ts";
 import { type DagRequest, encodeTypes } from "../request.ts";
@@ -16,6 +17,7 @@ export class Output implements Sink {
   readonly encodeType: number;
   rows = 0;
   private readonly encoder: ChunkEncoder;
+  private readonly limits: Limits;
   private readonly chunks: Buffer[] = [];
   private closedBytes = 0;
   private openBytes = 0;
@@ -29,6 +31,7 @@ export class Output implements Sink {
       context.budget.spend(type.elems.length);
       return { offset, type };
     });
+    this.limits = context.budget.limits;
     const isColumnar = request.encodeType === encodeTypes.chunk;
     this.encodeType = isColumnar ? encodeTypes.chunk : encodeTypes.default;
     this.encoder = isColumnar
@@ -42,6 +45,8 @@ export class Output implements Sink {
 
   push(row: Row): boolean {
     this.openBytes = this.encoder.add(row);
+    // A top N or an aggregation pushes all of its rows at once.
+    checkResponseSize(this.bytes, this.limits);
     this.openRows += 1;
     this.rows += 1;
     if (this.openRows >= chunkRows || this.openBytes >= chunkBytes) this.finish();

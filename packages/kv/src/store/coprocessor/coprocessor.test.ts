@@ -122,7 +122,7 @@ for (const [where, options] of setups) {
       responses.map((response) => textsOf(response).length),
       counts,
     );
-    assert.match((await query({})).otherError, /too large: the limit is 2500 bytes/);
+    assert.match((await query({})).otherError, /response from one region has more than 2500 bytes/);
   });
 }
 
@@ -139,7 +139,9 @@ test("a long scan continues on the engine's threads", async (t) => {
 test("a large query ends at its deadline, or when its client has gone", async (t) => {
   const { context, query, store, write } = await openTableStore(t, { isSlow: true });
   await write(10n, rows(300));
-  const late = await query({ context: { maxExecutionDurationMs: 100n } });
+  const tasks = [{ ...context(), taskId: 7n, ranges: [rangeOf(0, 300)] }];
+  const late = await query({ context: { maxExecutionDurationMs: 100n }, tasks });
+  assert.deepEqual(late.batchResponses, []);
   assert.equal(late.regionError?.serverIsBusy?.reason, "deadline is exceeded");
   const request = { context: context(), tp: RequestType.dag, data: scanOf(false), startTs: 100n };
   const decoded = copied(Request, { ...request, ranges: [rangeOf(0, 300)] });

@@ -1,7 +1,7 @@
 // Evaluates one request over batches of pairs. It does no IO, so it runs on any thread.
 
 import { getHeapStatistics } from "node:v8";
-import { OverBudget, SqlError } from "@sampan/coprocessor";
+import { checkResponseSize, OverBudget, SqlError } from "@sampan/coprocessor";
 import { type Env, errorMessage } from "@sampan/env";
 import { RequestType } from "../../proto/coprocessor.ts";
 import { SelectResponse } from "../../proto/tipb.ts";
@@ -43,7 +43,7 @@ export type Outcome =
 const pageBytesMax = 8 * 1024 * 1024;
 const noKey = Buffer.alloc(0);
 
-class TooLarge extends Error {}
+class TooSlow extends Error {}
 
 export type EvaluationEnv = Pick<Env, "clock" | "random">;
 
@@ -93,7 +93,7 @@ export class Evaluation {
       this.processMs += this.#env.clock.monotonic() - started;
       if (stop === null && !isLast) return null;
       const data = operation.finish(this.processMs);
-      if (data.length > this.#job.size.responseBytesMax) throw this.#tooLarge();
+      checkResponseSize(data.length, this.#job.size.limits);
       this.outcome = this.#result(data, stop);
     } catch (error) {
       this.outcome = this.#outcomeOf(error);
@@ -105,7 +105,7 @@ export class Evaluation {
   /** Returns null if the batch has run out. */
   #consume(operation: Operation, batch: Buffer, started: number): Stop | null {
     const { size, tp } = this.#job;
-    const { msMax, responseBytesMax } = size;
+    const { msMax } = size;
     const endMs = msMax === null ? null : started + msMax - this.processMs;
     const pageRows = tp === RequestType.dag ? this.#job.pageRows : 0;
     const { readsKeys } = operation;
@@ -116,15 +116,16 @@ export class Evaluation {
         continue;
       }
       if (endMs !== null && this.#env.clock.monotonic() > endMs)
-        throw new TooLarge("it takes too long");
+        throw new TooSlow("it takes too long");
       this.#pairs += 1;
       const key = readsKeys ? reader.key : noKey;
       if (!operation.push(key, batch, reader.valueStart, reader.valueEnd)) {
         return { lastKey: new Uint8Array(reader.key), isComplete: true };
       }
-      const { outputBytes } = operation;
-      if (outputBytes > responseBytesMax) throw this.#tooLarge();
-      if (pageRows > 0 && (operation.outputRows >= pageRows || outputBytes >= pageBytesMax)) {
+      if (
+        pageRows > 0 &&
+        (operation.outputRows >= pageRows || operation.outputBytes >= pageBytesMax)
+      ) {
         return { lastKey: new Uint8Array(reader.key), isComplete: false };
       }
     }
@@ -138,7 +139,7 @@ export class Evaluation {
 
   /** Only the response to a DAG can carry MySQL's error code. */
   #outcomeOf(error: unknown): Outcome {
-    if (error instanceof OverBudget || error instanceof TooLarge) {
+    if (error instanceof OverBudget || error instanceof TooSlow) {
       return { type: "exceeded", message: error.message };
     }
     if (!(error instanceof SqlError) || this.#job.tp !== RequestType.dag) {
@@ -148,10 +149,5 @@ export class Evaluation {
       SelectResponse.encode({ error: { code: error.code, msg: error.message } }),
       null,
     );
-  }
-
-  #tooLarge(): Error {
-    const limit = `the limit is ${this.#job.size.responseBytesMax} bytes from one region`;
-    return new TooLarge(`the response is too large: ${limit}`);
   }
 }

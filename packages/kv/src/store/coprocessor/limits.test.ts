@@ -62,6 +62,23 @@ test("a small request ends as soon as one row is costly", () => {
   assert.equal(outcomeOf(projecting([text], Array(16_000).fill(0))), "exceeded");
 });
 
+test("a top N stops at the response's limit while it emits its rows", () => {
+  const text = { ...intOf(1), tp: 201, fieldType: { tp: 15, collate: -46 } };
+  const batch = new BatchWriter();
+  for (let handle = 0; handle < 200; handle++) batch.add(rowKey(handle), rowValue("x".repeat(200)));
+  const topN = { tp: 4, topN: { orderBy: [{ expr: text }], limit: 200n } };
+  const data = DAGRequest.encode({
+    executors: [{ tblScan: { columns } }, topN],
+    outputOffsets: Array(4000).fill(1),
+  });
+  const job = { tp: RequestType.dag, data, pageRows: 0, size: sizesOf(256 * MiB).small };
+  const env = { clock: { monotonic: () => 0 } as never, random: createSimulatedRandom(1, "query") };
+  const before = process.memoryUsage().arrayBuffers;
+  const outcome = new Evaluation(env, job).push(batch.finish(), true);
+  assert.match(outcome?.type === "exceeded" ? outcome.message : "", /response from one region/);
+  assert.ok(process.memoryUsage().arrayBuffers - before < 32 * MiB);
+});
+
 test("a request gets the size that it needs, and an error beyond the largest", async (t) => {
   const { query, write } = await openTableStore(t, { queryThreads: 1 });
   await write(10n, [[0, "row"]]);
@@ -74,7 +91,8 @@ test("a request gets the size that it needs, and an error beyond the largest", a
   assert.deepEqual(textsOf(await query({})), ["row"]);
 });
 
-test("a thread that is ended fails only the request that it was working for", async () => {
+/** The test fires the thread's timers itself. */
+function oneThread() {
   const real = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
   const timers: (() => void)[] = [];
   const timer = (_ms: number, fire: () => void) => {
@@ -87,6 +105,11 @@ test("a thread that is ended fails only the request that it was working for", as
     AbortSignal.abort(),
   );
   const job = { tp: RequestType.dag, data: scanOf(false), pageRows: 0, size: sizesOf(MiB).large };
+  return { job, threads, timers };
+}
+
+test("a thread that is ended fails only the request that it was working for", async () => {
+  const { job, threads, timers } = oneThread();
   const evaluators = await Promise.all([threads.start(job, 0), threads.start(job, 0)]);
   const pushed = evaluators.map((evaluator) => evaluator.push(Buffer.alloc(0), true));
   // The deadline of the second request passes first, while it only waits.
@@ -95,6 +118,13 @@ test("a thread that is ended fails only the request that it was working for", as
     (await Promise.all(pushed)).map((outcome) => outcome?.type),
     ["failure", "busy"],
   );
+});
+
+test("a thread that ends while it starts a request fails that request", async () => {
+  const { job, threads, timers } = oneThread();
+  const starting = threads.start(job, 0);
+  timers[0]?.();
+  assert.equal((await (await starting).push(Buffer.alloc(0), true))?.type, "failure");
 });
 
 test("a batch ends with the first long value that fills it", async () => {

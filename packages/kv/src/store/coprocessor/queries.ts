@@ -27,7 +27,7 @@ export interface QueryOptions {
   readonly stopped: AbortSignal;
 }
 
-/** Further large requests get ServerIsBusy, and clients back off. */
+/** Further requests of a size get ServerIsBusy, and clients back off. */
 const waitingMax = 1024;
 /** Requests let the store's other work run after this time on its thread, all of them together. */
 const sliceMs = 4;
@@ -39,7 +39,7 @@ const busyReasons = {
   late: "deadline is exceeded",
   cancelled: "the request was cancelled",
   evicted: "another coprocessor request has ended the thread",
-  full: "too many large coprocessor requests are waiting",
+  full: "too many coprocessor requests are waiting",
 } as const;
 
 type Ending = Outcome | Blocked | { readonly type: "busy"; readonly why: keyof typeof busyReasons };
@@ -100,11 +100,13 @@ export class Queries {
   }
 
   /** Returns null if the request or its input is large. */
-  async #runSmall({ job, source }: Query): Promise<Run | null> {
+  async #runSmall(query: Query): Promise<Run | null> {
+    const { job, source } = query;
     // ANALYZE allocates its sketches and samples, however few rows there are.
     if (job.data.length > smallInput.requestBytesMax || job.tp === RequestType.analyze) return null;
     // TiDB enlarges its pages as it reads on, so a long page continues a long scan.
     if (job.pageRows > smallInput.entriesMax) return null;
+    if (this.#small.waiting >= waitingMax) return refused;
     await this.#small.acquire();
     let reader: PairReader | null = null;
     try {
@@ -115,6 +117,8 @@ export class Queries {
       if (evaluation.outcome !== null) return { ending: evaluation.outcome, isDescending };
       reader = new PairReader(source, { isDescending, isBackground: false });
       for (let entries = 0, bytes = 0; ; ) {
+        const ending = this.#interruption(query);
+        if (ending !== null) return { ending, isDescending };
         const batch = await reader.next();
         entries += batch.entries;
         bytes += batch.bytes.length;
@@ -142,9 +146,7 @@ export class Queries {
   }
 
   async #runLarge(query: Query, running: Semaphore): Promise<Run> {
-    if (running.waiting >= waitingMax) {
-      return { ending: { type: "busy", why: "full" }, isDescending: false };
-    }
+    if (running.waiting >= waitingMax) return refused;
     return running.run(1, async () => {
       const ending = this.#interruption(query);
       if (ending !== null) return { ending, isDescending: false };
@@ -190,6 +192,8 @@ interface Run {
   readonly ending: Ending;
   readonly isDescending: boolean;
 }
+
+const refused: Run = { ending: { type: "busy", why: "full" }, isDescending: false };
 
 function localEvaluator(env: Env, job: Job): Evaluator {
   const evaluation = new Evaluation(env, job);

@@ -5,7 +5,6 @@ import { type Limits, noLimits } from "@sampan/coprocessor";
 
 export interface Size {
   readonly limits: Limits;
-  readonly responseBytesMax: number;
   /** The time for evaluation, or null if only the request's deadline applies. */
   readonly msMax: number | null;
 }
@@ -27,6 +26,7 @@ export const smallInput = { entriesMax: 2048, bytesMax: MiB, requestBytesMax: 64
 const small: Limits = {
   ...noLimits,
   outputRowBytesMax: MiB,
+  responseBytesMax: 2 * MiB,
   rowWorkMax: 4 * KiB,
   workMax: 128 * KiB,
 };
@@ -36,6 +36,7 @@ const large: Limits = {
   valueBytesMax: 8 * MiB,
   heldBytesMax: 32 * MiB,
   outputRowBytesMax: 16 * MiB,
+  responseBytesMax: 32 * MiB,
   externalBytesMax: 256 * MiB,
 };
 
@@ -49,9 +50,13 @@ const huge: Limits = {
 };
 
 export function sizesOf(responseBytesMax: number): Sizes {
+  const within = (limits: Limits): Limits => ({
+    ...limits,
+    responseBytesMax: Math.min(limits.responseBytesMax, responseBytesMax),
+  });
   return {
-    small: { limits: small, responseBytesMax: Math.min(responseBytesMax, 2 * MiB), msMax: 10 },
-    large: { limits: large, responseBytesMax: Math.min(responseBytesMax, 32 * MiB), msMax: null },
-    huge: { limits: huge, responseBytesMax, msMax: null },
+    small: { limits: within(small), msMax: 10 },
+    large: { limits: within(large), msMax: null },
+    huge: { limits: within(huge), msMax: null },
   };
 }

@@ -1,6 +1,7 @@
 // CoprocessorStream, which TiKV's Java client and TiSpark can use. Each message is a page that the
 // Coprocessor command reads at the same timestamp, so a slow client holds no snapshot or thread.
 
+import { unknownErrorCode } from "@sampan/coprocessor";
 import { assert } from "@sampan/env";
 import {
   type KeyRange,
@@ -14,7 +15,6 @@ import type { Call } from "../../rpc/handlers.ts";
 import type { Command } from "../commands.ts";
 
 const pageRowsDefault = 32_768n;
-const unknownErrorCode = 1105;
 
 /** Yields at least one message, because the Java client takes an empty stream for the table's end. */
 export async function* streamPages(

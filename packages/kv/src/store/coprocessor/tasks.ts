@@ -5,7 +5,10 @@ import type { StoreBatchTaskResponse } from "../../proto/coprocessor.ts";
 import type { Draft } from "../../proto/message.ts";
 import type { Command, Commands } from "../commands.ts";
 
-/** The tasks beyond either limit get no response, and TiDB sends them again on their own. */
+/**
+ * The tasks beyond either limit, or after one that missed its deadline, get no response. TiDB sends them
+ * again on their own.
+ */
 const tasksMax = 256;
 const responseBytesMax = 32 * 1024 * 1024;
 
@@ -18,12 +21,14 @@ export function withBatchedTasks(commands: Commands): Commands {
     if (tasks.length === 0 || context === null) return response;
     const batchResponses: Draft<StoreBatchTaskResponse>[] = [];
     let bytes = response.data?.length ?? 0;
+    let isBusy = response.regionError?.serverIsBusy != null;
     for (const { ranges, taskId, ...region } of tasks.slice(0, tasksMax)) {
-      if (bytes > responseBytesMax || call.signal.aborted) break;
+      if (bytes > responseBytesMax || isBusy || call.signal.aborted) break;
       // A task's response cannot say where a page ends.
       const task = { ...request, context: { ...context, ...region }, ranges, pagingSize: 0n };
       const { data, regionError, locked, otherError, execDetailsV2 } = await run(task, call);
       batchResponses.push({ taskId, data, regionError, locked, otherError, execDetailsV2 });
+      isBusy = regionError?.serverIsBusy != null;
       bytes += data?.length ?? 0;
     }
     return { ...response, batchResponses };

@@ -102,10 +102,11 @@ class QueryThread {
     let stuck = clock.timer(deadlineMs + graceMs - clock.monotonic(), endIfStuck);
     // The data is a view of a whole frame, all of which would be copied.
     const data = new Uint8Array(job.data);
-    const { isDescending } = await this.#ask({ type: "start", id, job: { ...job, data } });
+    const { isDescending, outcome } = await this.#ask({ type: "start", id, job: { ...job, data } });
     return {
       isDescending,
       push: async (batch, isLast) => {
+        if (outcome !== null) return outcome;
         const moved = movable(batch);
         return (await this.#ask({ type: "push", id, batch: moved, isLast }, [moved.buffer]))
           .outcome;
