@@ -104,6 +104,11 @@ test("a condition of any type passes a row unless it is zero or NULL", () => {
   }
 });
 
+test("a condition that is NaN is true", () => {
+  const sine = callExpr("Sin", real, callExpr("Degrees", real, columnExpr(0, real)));
+  assert.deepEqual(run([real], single([0, 1.7e308]), [where(sine)]), [[1.7e308]]);
+});
+
 test("a product that is too small for any of its digits is still true", () => {
   const tiny = { units: 1, scale: 30 };
   const square = callExpr(
@@ -177,6 +182,11 @@ test("top N puts NULL first, and orders strings by collation and an ENUM by numb
     run([type], single(values), [top(9n, columnExpr(0, type))]).flat();
   assert.deepEqual(sorted(caseless, ["B", null, "a"]), [null, "a", "B"]);
   assert.deepEqual(sorted(letters, [2, 3, 1]), [1, 2, 3]);
+});
+
+test("top N compares keys of type FLOAT with single precision", () => {
+  const key = callExpr("CastIntAsReal", fieldType("float"), columnExpr(0, int));
+  assert.deepEqual(run([int], single([2 ** 24, 2 ** 24 + 1]), [top(1n, key, true)]), [[2 ** 24]]);
 });
 
 test("the stages after a top N get the columns of the rows that it kept", () => {
@@ -266,7 +276,7 @@ test("each aggregate gives its partial result", () => {
   assert.deepEqual(run([int], [], [grouped([countAll])]), []);
 });
 
-test("rows are grouped as TiDB compares them", () => {
+test("rows are grouped as by TiDB's hash aggregation", () => {
   const counts = (columns: FieldType[], rows: Row[]) => {
     const keys = columns.map((type, offset) => columnExpr(offset, type));
     return run(columns, rows, [grouped([countAll], keys)], [int]).flat();
@@ -280,9 +290,10 @@ test("rows are grouped as TiDB compares them", () => {
       single([
         { units: 10, scale: 1 },
         { units: 1, scale: 0 },
+        { units: 10, scale: 1 },
       ]),
     ),
-    [2],
+    [2, 1],
   );
   assert.deepEqual(counts([types.json], single(["3", "3.0", '"3"'].map(parseJson))), [2, 1]);
   const pairs = [

@@ -1,9 +1,10 @@
-// The keys by which rows are grouped and partitioned. Values that TiDB takes as equal have the same key.
+// The keys by which rows are grouped and partitioned. TiDB merges what the store sends, so a key may
+// keep equal values apart, but must not join values that one of TiDB's aggregations keeps apart.
 
 import type { Evaluate, Expression } from "../expressions/call.ts";
 import { storedTypeOf } from "../expressions/typed.ts";
 import { collationOf } from "../types/collation.ts";
-import { decimalKey } from "../types/decimal.ts";
+import { printedScaleOf } from "../types/decimal.ts";
 import type { FieldType } from "../types/field-type.ts";
 import { jsonHashKey } from "../types/json.ts";
 import { packTime } from "../types/time.ts";
@@ -14,13 +15,18 @@ import { storedValueOf } from "./stage.ts";
 /** Keys compare with `===`, and work as those of a Map. */
 export type GroupKey = number | bigint | string | null;
 
+/** TiDB's hash aggregation keeps 1.0 apart from 1.00. */
+function scaledKey(value: Decimal): string {
+  return `${value.units} ${value.scale} ${printedScaleOf(value)}`;
+}
+
 function keyFunctionOf(type: FieldType): (value: Value) => GroupKey {
   switch (storedTypeOf(type)) {
     case "int":
     case "real":
       return (value) => value as number | bigint;
     case "decimal":
-      return (value) => decimalKey(value as Decimal);
+      return (value) => scaledKey(value as Decimal);
     case "string": {
       const collation = collationOf(type.collate);
       return (value) => collation.sortKey(value as Bytes);

@@ -27,7 +27,8 @@ function truthOf(expr: Expr, input: Input): Evaluate<Int> {
       return condition.as("int");
     case "real":
     case "string":
-      return input.compileAsReal(expr);
+      // NaN is true.
+      return mapValue(input.compileAsReal(expr), (value) => Number(value !== 0));
     case "decimal":
       return mapValue(condition.as("decimal"), signOfDecimal);
     case "time":

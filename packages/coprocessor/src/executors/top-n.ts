@@ -1,9 +1,11 @@
 // Keeps the first rows in an order. It collects candidates, and from time to time sorts them and drops
 // those beyond the limit. Of equal rows, the one scanned first wins.
 
-import { storedTypeOf } from "../expressions/typed.ts";
+import type { Evaluate, Expression } from "../expressions/call.ts";
+import { mapValue, storedTypeOf } from "../expressions/typed.ts";
 import type { TopN } from "../request.ts";
 import { comparatorOf } from "../types/compare.ts";
+import { mysqlTypes } from "../types/field-type.ts";
 import type { Row, Value } from "../types/value.ts";
 import { Grouping, type GroupKey } from "./group-key.ts";
 import {
@@ -31,6 +33,12 @@ function bytesOf(values: Row): number {
   return values.reduce<number>((bytes, value) => bytes + sizeOf(value), 64);
 }
 
+/** An expression of type FLOAT is computed as a double, but TiDB sorts it with single precision. */
+function sortKeyOf(expression: Expression): Evaluate<Value> {
+  if (expression.type.tp !== mysqlTypes.float) return storedValueOf(expression);
+  return mapValue(expression.as("real"), Math.fround);
+}
+
 /** With `partitionBy`, the limit applies to each run of rows with the same key. */
 export function topN(executor: TopN, input: Input): Stage {
   const rowsMax = Number(executor.limit);
@@ -38,7 +46,7 @@ export function topN(executor: TopN, input: Input): Stage {
   const order = executor.orderBy.map(({ expr, desc }, index) => {
     const expression = input.compile(expr);
     const compare = comparatorOf(expression.type, storedTypeOf(expression.type));
-    return { index, evaluate: storedValueOf(expression), compare, direction: desc ? -1 : 1 };
+    return { index, evaluate: sortKeyOf(expression), compare, direction: desc ? -1 : 1 };
   });
 
   function compareKeys(a: Row, b: Row): number {

@@ -52,10 +52,13 @@ function intOperator(symbol: string, operate: Operation<Int>): SqlFunction {
   });
 }
 
+/** DEGREES can give an infinite operand. A result that is NaN fails only a sum or a difference. */
 function realOperator(symbol: string, operate: Operation<number>): SqlFunction {
+  const allowsNaN = symbol !== "+" && symbol !== "-";
   return binary("real", "real", (call) => (a, b) => {
     const result = operate(a, b, call);
     if (result === null || Number.isFinite(result)) return result;
+    if (allowsNaN && Number.isNaN(result)) return result;
     throw outOfRange("DOUBLE", `(${describeReal(a)} ${symbol} ${describeReal(b)})`);
   });
 }

@@ -153,7 +153,7 @@ const samples: readonly (readonly [string, FieldType, Value, Value, Value])[] = 
     types.duration,
     { microseconds: -1, fsp: 6 },
     { microseconds: -1, fsp: 6 },
-    { microseconds: 0, fsp: 0 },
+    { microseconds: 0, fsp: 6 },
   ],
   ["Json", types.json, jsonInt(1, false), jsonInt(1, true), jsonInt(2, false)],
   ["VectorFloat32", types.vector, Float32Array.of(1), Float32Array.of(1), Float32Array.of(1, 0)],

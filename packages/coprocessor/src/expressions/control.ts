@@ -49,7 +49,11 @@ function coalesce(call: Call, type: EvalType): Evaluate<Value> {
   const fsp = fspOf(call.type.decimal);
   if (type === "time")
     return mapValue(evaluate as Evaluate<Time>, (time) => withType(time, time.tp, fsp));
-  if (type !== "duration") return evaluate;
+  return type === "duration" ? withDigitsOfType(call, evaluate) : evaluate;
+}
+
+function withDigitsOfType(call: Call, evaluate: Evaluate<Value>): Evaluate<Duration> {
+  const fsp = fspOf(call.type.decimal);
   return mapValue(evaluate as Evaluate<Duration>, (value) =>
     value.fsp === fsp ? value : { ...value, fsp },
   );
@@ -63,6 +67,8 @@ function choice(
     returns: type,
     build(call) {
       const evaluate = choose(call, type);
+      // A chunk does not hold the number of a duration's fractional digits.
+      if (type === "duration" && !call.skipsArguments) return withDigitsOfType(call, evaluate);
       return type === "int" ? asResultOf(call, evaluate as Evaluate<Int>) : evaluate;
     },
   };

@@ -9,10 +9,12 @@ import {
   types,
 } from "../testing/expressions.ts";
 import { evalTypeOf } from "../types/field-type.ts";
-import type { Value } from "../types/value.ts";
+import { jsonString } from "../types/json.ts";
+import { jsonDuration } from "../types/json-time.ts";
+import type { Json, Value } from "../types/value.ts";
 import { compileExpression, type Expr } from "./compile.ts";
 
-const { int, real, duration } = types;
+const { int, real, duration, json, string } = types;
 const column = columnExpr(0, int);
 const failing = callExpr("PlusInt", int, intExpr(2n ** 63n - 1n), intExpr(1));
 const overflow = { code: 1690 };
@@ -56,4 +58,29 @@ test("row by row, MAKETIME ends at an invalid minute", () => {
     overflow,
   );
   assert.deepEqual(run(callExpr("MakeTime", duration, rowByRow, column, second), 60), [null]);
+});
+
+test("the fraction of a TIME that is cast from JSON depends on the evaluator", () => {
+  const milliseconds = { ...duration, decimal: 3 };
+  const cast = callExpr("CastJsonAsDuration", milliseconds, columnExpr(0, json));
+  const text = (expr: Expr): Expr => callExpr("CastDurationAsString", string, expr);
+  const of = (expr: Expr, value: Json): Value =>
+    compileExpression(expr, [json], testContext()).as("string")([value]);
+  const invalid = jsonString("a");
+  assert.equal(of(text(cast), invalid), "00:00:00.000");
+  assert.equal(of(callExpr("CoalesceString", string, text(cast)), invalid), "00:00:00");
+  assert.equal(
+    of(text(callExpr("IfNullDuration", milliseconds, cast, cast)), invalid),
+    "00:00:00.000",
+  );
+  const precise = jsonDuration({ microseconds: 999_999, fsp: 6 });
+  assert.equal(of(text(cast), precise), "00:00:00.999");
+  assert.equal(
+    of(callExpr("IfString", string, rowByRow, text(cast), text(cast)), precise),
+    "00:00:00.999999",
+  );
+  assert.equal(
+    of(text(callExpr("CastDurationAsDuration", milliseconds, cast)), precise),
+    "00:00:01.000",
+  );
 });

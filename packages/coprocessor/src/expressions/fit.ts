@@ -12,7 +12,15 @@ import {
   zeroDecimal,
 } from "../types/decimal.ts";
 import { type FieldType, hasFlag, mysqlTypes } from "../types/field-type.ts";
-import { absInt, clampInt, fitsInt, outOfRange, truncatedMessage, wrapInt } from "../types/int.ts";
+import {
+  absInt,
+  clampInt,
+  fitsInt,
+  outOfRange,
+  signedMin,
+  truncatedMessage,
+  wrapInt,
+} from "../types/int.ts";
 import { describeReal, roundToEven } from "../types/real.ts";
 import { characterCount, skipCharacters } from "../types/utf8.ts";
 import { type Bytes, type Decimal, type Int, toInt } from "../types/value.ts";
@@ -32,11 +40,10 @@ export function overflowed(
 
 /** Rounds half to even. */
 export function realToInt(value: number, isUnsigned: boolean, context: EvalContext): Int {
+  if (Number.isNaN(value)) return isUnsigned ? 0 : signedMin;
   const rounded = roundToEven(value) + 0;
   if (Number.isSafeInteger(rounded) && fitsInt(rounded, isUnsigned)) return rounded;
-  const exact = toInt(
-    BigInt(Math.max(-Number.MAX_VALUE, Math.min(rounded || 0, Number.MAX_VALUE))),
-  );
+  const exact = toInt(BigInt(Math.max(-Number.MAX_VALUE, Math.min(rounded, Number.MAX_VALUE))));
   // The largest signed integer is no double, and the next double stands for it.
   if (fitsInt(exact, isUnsigned) || rounded === 2 ** 63) return clampInt(exact, isUnsigned);
   context.truncated(1690, `constant ${describeReal(rounded)} overflows bigint`);

@@ -128,11 +128,11 @@ export const mathFunctions: FunctionTable = {
     "decimal",
     () => (value) => (signOfDecimal(value) < 0 ? negateDecimal(value) : value),
   ),
-  Sign: unary("real", "int", () => (value) => Math.sign(value) + 0),
+  Sign: unary("real", "int", () => (value) => Math.sign(value) || 0),
   ...roundingFunctions("Ceil", 1, Math.ceil),
   ...roundingFunctions("Floor", -1, Math.floor),
   RoundInt: sameInt,
-  RoundReal: ofReal(roundToEven),
+  RoundReal: ofReal((value) => (Number.isNaN(value) ? 0 : roundToEven(value))),
   RoundDec: unary("decimal", "decimal", () => (value) => roundDecimal(value, 0)),
 
   Sqrt: ofReal((value) => (value < 0 ? null : Math.sqrt(value))),

@@ -118,8 +118,13 @@ test("numbers: a quotient has the digits of div_precision_increment", () => {
   const args = ["decimal 2", "decimal 3"].map(argumentOf);
   const divide = (divPrecisionIncrement: number): Value =>
     evaluateCall("DivideDecimal", types.decimal, args, { divPrecisionIncrement }).value;
-  assert.deepEqual(divide(4), { units: 666_666_666, scale: 9, resultScale: 4 });
-  assert.deepEqual(divide(10), { units: 666_666_666_666_666_666n, scale: 18, resultScale: 10 });
+  assert.deepEqual(divide(4), { units: 666_666_666, scale: 9, resultScale: 4, countedDigits: 0 });
+  assert.deepEqual(divide(10), {
+    units: 666_666_666_666_666_666n,
+    scale: 18,
+    resultScale: 10,
+    countedDigits: 0,
+  });
 });
 
 test("numbers: a signed result of unsigned operands may be negative, as NO_UNSIGNED_SUBTRACTION asks", () => {

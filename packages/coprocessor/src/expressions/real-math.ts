@@ -86,6 +86,7 @@ export function log(value: number): number {
 }
 
 export function log2(value: number): number {
+  if (!Number.isFinite(value)) return Math.log2(value);
   const { fraction, exponent } = split(value);
   return fraction === 0.5 ? exponent - 1 : exponent + log(fraction) * Math.LOG2E;
 }
@@ -96,6 +97,7 @@ export function log10(value: number): number {
 
 /** Raises to the whole part of the exponent by repeated squaring, and to the rest by logarithms. */
 export function power(base: number, exponent: number): number {
+  if (base === 1 || (base === -1 && Math.abs(exponent) === Number.POSITIVE_INFINITY)) return 1;
   if (base === 0 || Math.abs(exponent) >= 2 ** 63 || !Number.isFinite(base))
     return base ** exponent;
   if (Math.abs(exponent) === 0.5) return exponent > 0 ? Math.sqrt(base) : 1 / Math.sqrt(base);

@@ -122,7 +122,7 @@ export const arcsine = odd((value) => {
 
 /** The angle of the point (x, y). */
 export function angleOf(y: number, x: number): number {
-  if (x === 0 || y === 0) return Math.atan2(y, x);
+  if (x === 0 || y === 0 || !Number.isFinite(x)) return Math.atan2(y, x);
   const angle = arctangent(y / x);
   if (x > 0) return angle;
   return angle <= 0 ? angle + Math.PI : angle - Math.PI;

@@ -4,6 +4,7 @@ import {
   addDecimals,
   compareDecimals,
   decimalKey,
+  decimalToReal,
   divideDecimals,
   formatDecimal,
   multiplyDecimals,
@@ -119,6 +120,22 @@ test("decimal: the digits that a product does not print still count, as recorded
   assert.equal(signOfDecimal(square), 1);
   assert.equal(compareDecimals(square, decimal("0")), 0);
   assert.equal(compareDecimals(negateDecimal(square), decimal("0")), -1);
+});
+
+test("decimal: the factors of a product that is too long lose their last words, as in TiDB", () => {
+  const nines = decimal(`${"9".repeat(35)}.${"9".repeat(30)}`);
+  const product = multiplyDecimals(nines, decimal(`1${"0".repeat(35)}`), [false, true]);
+  assert.equal(formatDecimal(roundDecimal(product, 0)), `${"9".repeat(53)}${"0".repeat(17)}`);
+});
+
+test("decimal: a short quotient is rounded as a double, as in TiDB", () => {
+  const quotient = (a: string, b: string): Decimal => divideDecimals(decimal(a), decimal(b), 4);
+  const tiny = quotient("-100", "2147483647");
+  assert.equal(decimalToReal(tiny), -0);
+  assert.equal(decimalToReal(addDecimals(tiny, quotient("0", "3"))), -0);
+  assert.equal(decimalToReal(multiplyDecimals(tiny, decimal("1"))), 0);
+  assert.equal(decimalToReal(quotient("2", "3")), 0.6667);
+  assert.equal(decimalToReal(quotient("20037", "20000")), 1.0018);
 });
 
 test("decimal: a huge scale is an error", () => {

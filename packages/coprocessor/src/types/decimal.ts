@@ -125,7 +125,11 @@ export function addDecimals(a: Decimal, b: Decimal): Decimal {
   const scale = Math.max(a.scale, b.scale);
   const units = addInts(unitsAt(a, scale), unitsAt(b, scale));
   const sum = fit(units, scale, Math.max(resultScaleOf(a), resultScaleOf(b)));
-  return printing(Math.max(printedScaleOf(a), printedScaleOf(b)), sum);
+  const isFraction = a.countedDigits === 0 && b.countedDigits === 0 && integerDigitsOf(sum) === 0;
+  return printing(
+    Math.max(printedScaleOf(a), printedScaleOf(b)),
+    isFraction ? { ...sum, countedDigits: 0 } : sum,
+  );
 }
 
 export function subtractDecimals(a: Decimal, b: Decimal): Decimal {
@@ -141,7 +145,7 @@ export function countedDigitsOf(value: Decimal, isPadded: boolean): number {
   return isPadded ? wordsFor(digits) * wordDigits : digits;
 }
 
-/** If the product has too many words, both factors lose words after the point. */
+/** If the product has too many words, both factors lose their last ones, even before the point. */
 function productThatFits(a: Decimal, b: Decimal, padding: Padding): Decimal {
   if (wordsFor(a.scale) > wordsFor(b.scale)) return productThatFits(b, a, [padding[1], padding[0]]);
   const exact = { units: multiplyInts(a.units, b.units), scale: a.scale + b.scale };
@@ -149,9 +153,9 @@ function productThatFits(a: Decimal, b: Decimal, padding: Padding): Decimal {
   const wholeWords = wordsFor(countedDigitsOf(a, padding[0]) + countedDigitsOf(b, padding[1]));
   const excess = wholeWords + wordsFor(a.scale) + wordsFor(b.scale) - wordsMax;
   if (excess <= 0) return exact;
-  const lost = Math.min(excess >> 1, wordsFor(a.scale));
+  const lost = excess >> 1;
   const keep = ({ scale }: Decimal, words: number): number =>
-    Math.min(scale, Math.max(0, wordsFor(scale) - words) * wordDigits);
+    Math.min(scale, (wordsFor(scale) - words) * wordDigits);
   const [scaleA, scaleB] = [keep(a, lost), keep(b, excess - lost)];
   const cut = {
     units: multiplyInts(unitsAt(a, scaleA), unitsAt(b, scaleB)),
@@ -188,9 +192,10 @@ export function quotientScale(a: Decimal, b: Decimal, scaleIncrement: number): n
 /** The divisor is not zero. `scaleIncrement` is MySQL's `div_precision_increment`. */
 export function divideDecimals(a: Decimal, b: Decimal, scaleIncrement: number): Decimal {
   const resultScale = Math.min(resultScaleOf(a) + scaleIncrement, scaleMax);
-  if (a.units === 0) return { units: 0, scale: resultScale };
+  if (a.units === 0) return { units: 0, scale: resultScale, countedDigits: 0 };
   const scale = quotientScale(a, b, scaleIncrement);
-  return fit(divideInts(unitsAt(a, scale + b.scale), b.units), scale, resultScale);
+  const quotient = fit(divideInts(unitsAt(a, scale + b.scale), b.units), scale, resultScale);
+  return { ...quotient, countedDigits: integerDigitsOf(quotient) };
 }
 
 /** The divisor is not zero. */
@@ -226,7 +231,18 @@ export function decimalKey({ units, scale }: Decimal): string {
   return scale === 0 ? text : text.replace(/\.?0*$/, "");
 }
 
+/** TiDB rounds a quotient of up to 12 digits as a double, so it can be -0, and a half can go down. */
+function shortQuotientToReal({ units, resultScale = wordDigits }: Decimal): number {
+  const size = Math.abs(Number(units));
+  const unit = Number(powerOfTen(resultScale));
+  const rounded = Math.round((Math.floor(size / 1e9) + (size % 1e9) * 1e-9) * unit) / unit;
+  return units < 0 ? -rounded : rounded;
+}
+
 export function decimalToReal(value: Decimal): number {
+  const { scale, countedDigits = wordDigits } = value;
+  if (scale === wordDigits && resultScaleOf(value) < scale && countedDigits + scale <= 12)
+    return shortQuotientToReal(value);
   const shown = shownDecimal(value);
   const divisor = powerOfTen(shown.scale);
   if (typeof shown.units === "number" && typeof divisor === "number") return shown.units / divisor;

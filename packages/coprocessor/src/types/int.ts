@@ -48,7 +48,8 @@ export function absInt(value: Int): Int {
 
 export function compareNumbers(a: Int, b: Int): number {
   if (a < b) return -1;
-  return a > b ? 1 : 0;
+  // NaN comes before every other real, and equals itself.
+  return a > b ? 1 : Number(Number.isNaN(b)) - Number(Number.isNaN(a));
 }
 
 export function fitsInt(value: Int, isUnsigned: boolean): boolean {

@@ -42,7 +42,7 @@ function shortestDigits(value: number, isFloat32 = false): { digits: string; exp
 /** Formats a number without an exponent, as TiDB's CAST does. */
 export function formatReal(value: number, isFloat32 = false): string {
   if (Number.isNaN(value)) return "NaN";
-  if (!Number.isFinite(value)) return value < 0 ? "-Inf" : "+Inf";
+  if (!Number.isFinite(isFloat32 ? Math.fround(value) : value)) return value < 0 ? "-Inf" : "+Inf";
   const { digits, exponent } = shortestDigits(value, isFloat32);
   const sign = value < 0 || Object.is(value, -0) ? "-" : "";
   if (exponent < 0) return `${sign}0.${"0".repeat(-exponent - 1)}${digits}`;

@@ -22,7 +22,7 @@ export interface Decimal {
   readonly printedScale?: number;
   /** The sign of a product whose digits all lie beyond those 36. TiDB does not take it for zero. */
   readonly residue?: number;
-  /** The digits before the point that TiDB counts, with leading zeros, when this is a factor. */
+  /** The digits before the point that TiDB counts, with any leading zeros. */
   readonly countedDigits?: number;
 }
 

@@ -131,7 +131,8 @@ function jsonAsTime(call: Call): (json: Json) => Time | null {
   };
 }
 
-function jsonAsDuration({ context, type }: Call): (json: Json) => Duration | null {
+function jsonAsDuration(call: Call): (json: Json) => Duration | null {
+  const { context, type } = call;
   const rules = timeRulesOf(context);
   const fsp = fspOf(type.decimal);
   return (json) => {
@@ -141,11 +142,13 @@ function jsonAsDuration({ context, type }: Call): (json: Json) => Duration | nul
     if (text !== undefined) {
       const { duration, invalid } = parseDuration(text, fsp, rules);
       if (invalid !== undefined) reject(context, invalid);
-      // In TiDB, a text that is no time gives zero here, and not NULL.
-      return duration ?? makeDuration(0, fsp);
+      // In TiDB, a text that is no time gives zero here, and not NULL. Row by row that zero has no
+      // fraction, and the warning makes a function such as IF go row by row.
+      return duration ?? makeDuration(0, call.skipsArguments ? 0 : fsp);
     }
     const duration = durationOfJson(json);
-    if (duration !== undefined) return makeDuration(duration.microseconds, fsp);
+    if (duration !== undefined)
+      return call.isRowByRow ? duration : makeDuration(duration.microseconds, fsp);
     truncatedValue(context, "TIME", formatJson(json));
     return null;
   };

@@ -4,7 +4,7 @@ import type { EvalContext } from "../../context.ts";
 import { unitsAt } from "../../types/decimal.ts";
 import { durationMaxMicroseconds, makeDuration } from "../../types/duration.ts";
 import { mysqlTypes } from "../../types/field-type.ts";
-import { clampInt, fitsInt, outOfRange, remainderOf, wrapInt } from "../../types/int.ts";
+import { fitsInt, outOfRange, remainderOf, signedMin, wrapInt } from "../../types/int.ts";
 import {
   formatTime,
   fspMax,
@@ -109,11 +109,9 @@ function dateOfNumber(whole: Int, microsecond: number, rules: TimeRules): Time |
 
 function dateOfReal(value: number, rules: TimeRules): Time | Invalid {
   const whole = Math.trunc(value);
-  return dateOfNumber(
-    clampInt(toInt(BigInt(whole)), false),
-    Math.round((value - whole) * 1e6),
-    rules,
-  );
+  // TiDB reads NaN, and any number beyond 64 bits, as the smallest integer.
+  if (!(Math.abs(whole) < 2 ** 63)) return timeOfNumber(signedMin, rules);
+  return dateOfNumber(toInt(BigInt(whole)), Math.round((value - whole) * 1e6), rules);
 }
 
 /** An overflow is an error in every statement. */

@@ -203,13 +203,11 @@ export const timeCasts: FunctionTable = {
       (time) =>
         durationOfTime(time, fspOf(type.decimal)),
   ),
-  CastDurationAsDuration: unary(
-    "duration",
-    "duration",
-    ({ type }) =>
-      (value) =>
-        roundDuration(value, fspOf(type.decimal)),
-  ),
+  CastDurationAsDuration: unary("duration", "duration", ({ type, isRowByRow }) => {
+    const fsp = fspOf(type.decimal);
+    // By chunks, TiDB also rounds the digits that a value has beyond those of its type.
+    return (value) => roundDuration(isRowByRow ? value : { ...value, fsp: fspMax }, fsp);
+  }),
 
   CastTimeAsInt: unary("time", "int", ({ context }) => {
     const zone = timeZoneOf(context);

@@ -81,6 +81,8 @@ function countOf(digits: string): bigint {
 
 /** Reads a number, whose fraction counts only for seconds and is otherwise rounded. */
 function parseSingle(text: string, unit: Unit): Interval {
+  // A real may be infinite or NaN.
+  if (!/\d/.test(text)) return intervalOf(0n, unit, incorrect("datetime", text));
   const [whole = "", fraction] = text.split(".", 2);
   const exact = countOf(whole);
   const count = BigInt(clampInt(exact, false));
