@@ -2,14 +2,7 @@
 
 import { errorText, isError, type Session } from "../sql.ts";
 import type { Expression } from "./expressions.ts";
-import {
-  pushedSql,
-  type Query,
-  sortedGroupsSql,
-  ungroupedSql,
-  unpushedSql,
-  valuesOf,
-} from "./query.ts";
+import { pushedSql, type Query, ungroupedSql, unpushedSql, valuesOf } from "./query.ts";
 import { columnsIn, rowCount } from "./tables.ts";
 
 /** The rows as lines of text, or the error. */
@@ -25,7 +18,6 @@ export interface Mismatch {
 type Disagreement =
   | "as TiDB row by row"
   | "as TiDB on unistore"
-  | "as TiDB's stream aggregation"
   | "as TiDB in the default sql_mode"
   | "TiDB's evaluators differ on an operand"
   | "TiDB varies from run to run";
@@ -34,6 +26,7 @@ type Disagreement =
 type Limitation =
   | "TiDB fails by its own fault"
   | "a DATE has a clock without chunks"
+  | "a request has no constant -0"
   | "top N sorted in two sql_modes";
 
 /** `not pushed` means that TiDB rejects the query, or keeps the work that it is meant to test. */
@@ -84,9 +77,6 @@ export async function compare(
     observer.onSetAside?.({ query, pushed, unpushed }, "as TiDB on unistore");
     return "as TiDB on unistore";
   }
-  const sorted = sortedGroupsSql(query);
-  if (sorted !== null && "lines" in pushed && agree(pushed, await ask(unistore, sorted)))
-    return "as TiDB's stream aggregation";
   // A request does not carry the mode. That is no excuse where unistore gets by without it.
   if (!agree(unpushed, onUnistore)) {
     const inDefaultMode = await ask(tested, `set sql_mode = default; ${unpushedSql(query)}`);
@@ -97,7 +87,8 @@ export async function compare(
     if (!agree(independent, await ask(unistore, unpushedSql(query))))
       return "TiDB varies from run to run";
   }
-  if (await hasDisputedOperand(query, unistore)) return "TiDB's evaluators differ on an operand";
+  if (await hasDisputedOperand(query, independent, unistore))
+    return "TiDB's evaluators differ on an operand";
   const mismatch = { query, pushed, unpushed };
   const limitation = await limitationOf(mismatch, independent, { tested, unistore });
   if (limitation !== null) observer.onSetAside?.(mismatch, limitation);
@@ -110,6 +101,11 @@ async function limitationOf(
   independent: Answer,
   { tested, unistore }: Sessions,
 ): Promise<Limitation | null> {
+  const positive = await withoutNegativeZeros(query, unistore);
+  if (positive !== null) {
+    const expected = await answer(unistore, `${query.settings}; ${unpushedSql(positive)}`, query);
+    if (agree(pushed, expected)) return "a request has no constant -0";
+  }
   if ("error" in pushed) return null;
   const ask = (setting: string, sql: string) =>
     answer(tested, `${query.settings}, ${setting}; ${sql}`, query);
@@ -143,11 +139,35 @@ async function limitationOf(
   return null;
 }
 
+/** TiDB encodes a constant -0 as 0. Returns the query that a store sees, or null if that is the same. */
+async function withoutNegativeZeros(query: Query, session: Session): Promise<Query | null> {
+  let { select, clauses } = query;
+  for (const { sql } of query.expressions.flatMap(operandsOf)) {
+    if (columnsIn(sql).length > 0) continue;
+    const value = await answer(
+      session,
+      `${query.settings}; select ${sql}, atan2(${sql}, -1) < 0`,
+      query,
+    );
+    if (!agree(value, { lines: ["-0, 1"] })) continue;
+    select = select.replaceAll(sql, "0e0");
+    clauses = clauses.replaceAll(sql, "0e0");
+  }
+  return select === query.select && clauses === query.clauses
+    ? null
+    : { ...query, select, clauses };
+}
+
+/** At every depth, each before its own operands. */
+function operandsOf({ operands }: Expression): Expression[] {
+  return operands.flatMap((each) => [each, ...operandsOf(each)]);
+}
+
 /** A panic, or IN failing to make a hash key of a quotient with more than 30 digits after the point. */
 function isInternalFault(result: Answer, query: Query): boolean {
   if (!("error" in result)) return false;
   if (/Bad Number/.test(result.error)) return / \/ .* in \(/s.test(pushedSql(query));
-  return /^Error 2013 |runtime error: |Invalid byteSize/.test(result.error);
+  return /^Error 2013 |runtime error: |Invalid byteSize|should never be called/.test(result.error);
 }
 
 function without(pattern: RegExp, result: Answer, rest = ""): Answer {
@@ -157,12 +177,16 @@ function without(pattern: RegExp, result: Answer, rest = ""): Answer {
 
 /**
  * After a warning, functions such as CASE evaluate a whole chunk again, row by row. If an operand has
- * other values then, TiDB's answer mixes those of its two evaluators.
+ * other values then, TiDB's answer mixes those of its two evaluators. If it fails only then, so does
+ * the query. `unpushed` is the query's answer in this session.
  */
-async function hasDisputedOperand(query: Query, session: Session): Promise<boolean> {
-  const operandsOf = ({ operands }: Expression): Expression[] =>
-    operands.flatMap((each) => (each.template === "" ? [] : [each, ...operandsOf(each)]));
+async function hasDisputedOperand(
+  query: Query,
+  unpushed: Answer,
+  session: Session,
+): Promise<boolean> {
   for (const operand of query.expressions.flatMap(operandsOf)) {
+    if (operand.template === "") continue;
     const values = {
       table: query.table,
       settings: query.settings,
@@ -176,7 +200,9 @@ async function hasDisputedOperand(query: Query, session: Session): Promise<boole
       );
     const rowByRow = await ask("off");
     const inChunks = await ask("on");
-    if ("lines" in rowByRow && "lines" in inChunks && !agree(rowByRow, inChunks)) return true;
+    if ("error" in inChunks || agree(rowByRow, inChunks)) continue;
+    if ("lines" in rowByRow || ("error" in unpushed && unpushed.error === rowByRow.error))
+      return true;
   }
   return false;
 }

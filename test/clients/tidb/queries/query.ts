@@ -67,22 +67,15 @@ export function pushedSql({ select, hint, table, index = "", clauses }: Query): 
 }
 
 /** TiDB moves nothing below a LIMIT, so the store only scans. */
-function scanOf({ select, table, clauses }: Query, ...computed: string[]): string {
+function scanOf({ select, table, clauses }: Query): string {
   const names = columnsIn(`${select} ${clauses}`).map(({ name }) => name);
-  const fields = ["id", "n", ...names, ...computed].join(", ");
+  const fields = ["id", "n", ...names].join(", ");
   return `(select ${fields} from ${table.name} use index () limit 1000000) t`;
 }
 
 export function unpushedSql(query: Query): string {
   const { select, clauses } = query;
   return `select /*+ set_var(tidb_enable_paging = off) */ ${select} from ${scanOf(query)} ${clauses}`;
-}
-
-/** Makes TiDB group by sorting. Its hash aggregation differs, because it keeps 1.0 apart from 1.00. */
-export function sortedGroupsSql(query: Query): string | null {
-  const key = /^group by (.*)/s.exec(query.clauses)?.[1];
-  if (key === undefined) return null;
-  return `select /*+ stream_agg() */ ${query.select} from ${scanOf(query, `${key} k`)} group by k`;
 }
 
 /** TiDB pushes few projections down, so an aggregate over groups of one row carries the value. */
