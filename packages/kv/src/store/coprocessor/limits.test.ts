@@ -5,7 +5,7 @@ import { createSimulatedRandom } from "@sampan/env/simulated";
 import type { VisibleRow } from "../../core/index.ts";
 import { RequestType } from "../../proto/coprocessor.ts";
 import type { Draft } from "../../proto/message.ts";
-import { DAGRequest, type Expr } from "../../proto/tipb.ts";
+import { AnalyzeReq, DAGRequest, type Expr } from "../../proto/tipb.ts";
 import type { ReadView } from "../transactional/read-view.ts";
 import { BatchWriter } from "./batch.ts";
 import { Evaluation } from "./evaluation.ts";
@@ -77,6 +77,17 @@ test("a top N stops at the response's limit while it emits its rows", () => {
   const outcome = new Evaluation(env, job).push(batch.finish(), true);
   assert.match(outcome?.type === "exceeded" ? outcome.message : "", /response from one region/);
   assert.ok(process.memoryUsage().arrayBuffers - before < 32 * MiB);
+});
+
+test("ANALYZE stops as soon as its samples exceed the response's limit", () => {
+  const colReq = { columnsInfo: columns, sampleRate: 1, sketchSize: 100n };
+  const data = AnalyzeReq.encode({ tp: 5, colReq });
+  const job = { tp: RequestType.analyze, data, pageRows: 0, size: sizesOf(MiB).large };
+  const env = { clock: { monotonic: () => 0 } as never, random: createSimulatedRandom(1, "query") };
+  const batch = new BatchWriter();
+  for (let handle = 0; handle < 10_000; handle++)
+    batch.add(rowKey(handle), rowValue("x".repeat(200)));
+  assert.equal(new Evaluation(env, job).push(batch.finish(), false)?.type, "exceeded");
 });
 
 test("a request gets the size that it needs, and an error beyond the largest", async (t) => {

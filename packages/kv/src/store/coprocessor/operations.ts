@@ -1,6 +1,13 @@
 // The three kinds of coprocessor request. Each decodes its tipb message and encodes its result.
 
-import { createExecution, type Execution, type Host, startAnalysis } from "@sampan/coprocessor";
+import {
+  checkResponseSize,
+  createExecution,
+  type Execution,
+  type Host,
+  type Limits,
+  startAnalysis,
+} from "@sampan/coprocessor";
 import { RequestType } from "../../proto/coprocessor.ts";
 import type { Message } from "../../proto/message.ts";
 import * as tipb from "../../proto/tipb.ts";
@@ -13,6 +20,7 @@ export interface Operation extends Omit<Execution, "finish" | "push"> {
 }
 
 export interface OperationHost extends Host {
+  readonly limits: Limits;
   random(): number;
 }
 
@@ -84,6 +92,7 @@ const wholeScan = {
   isDescending: false,
   readsKeys: true,
   outputRows: 0,
+  outputBytes: 0,
   endRange: () => undefined,
 };
 
@@ -91,11 +100,9 @@ function analyze(request: tipb.AnalyzeReq, host: OperationHost): Operation {
   const collector = startAnalysis(request, host, host.random);
   return {
     ...wholeScan,
-    get outputBytes() {
-      return collector.sampleBytes;
-    },
     push(key, value, start, end) {
       collector.push(key, value, start, end);
+      checkResponseSize(collector.sampleBytes, host.limits);
       return true;
     },
     finish() {
@@ -119,7 +126,6 @@ function checksum({ algorithm, rule }: tipb.ChecksumRequest): Operation {
   let bytes = 0;
   return {
     ...wholeScan,
-    outputBytes: 0,
     push(key, value, start, end) {
       if (!key.subarray(0, newPrefix.length).equals(newPrefix)) {
         throw new Error(
