@@ -39,6 +39,8 @@ export interface Sessions {
 }
 
 const repeatedRuns = 2;
+/** An exception or a missing function in the store is a fault even if TiDB fails the query too. */
+const storeFault = /other error|malformed|does not implement/;
 
 export interface Observer {
   /** Is given the arguments of the store's operators, as EXPLAIN shows them. */
@@ -63,6 +65,12 @@ export async function compare(
   const ask = (session: Session, sql: string) =>
     answer(session, `${query.settings}; ${sql}`, query);
   const unpushed = agree(pushed, independent) ? independent : await ask(tested, unpushedSql(query));
+  const mismatch = { query, pushed, unpushed };
+  const setAside = (verdict: Verdict): Verdict => {
+    observer.onSetAside?.(mismatch, verdict);
+    return verdict;
+  };
+  if ("error" in pushed && storeFault.test(pushed.error)) return mismatch;
   if (agree(pushed, unpushed)) return "error" in pushed ? "both fail" : "same";
 
   const rowByRow = await ask(
@@ -73,10 +81,8 @@ export async function compare(
   if (agree(pushed, rowByRow)) return "as TiDB row by row";
   const onUnistore = await ask(unistore, pushedSql(query));
   // A function that both stores lack is still a fault of ours.
-  if ("error" in pushed ? sameError(pushed, onUnistore) : agree(pushed, onUnistore)) {
-    observer.onSetAside?.({ query, pushed, unpushed }, "as TiDB on unistore");
-    return "as TiDB on unistore";
-  }
+  if ("error" in pushed ? sameError(pushed, onUnistore) : agree(pushed, onUnistore))
+    return setAside("as TiDB on unistore");
   // A request does not carry the mode. That is no excuse where unistore gets by without it.
   if (!agree(unpushed, onUnistore)) {
     const inDefaultMode = await ask(tested, `set sql_mode = default; ${unpushedSql(query)}`);
@@ -85,14 +91,12 @@ export async function compare(
   // For example, TiDB's MAX puts values in the wrong groups after a decimal that it cannot round.
   for (let run = 0; run < repeatedRuns; run += 1) {
     if (!agree(independent, await ask(unistore, unpushedSql(query))))
-      return "TiDB varies from run to run";
+      return setAside("TiDB varies from run to run");
   }
   if (await hasDisputedOperand(query, independent, unistore))
-    return "TiDB's evaluators differ on an operand";
-  const mismatch = { query, pushed, unpushed };
+    return setAside("TiDB's evaluators differ on an operand");
   const limitation = await limitationOf(mismatch, independent, { tested, unistore });
-  if (limitation !== null) observer.onSetAside?.(mismatch, limitation);
-  return limitation ?? mismatch;
+  return limitation === null ? mismatch : setAside(limitation);
 }
 
 /** `independent` is the answer of TiDB on unistore, without pushdown. */
