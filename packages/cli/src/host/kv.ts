@@ -200,6 +200,8 @@ Connect a TiKV client to the placement driver's address. In Go:
   client, err := rawkv.NewClient(ctx, []string{"${pd}"}, ${security})
   err = client.Put(ctx, []byte("hello"), []byte("world"))
 
+To run TiDB instead, write no raw keys, and start it with: -store tikv -path ${pd}
+
 Stop with Ctrl-C.
 
 `;
