@@ -112,6 +112,11 @@ export const areas: readonly Area[] = [
     why: "the backup format must not depend on the kind of store",
   },
   {
+    path: "packages/state",
+    values: ["packages/oci", "packages/env", "packages/registry/src/schema"],
+    why: "it uses only the public API, of Sampan or of Harbor",
+  },
+  {
     path: "packages/p2p/src/core",
     values: ["packages/oci/src/model"],
     why: pureNote,
@@ -344,6 +349,11 @@ export const areas: readonly Area[] = [
       "packages/server",
     ],
     why: "a backup reads the registry over HTTP, and a restore is a role of the server",
+  },
+  {
+    path: "packages/cli/src/state",
+    values: ["packages/cli", "packages/env", "packages/oci/src/remote", "packages/state"],
+    why: "export, apply and import call the registries over HTTP",
   },
   {
     path: "packages/cli/src/kubernetes",

@@ -1,0 +1,3 @@
+// Imports a Harbor's configuration, accounts and content.
+
+export type { Finding } from "./finding.ts";
