@@ -60,7 +60,7 @@ export type {
   RemoteRepository,
 } from "./remote.ts";
 export { createRemote } from "./remote.ts";
-export { readRetryAfter } from "./retries.ts";
+export { backoffMs, isTransferFault, isTransientStatus, readRetryAfter } from "./retries.ts";
 export { createHttpsAgent, type SdkRequest, viaHttpProxy } from "./sdk-transport.ts";
 export type { TagWriteOptions } from "./tag-versions.ts";
 export { isSuperseded } from "./tag-versions.ts";

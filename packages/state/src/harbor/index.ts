@@ -1,3 +1,4 @@
 // Imports a Harbor's configuration, accounts and content.
 
+export { connectHarbor, connectSampan, type Side } from "./connections.ts";
 export type { Finding } from "./finding.ts";

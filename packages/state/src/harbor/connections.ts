@@ -1,0 +1,142 @@
+// The connections of an import: to Harbor, which is only read, and to Sampan.
+
+import { assert, type Env, IoError } from "@sampan/env";
+import { uncountedHeaders } from "@sampan/oci/model";
+import {
+  backoffMs,
+  bytesSource,
+  type Credentials,
+  createHttpClient,
+  createRemote,
+  type HttpClient,
+  isTransferFault,
+  isTransientStatus,
+  type Remote,
+  standardCertsDirs,
+} from "@sampan/oci/remote";
+import type { Api, ApiResponse, Method } from "../api.ts";
+import { withSession } from "./session.ts";
+
+/** One registry's management API and distribution API. */
+export interface Side {
+  readonly api: Api;
+  readonly remote: Remote;
+  close(): void;
+}
+
+export interface SideOptions {
+  /** The server's origin. */
+  readonly url: string;
+  readonly credentials: Credentials;
+  /** PEM certificates to trust instead of the system's. */
+  readonly ca?: string;
+  readonly insecure?: boolean;
+}
+
+const limits = {
+  stallMs: 120_000,
+  connectionsMax: 64,
+  /** With the backoff, this outlasts a restart of about two minutes. */
+  retriesMax: 24,
+};
+/** A 500 is usually permanent, and a timeout has already taken long. */
+const unlikelyRetriesMax = 3;
+const responseBytesMax = 64 * 1024 * 1024;
+
+export function connectHarbor(env: Env, options: SideOptions): Side {
+  const session = withSession(httpClientOf(env, options), options.url, options.credentials);
+  const readOnly: HttpClient = {
+    close: session.close,
+    send(request) {
+      assert(["GET", "HEAD"].includes(request.method), "an import only reads from Harbor");
+      const headers = { ...request.headers, ...uncountedHeaders };
+      return session.send({ ...request, headers });
+    },
+  };
+  return sideOf(env, readOnly, options);
+}
+
+export function connectSampan(env: Env, options: SideOptions): Side {
+  return sideOf(env, httpClientOf(env, options), options);
+}
+
+function httpClientOf(env: Env, { url, credentials: _, ...tls }: SideOptions): HttpClient {
+  const certsDirs = standardCertsDirs();
+  return createHttpClient(env, { ...limits, ...tls, certsDirs, registry: new URL(url) });
+}
+
+function sideOf(env: Env, http: HttpClient, { url, credentials }: SideOptions): Side {
+  return {
+    api: withRetries(env, apiOf(http, url, credentials)),
+    remote: createRemote(env, { http, credentials }, { ...limits, registry: new URL(url) }),
+    close: () => http.close(),
+  };
+}
+
+/** Does not follow redirects, which could send the password to another host. */
+function apiOf(http: HttpClient, url: string, { username, password }: Credentials): Api {
+  const headers = {
+    accept: "application/json",
+    authorization: `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`,
+    "x-is-resource-name": "true",
+  };
+  return {
+    url,
+    async send(method, path, body) {
+      const json = body === undefined ? null : bytesSource(Buffer.from(JSON.stringify(body)));
+      const response = await http.send({
+        method,
+        url: new URL(`${url}/api/v2.0${path}`),
+        headers: { ...headers, ...(json && { "content-type": "application/json" }) },
+        repeatable: isRepeatable(method),
+        ...(json && { body: { bytes: json.bytes, open: () => json.read(0, json.bytes) } }),
+      });
+      const text = Buffer.from(await response.bytes(responseBytesMax)).toString();
+      const get = (name: string) => response.header(name);
+      return { status: response.status, headers: { get }, body: parseJson(text), text };
+    },
+  };
+}
+
+/**
+ * Throws IoError if the server stays away. A server that has never responded gets no retry, because
+ * its address is probably wrong.
+ */
+function withRetries(env: Env, api: Api): Api {
+  let hasResponded = false;
+  const send = async (method: Method, path: string, body?: unknown): Promise<ApiResponse> => {
+    const retries = hasResponded && isRepeatable(method) ? limits.retriesMax : 0;
+    const fewRetries = Math.min(retries, unlikelyRetriesMax);
+    for (let attempt = 0; ; attempt += 1) {
+      try {
+        const response = await api.send(method, path, body);
+        const { status } = response;
+        if (isTransientStatus(status))
+          throw new IoError(
+            "server-error",
+            `${method} ${api.url}/api/v2.0${path} returned ${status}`,
+          );
+        hasResponded = true;
+        if (status !== 500 || attempt >= fewRetries) return response;
+      } catch (error) {
+        if (!isTransferFault(error)) throw error;
+        if (attempt >= (error.code === "stalled" ? fewRetries : retries)) throw error;
+        if (attempt === 0) env.log.warn(`${error.message}; retrying`);
+      }
+      await env.clock.sleep(backoffMs(attempt, env.random.fraction()));
+    }
+  };
+  return { url: api.url, send };
+}
+
+function isRepeatable(method: Method): boolean {
+  return method === "GET" || method === "PUT";
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,45 @@
+// What earlier imports have written. Sampan stores it, so any machine can resume an import, and a
+// restored backup has the ledger that matches its data.
+
+import { type Api, call, get } from "../api.ts";
+
+export interface Ledger {
+  get(key: string): string | undefined;
+  keys(prefix: string): string[];
+  /** A null value deletes its key. */
+  write(entries: Readonly<Record<string, string | null>>): Promise<void>;
+}
+
+interface Page {
+  readonly entries: readonly { readonly key: string; readonly value: string }[];
+}
+
+const path = "/system/import-ledger";
+const entriesPerWrite = 50;
+
+/** In a dry run, writes last only as long as the returned object. */
+export async function openLedger(sampan: Api, { dryRun }: { dryRun: boolean }): Promise<Ledger> {
+  const known = new Map<string, string>();
+  for (let after: string | undefined = ""; after !== undefined; ) {
+    const page: Page = await get(sampan, `${path}?after=${encodeURIComponent(after)}`);
+    for (const { key, value } of page.entries) known.set(key, value);
+    after = page.entries.at(-1)?.key;
+  }
+  return {
+    get: (key) => known.get(key),
+    keys: (prefix) => [...known.keys()].filter((key) => key.startsWith(prefix)),
+    async write(given) {
+      const changed = Object.entries(given)
+        .map(([key, value]) => ({ key, value }))
+        .filter(({ key, value }) => (known.get(key) ?? null) !== value);
+      for (let at = 0; at < changed.length; at += entriesPerWrite) {
+        const entries = changed.slice(at, at + entriesPerWrite);
+        if (!dryRun) await call(sampan, "PUT", path, { entries });
+        for (const { key, value } of entries) {
+          if (value === null) known.delete(key);
+          else known.set(key, value);
+        }
+      }
+    },
+  };
+}
