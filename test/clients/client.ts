@@ -70,10 +70,13 @@ export interface Check {
 }
 
 /** The fixture of one client. Its directory and daemons are removed when the client is done. */
-export interface Bench {
+export interface Bench extends Workspace {
   readonly registry: RegistryUnderTest;
   readonly images: ImageSet;
-  /** An empty directory for this client. */
+}
+
+export interface Workspace {
+  /** An empty directory. */
   readonly folder: string;
   /** Registers a cleanup. Cleanups run in reverse order, even after a failure. */
   atEnd(stop: () => Promise<void>): void;

@@ -55,6 +55,7 @@ const usage = `usage: npm run clients -- [NAME… | --part PART] [--except NAME]
        npm run clients -- package [--short | --global-git]
        npm run clients -- kubernetes [SCENARIO…] [--help]
        npm run clients -- tidb [PART…] [--help]
+       npm run clients -- harbor [PART…] [--help]
 
 Clients: ${clients.map((client) => client.name).join(", ")}.
 By default all of them run. The name kv selects all clients of the key-value store.
@@ -72,6 +73,7 @@ The name monitoring runs the alert rules and the dashboard's queries in Promethe
 The name package runs a separate suite, which installs Sampan from a tarball and from git.
 The name kubernetes runs another, which installs the Helm chart on a cluster with two nodes.
 The name tidb runs a third, which runs TiDB on the key-value store.
+The name harbor runs a fourth, which tests with a running Harbor, and writes to it.
 
   --part PART           run only the clients of ${Object.keys(parts).join(", ")}
   --except NAME         leave out this client; can be repeated

@@ -109,6 +109,14 @@ const suites = [
 
   // The cluster grows from one store to five and shrinks to three under load.
   { name: "crash-kv-growth", command: `${crash} kv-growth`, ...soakRounds(1) },
+  // Writes to the Harbor at HARBOR_URL. Skipped without that variable.
+  {
+    name: "harbor",
+    command: "npm run --silent clients -- harbor",
+    soak: "",
+    soakOnly: true,
+    alone: true,
+  },
   // Round 1 isolates a region's leader, round 2 the placement driver's. Skipped without root.
   { name: "crash-kv-partition", command: `${crash} kv-partition`, ...soakRounds(2) },
   // Three sites are cut off in turn. It checks times, so it runs alone. Skipped without root.

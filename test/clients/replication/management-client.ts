@@ -7,6 +7,8 @@ export interface ManagementClient {
   /** `path` is relative to `/api/v2.0`. Throws unless the status is 2xx. */
   send(method: string, path: string, body?: unknown): Promise<Response>;
   read<T>(path: string): Promise<T>;
+  /** Posts the body, and returns the ID in the `Location` header. */
+  create(path: string, body: unknown): Promise<number>;
   /** Returns the ID of the new registry endpoint. */
   addEndpoint(endpoint: EndpointOptions): Promise<number>;
   /** Returns the ID of the new policy. */
@@ -87,6 +89,7 @@ export function createManagementClient(registry: RegistryClient): ManagementClie
   return {
     send,
     read,
+    create,
     start,
     waitForEnd,
     failureLogs,

@@ -34,17 +34,27 @@ const manifestTypes = [
   "application/vnd.oci.image.index.v1+json",
 ];
 
-export function createRegistryClient(url: string, login: Login | null): RegistryClient {
-  const request: RegistryClient["request"] = (method, path, { contentType, body } = {}) => {
-    const headers = new Headers();
+/** Returns the headers that authenticate a request for this path. */
+export type Authenticate = (path: string) => Promise<Readonly<Record<string, string>>>;
+
+export function basic({ username, password }: Login): { authorization: string } {
+  return { authorization: `Basic ${btoa(`${username}:${password}`)}` };
+}
+
+export function createRegistryClient(
+  url: string,
+  login: Login | Authenticate | null,
+): RegistryClient {
+  const request: RegistryClient["request"] = async (method, path, { contentType, body } = {}) => {
+    const target = new URL(path, url);
+    const credentials =
+      typeof login === "function" ? await login(target.pathname) : login && basic(login);
+    const headers = new Headers(credentials ?? {});
     if (path.startsWith("/v2/")) headers.set("accept", manifestTypes.join(", "));
     if (contentType !== undefined) headers.set("content-type", contentType);
-    if (login !== null) {
-      headers.set("authorization", `Basic ${btoa(`${login.username}:${login.password}`)}`);
-    }
     // On a busy machine, the server may close an idle connection just as it is reused.
     headers.set("connection", "close");
-    return fetch(new URL(path, url), { method, headers, body: body ?? null });
+    return fetch(target, { method, headers, body: body ?? null });
   };
 
   const pushBlob = async (repository: string, blob: Content) => {

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
-import type { Bench, Need } from "../client.ts";
+import type { Need, Workspace } from "../client.ts";
 import { run, startDaemon } from "../command.ts";
 import {
   administrator,
@@ -41,10 +41,14 @@ export interface Site extends Server {
   start(): Promise<void>;
 }
 
-export async function startSite(bench: Bench, name: string): Promise<Site> {
+export async function startSite(
+  bench: Workspace,
+  name: string,
+  settings: Readonly<Record<string, string>> = {},
+): Promise<Site> {
   const folder = join(bench.folder, name);
   await mkdir(folder);
-  const endpoint = await freeEndpoint();
+  const endpoint = { ...(await freeEndpoint()), environment: settings };
   let daemon = await startSampanDaemon(folder, endpoint);
   bench.atEnd(() => daemon.stop());
   const url = `http://${endpoint.host}`;
@@ -70,7 +74,7 @@ export async function startSite(bench: Bench, name: string): Promise<Site> {
 }
 
 /** It has no authentication, and allows deletion. */
-export async function startDistribution(bench: Bench): Promise<Server> {
+export async function startDistribution(bench: Workspace): Promise<Server> {
   const folder = join(bench.folder, "distribution");
   await mkdir(folder);
   const host = await freeAddress();

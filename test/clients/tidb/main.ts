@@ -1,14 +1,9 @@
 // `npm run clients -- tidb`: runs an unchanged TiDB on the key-value store.
 
 import { existsSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { parseArgs } from "node:util";
-import type { Check } from "../client.ts";
-import { interruptions } from "../command.ts";
 import { install } from "../install.ts";
-import { createEnds, timed } from "../suite.ts";
+import { runStages, type Stage } from "../stages.ts";
 import { backupChecks } from "./backup.ts";
 import { type BankOptions, bankCheck } from "./bank.ts";
 import { faultChecks } from "./faults.ts";
@@ -63,12 +58,6 @@ interface Options extends BankOptions, QueryOptions {
   readonly unistore: number | undefined;
 }
 
-/** Checks that share their servers. */
-interface Stage {
-  readonly subject: string;
-  prepare(site: Site): Promise<readonly Check[]>;
-}
-
 process.exitCode = await main(readOptions());
 
 async function main(options: Options): Promise<number> {
@@ -77,11 +66,7 @@ async function main(options: Options): Promise<number> {
     console.error(`there is no ${tidbProgram()}; run with --install, or set TIDB_SERVER`);
     return 1;
   }
-  const results: boolean[] = [];
-  for (const stage of stagesOf(options)) results.push(...(await runStage(stage)));
-  const failed = results.filter((isPassed) => !isPassed).length;
-  console.log(`${results.length - failed} passed, ${failed} failed, 0 skipped`);
-  return failed === 0 ? 0 : 1;
+  return runStages(stagesOf(options));
 }
 
 function stagesOf(options: Options): Stage[] {
@@ -131,27 +116,6 @@ async function startPair(options: Options, server: Omit<TidbOptions, "pd">, site
       options.port ?? (await startTidb({ ...server, pd: (await startNodes(1, site)).pd }, site)),
     unistore: options.unistore ?? (await startTidb({ ...server, pd: null }, site)),
   };
-}
-
-async function runStage({ subject, prepare }: Stage): Promise<boolean[]> {
-  const folder = await mkdtemp(join(tmpdir(), "sampan-tidb-"));
-  const ends = createEnds();
-  const results: boolean[] = [];
-  ends.add(async () => {
-    if (results.includes(false)) console.log(`     the logs and the data are in ${folder}`);
-    else await rm(folder, { recursive: true, force: true });
-  });
-  const interrupt = () => void ends.run().then(() => process.exit(1));
-  for (const signal of interruptions) process.on(signal, interrupt);
-  let checks: readonly Check[] = [];
-  const isPrepared = await timed(`${subject} starts`, async () => {
-    checks = await prepare({ folder, atEnd: ends.add });
-  });
-  results.push(isPrepared);
-  for (const check of checks) results.push(await timed(`${subject} ${check.name}`, check.run));
-  await ends.run();
-  for (const signal of interruptions) process.off(signal, interrupt);
-  return results;
 }
 
 function readOptions(): Options {

@@ -6,13 +6,13 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress, freePort } from "@sampan/env/testing/ports";
 import { ownProgram, programFolder } from "../built-programs.ts";
-import type { Bench, BuiltNeed } from "../client.ts";
+import type { BuiltNeed, Workspace } from "../client.ts";
 import { startDaemon } from "../command.ts";
 import { type StartedCluster, start } from "../kv/store.ts";
 import { rootFolder } from "../registry/registry-under-test.ts";
 import { connect, isError, type Login, type Session } from "./sql.ts";
 
-export type Site = Pick<Bench, "folder" | "atEnd">;
+export type Site = Workspace;
 
 /** The Go module that pins TiDB's version. */
 export const serverModule = join(rootFolder(), "test", "clients", "tidb", "server");

@@ -1,0 +1,58 @@
+// `npm run clients -- harbor`: tests Sampan with a running Harbor.
+
+import type { Check } from "../client.ts";
+import { runStages } from "../stages.ts";
+import { connectHarbor, type Site } from "./servers.ts";
+
+type Part = readonly [summary: string, prepare: (site: Site) => Promise<readonly Check[]>];
+
+const parts: Readonly<Record<string, Part>> = {
+  // The parts run in this order.
+};
+
+const usage = `usage: HARBOR_URL=URL HARBOR_PASSWORD=PASSWORD npm run clients -- harbor [PART…]
+
+Use a disposable Harbor: the suite changes its settings, and leaves users, projects and rules in it.
+Harbor must be able to connect to this machine's loopback address. By default all parts run.
+
+${Object.entries(parts)
+  .map(([name, [summary]]) => `  ${name.padEnd(24)}${summary}`)
+  .join("\n")}
+
+  HARBOR_URL              Harbor's address; without it, the suite is skipped
+  HARBOR_PASSWORD         the password of admin
+  HARBOR_DATABASE         the URL of Harbor's PostgreSQL database, to import passwords and secrets
+  HARBOR_SECRET_KEY_FILE  the file with Harbor's secret key, for the same purpose`;
+
+process.exitCode = await main(process.argv.slice(2));
+
+async function main(names: readonly string[]): Promise<number> {
+  if (names.includes("--help")) {
+    console.log(usage);
+    return 0;
+  }
+  const unknown = names.find((name) => !Object.hasOwn(parts, name));
+  if (unknown !== undefined) return usageError(`there is no part ${unknown}`);
+  const chosen = Object.entries(parts).filter(([name]) => !names.length || names.includes(name));
+  const { HARBOR_URL: url, HARBOR_PASSWORD: password } = process.env;
+  if (!url) {
+    console.log(`skip Harbor: HARBOR_URL is not set\n0 passed, 0 failed, ${chosen.length} skipped`);
+    return 0;
+  }
+  if (!URL.canParse(url)) return usageError("HARBOR_URL is not a URL");
+  if (!password) return usageError("HARBOR_PASSWORD is not set");
+  const { origin } = new URL(url);
+  console.log(`This suite writes to the Harbor at ${origin}.`);
+  return runStages(
+    chosen.map(([name, [, prepare]]) => ({
+      subject: `Harbor (${name})`,
+      prepare: async (workspace) =>
+        prepare({ ...workspace, harbor: await connectHarbor(origin, password) }),
+    })),
+  );
+}
+
+function usageError(message: string): number {
+  console.error(`${message}\n${usage}`);
+  return 2;
+}

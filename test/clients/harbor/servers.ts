@@ -1,0 +1,116 @@
+// Connects to the running Harbor, and starts the Sampans that the checks use beside it.
+
+import type { Api } from "@sampan/state";
+import type { Workspace } from "../client.ts";
+import { administrator, loopbackWebhooks } from "../registry/registry-under-test.ts";
+import { createManagementClient, type ManagementClient } from "../replication/management-client.ts";
+import {
+  basic,
+  createRegistryClient,
+  expectOk,
+  type Login,
+  type RegistryClient,
+} from "../replication/registry-client.ts";
+import { type Site as Process, startSite } from "../replication/sites.ts";
+
+export interface Site extends Workspace {
+  readonly harbor: Harbor;
+}
+
+/** A Harbor or a Sampan, with clients that act as its administrator. */
+export interface Server {
+  readonly url: string;
+  readonly host: string;
+  readonly login: Login;
+  readonly registry: RegistryClient;
+  readonly api: ManagementClient;
+}
+
+export interface Harbor extends Server {
+  readonly database: string | undefined;
+  readonly secretKeyFile: string | undefined;
+}
+
+export type Sampan = Server & Process;
+
+/** Less than Harbor's shortest token lifetime. */
+const tokenReuseMs = 45_000;
+
+/** The clients use a session and bearer tokens, because Harbor is slow to check a password. */
+export async function connectHarbor(url: string, password: string): Promise<Harbor> {
+  const login = { username: "admin", password };
+  const session = await openSession(url, login);
+  const tokens = new Map<string, { token: string; endMs: number }>();
+  const registry = createRegistryClient(url, async (path) => {
+    if (!path.startsWith("/v2/")) return session;
+    const repository = /^\/v2\/(.+)\/(?:blobs|manifests|referrers|tags)\//.exec(path)?.[1];
+    if (repository === undefined) return basic(login);
+    let cached = tokens.get(repository);
+    if (cached === undefined || cached.endMs < Date.now()) {
+      const query = `service=harbor-registry&scope=repository:${repository}:pull,push,delete`;
+      const response = await expectOk(fetch(`${url}/service/token?${query}`, { headers: session }));
+      const { token } = (await response.json()) as { token: string };
+      cached = { token, endMs: Date.now() + tokenReuseMs };
+      tokens.set(repository, cached);
+    }
+    return { authorization: `Bearer ${cached.token}` };
+  });
+  return {
+    url,
+    host: new URL(url).host,
+    login,
+    registry,
+    api: createManagementClient(registry),
+    database: process.env["HARBOR_DATABASE"] || undefined,
+    secretKeyFile: process.env["HARBOR_SECRET_KEY_FILE"] || undefined,
+  };
+}
+
+/** Signs in as the portal does, and returns the headers of the session. */
+async function openSession(url: string, { username, password }: Login) {
+  const cookie = (response: Response, name: string) =>
+    response.headers
+      .getSetCookie()
+      .findLast((line) => line.startsWith(`${name}=`))
+      ?.split(";")[0];
+  const form = await fetch(`${url}/c/login`);
+  const headers = {
+    cookie: cookie(form, "_gorilla_csrf") ?? "",
+    origin: url,
+    "x-harbor-csrf-token": form.headers.get("x-harbor-csrf-token") ?? "",
+  };
+  const body = new URLSearchParams({ principal: username, password });
+  const signedIn = await expectOk(fetch(`${url}/c/login`, { method: "POST", headers, body }));
+  return { ...headers, cookie: `${headers.cookie}; ${cookie(signedIn, "sid")}` };
+}
+
+/** Starts an empty Sampan. `settings` are environment variables. */
+export async function startSampan(
+  workspace: Workspace,
+  name = "sampan",
+  settings: Readonly<Record<string, string>> = {},
+): Promise<Sampan> {
+  const started = await startSite(workspace, name, { ...loopbackWebhooks, ...settings });
+  return { ...started, url: `http://${started.host}`, login: administrator };
+}
+
+/** Returns the server's API as `@sampan/state` calls it. No status throws. */
+export function apiOf({ url, registry }: Server): Api {
+  return {
+    url,
+    async send(method, path, body) {
+      const parts =
+        body === undefined ? {} : { contentType: "application/json", body: JSON.stringify(body) };
+      const response = await registry.request(method, `/api/v2.0${path}`, parts);
+      const { status, headers } = response;
+      const text = await response.text();
+      const isJson = text !== "" && headers.get("content-type")?.includes("json");
+      return { status, headers, text, body: isJson ? JSON.parse(text) : null };
+    },
+  };
+}
+
+/** Returns a name that no earlier run has left in Harbor. */
+export function uniqueName(stem: string): string {
+  return `${stem}${Date.now().toString(36)}`;
+}
