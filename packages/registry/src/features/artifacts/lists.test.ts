@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import type { Api } from "../../management/testing/api-world.ts";
 import { check, codeOf } from "../../management/testing/api-world.ts";
-import { pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
+import { digestOf, pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
 
 const api = "/api/v2.0";
 const anonymous = { authorization: null };
@@ -37,6 +37,24 @@ check("repositories of all projects are those that the caller sees", async (worl
   const [first] = (await call(`GET ${api}/repositories`)).json;
   assert.deepEqual([first.project_id, first.artifact_count], [1, 2]);
 });
+
+check(
+  "a search by blob finds the repositories that have it and that the caller sees",
+  async (world) => {
+    await fill(world);
+    await pushImage(world.store, repository("team/copy"), testImage("a"));
+    const holders = async (q: string, given = {}) =>
+      namesIn((await world.call(`GET ${api}/repositories?q=blob_digest=${q}`, given)).json);
+    const layer = digestOf("a layer");
+    assert.equal(await holders(layer), "library/app team/copy");
+    assert.equal(await holders(layer, anonymous), "library/app");
+    assert.equal(await holders(`${layer},name=~copy`), "team/copy");
+    for (const other of [digestOf("unknown"), "junk", "~sha256"])
+      assert.equal(await holders(other), "");
+    await world.call(`DELETE ${api}/projects/team/repositories/copy`);
+    assert.equal(await holders(layer), "library/app");
+  },
+);
 
 check("behind the last page there is nothing, however far", async (world) => {
   await fill(world);

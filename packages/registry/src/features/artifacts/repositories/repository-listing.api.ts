@@ -1,8 +1,11 @@
 // The sort and filter fields of repositories.
 
 import type { Snapshot } from "@sampan/kv/txn";
+import { parseDigest } from "@sampan/oci/model";
+import { listBlobRepositories } from "../../../content/blobs/blob-links.ts";
 import { countPushes } from "../../../content/manifests/push-times.ts";
 import {
+  findRepository,
   listRepositories,
   pageRepositories,
   type Repository,
@@ -15,14 +18,22 @@ import { readPullCounts } from "../../pulls/pulls.store.ts";
 import { readDescriptions } from "./repository-descriptions.store.ts";
 
 /** The optional properties are read only if they are needed. */
-export interface ListedRepository extends Repository {
+interface CountedRepository extends Repository {
   readonly pullCount?: number;
   readonly artifactCount?: number;
   readonly updatedMs?: number;
 }
 
+interface ListedRepository extends CountedRepository {
+  /** The blob by which the repository was found. */
+  readonly blobDigest?: string;
+}
+
 /** A description may have 64 KiB, and each count of artifacts is a read of its own. */
 const batchItems = 100;
+
+/** A search by blob considers this many of its repositories. A client needs one to mount from. */
+const holdersMax = 1_000;
 
 /** If `projects` is null, lists the repositories of all projects. */
 export function repositoriesOf(
@@ -48,6 +59,7 @@ export function repositoriesOf(
       "repository_id",
       "project_id",
       "description",
+      "blob_digest",
     ],
     filtered: async (repositories, conditions) => {
       const needs = (name: string) => conditions.some(({ field }) => field === name);
@@ -59,14 +71,18 @@ export function repositoriesOf(
         repository_id: numberOf(repository.name),
         project_id: ids[index] ?? null,
         description: descriptions[index] ?? null,
+        blob_digest: repository.blobDigest ?? null,
       }));
     },
     page: async (page) => {
       const found = await pageRepositories(reader, { projects: names, ...page });
       return { items: found.repositories, total: found.total };
     },
-    async *scan({ part, fields }) {
-      for await (const found of part === null ? scanAll(reader, names) : scanPages(listing, part)) {
+    async *scan({ part, fields, conditions }) {
+      const blob = conditions.find(({ field }) => field === "blob_digest");
+      const all = part === null ? scanAll(reader, names) : scanPages(listing, part);
+      const batches = blob?.type === "is" ? [await findHolders(reader, names, blob.value)] : all;
+      for await (const found of batches) {
         for (let start = 0; start < found.length; start += batchItems) {
           yield await withCounts(reader, found.slice(start, start + batchItems), fields);
         }
@@ -74,6 +90,22 @@ export function repositoriesOf(
     },
   };
   return listing;
+}
+
+async function findHolders(
+  reader: Snapshot,
+  projects: readonly ProjectName[] | null,
+  blobDigest: string,
+): Promise<ListedRepository[]> {
+  const digest = parseDigest(blobDigest);
+  const names = digest.ok ? await listBlobRepositories(reader, digest.value, holdersMax) : [];
+  const visible = new Set<ProjectName | null>(projects);
+  const found = await Promise.all(
+    names
+      .filter((name) => projects === null || visible.has(projectOf(name)))
+      .map((name) => findRepository(reader, name)),
+  );
+  return found.flatMap((repository) => (repository === null ? [] : { ...repository, blobDigest }));
 }
 
 async function* scanAll(
@@ -95,7 +127,7 @@ export async function withCounts(
   reader: Snapshot,
   repositories: readonly Repository[],
   fields: ReadonlySet<string>,
-): Promise<readonly Required<ListedRepository>[]> {
+): Promise<readonly Required<CountedRepository>[]> {
   const names = repositories.map(({ name }) => name);
   const pulls = fields.has("pull_count") ? await readPullCounts(reader, names) : [];
   const needsPushes = fields.has("update_time") || fields.has("artifact_count");
