@@ -12,6 +12,9 @@ export interface CronExpression {
 
 const charactersMax = 255;
 
+/** The highest value of each field. */
+const fieldMaxima = [59, 59, 23, 31, 12, 6];
+
 const shorthands = new Map([
   ["@hourly", "0 * * * *"],
   ["@daily", "0 0 * * *"],
@@ -43,10 +46,28 @@ export function parseCron(input: string): Result<CronExpression, string> {
     return err(`a cron expression must have at most ${charactersMax} characters`);
   }
   try {
-    const cron = new Cron(text, { timezone: "UTC", mode: "6-part" });
+    const cron = new Cron(fields.map(standardField).join(" "), { timezone: "UTC", mode: "6-part" });
     const next = (afterMs: number) => cron.nextRun(new Date(afterMs))?.getTime() ?? null;
     return ok({ text, next });
   } catch (error) {
     return err(`invalid cron expression: ${errorMessage(error)}`);
   }
+}
+
+/**
+ * Rewrites what Harbor's parser accepts and the library does not: `N/STEP`, a step that exceeds the
+ * field's range, `?` with a step, and empty list items.
+ */
+function standardField(field: string, index: number): string {
+  const max = fieldMaxima[index] ?? 0;
+  const items = field.replaceAll("?", "*").split(",").filter(Boolean);
+  if (items.includes("*/1")) return "*";
+  const standard = items.map((item) => {
+    const [, start, end, step] = /^(\*|\w+)(-\w+)?\/(\d+)$/.exec(item) ?? [];
+    if (start === undefined) return item;
+    const isFromOne = index === 3 || index === 4;
+    if (Number(step) > max) return start === "*" ? String(Number(isFromOne)) : start;
+    return start === "*" || end !== undefined ? item : `${start}-${max}/${step}`;
+  });
+  return standard.join(",") || field;
 }

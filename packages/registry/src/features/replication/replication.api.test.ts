@@ -94,7 +94,6 @@ checkWithRegistry("an invalid policy is rejected with its cause", async ({ call 
   const cron = (type: string, text: string) => ({
     trigger: { type, trigger_settings: { cron: text } },
   });
-  const asPull = { ...pull, dest_registry: null };
   const cases: readonly (readonly [object, RegExp])[] = [
     [{ name: " " }, /name must not be empty/],
     [{ name: "a\nb" }, /control characters/],
@@ -106,9 +105,6 @@ checkWithRegistry("an invalid policy is rejected with its cause", async ({ call 
     [{ trigger: { type: "push" } }, /invalid trigger type/],
     [cron("scheduled", ""), /needs trigger_settings.cron/],
     [cron("scheduled", "0 0 25 * * *"), /invalid cron/],
-    [cron("manual", "0 0 0 * * *"), /takes no cron/],
-    [{ ...asPull, trigger: onEvents }, /pull/],
-    [{ deletion: true }, /only an event-based policy/],
     [{ trigger: onEvents, deletion: true, replicate_deletion: false }, /must not differ/],
     [{ trigger: onEvents, single_active_replication: true }, /not allowed/],
     [filter("size", "1"), /invalid filter type/],
@@ -119,7 +115,6 @@ checkWithRegistry("an invalid policy is rejected with its cause", async ({ call 
     [filter("name", "team/app:v1"), /without a host or tag/],
     [filter("label", "a"), /must be a list/],
     [filter("resource", "chart"), /image or artifact/],
-    [{ ...asPull, ...filter("label", ["a"]) }, /source of type harbor/],
   ];
   for (const [change, expected] of cases) {
     const response = await call(`POST ${policies}`, { body: { ...push, ...change } });
@@ -129,6 +124,22 @@ checkWithRegistry("an invalid policy is rejected with its cause", async ({ call 
   const unknown = await call(`POST ${policies}`, { body: { ...push, dest_registry: { id: 9 } } });
   assert.equal(codeOf(unknown), "400 BAD_REQUEST");
   assert.deepEqual((await call(`GET ${policies}`)).json, []);
+});
+
+checkWithRegistry("a setting without effect is stored, with a warning", async ({ call }) => {
+  const cases = [
+    [{ deletion: true }, /deletion/],
+    [{ trigger: { type: "manual", trigger_settings: { cron: "0 0 0 * * *" } } }, /cron/],
+    [{ trigger: { ...onEvents, trigger_settings: {} } }, /no events/],
+    [{ filters: [{ type: "label", value: ["a"] }] }, /label filter/],
+  ] as const;
+  for (const [setting, warning] of cases) {
+    const body = { ...pull, ...setting, name: warning.source };
+    const { headers } = await call(`POST ${policies}`, { body });
+    assert.match(headers.get("warning") ?? "", warning);
+    const { json } = await call(`GET ${headers.get("location")}`);
+    assert.deepEqual(json, { ...json, ...setting });
+  }
 });
 
 checkWithRegistry("a policy cannot pull into a proxy cache project", async ({ call }) => {

@@ -15,7 +15,7 @@ import type {
 } from "../../schema/index.ts";
 import type { RemoteRegistry } from "../registries/remote-registries.store.ts";
 import type { ReplicationExecution, ReplicationTask } from "./executions/execution.core.ts";
-import type { Policy, PolicyFilter } from "./policies/policy.core.ts";
+import { hasEvents, type Policy, type PolicyFilter } from "./policies/policy.core.ts";
 import type { DryRun, PolicyStatus, ReplicationFailure } from "./replication.ts";
 
 const failures: Record<ReplicationFailure["code"], Exclude<ApiFailure, "unauthorized">> = {
@@ -71,7 +71,7 @@ export function apiPolicy(
     dest_namespace_replace_count: policy.destNamespaceReplaceCount,
     trigger: {
       type: trigger.type,
-      trigger_settings: trigger.type === "scheduled" ? { cron: trigger.cron } : {},
+      trigger_settings: trigger.cron === undefined ? {} : { cron: trigger.cron },
     },
     filters: policy.filters.map(apiFilter),
     replicate_deletion: policy.deletion,
@@ -163,8 +163,7 @@ function stateOf(status: PolicyStatus): ApiReplicationStatus["state"] {
   if (status.error !== "") return "waiting_for_registry";
   if (status.failing > 0) return "failing";
   if (status.pending > 0 || status.isComparing || last?.status === "InProgress") return "copying";
-  if (policy.trigger.type !== "event_based")
-    return last === null ? "never_run" : outcomes[last.status];
+  if (!hasEvents(policy)) return last === null ? "never_run" : outcomes[last.status];
   if (last?.status === "Failed") return "failed";
   return status.unreadEvents > 0 ? "catching_up" : "up_to_date";
 }

@@ -16,6 +16,7 @@ import { pagedReply, pageOf, pageQuery } from "../../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
 import { read, reply } from "../../../management/route.ts";
 import { requestActor } from "../../../management/system-job.ts";
+import { withWarnings } from "../../../management/unapplied.ts";
 import {
   type ApiReplicationPolicy,
   type ApiReplicationPolicyRequest,
@@ -32,7 +33,7 @@ import type { Replication } from "../replication.ts";
 import { apiDryRun, apiPolicy, apiStatus, replicationFailed } from "../replies.api.ts";
 import { findFiltersProblem } from "./filter-problems.store.ts";
 import type { Policy, PolicyFields } from "./policy.core.ts";
-import { parsePolicyRequest } from "./policy-request.api.ts";
+import { parsePolicyRequest, policyWarnings } from "./policy-request.api.ts";
 
 const base = "/api/v2.0/replication/policies";
 const one = `${base}/:policy`;
@@ -195,7 +196,7 @@ async function checkRequest(
   context: Context,
   { body, headers }: Pick<ApiRequest, "headers"> & { readonly body: ApiReplicationPolicyRequest },
   before: Policy | null,
-): Promise<Result<PolicyFields, ApiReply>> {
+): Promise<Result<{ fields: PolicyFields; warnings: (string | false)[] }, ApiReply>> {
   const sourceId = body.src_registry?.id;
   const source = sourceId ? await read(context, (at) => findRemoteRegistry(at, sourceId)) : null;
   const fields = parsePolicyRequest(body, before);
@@ -207,12 +208,6 @@ async function checkRequest(
     const problem = await read(context, (at) => findFiltersProblem(at, fields.value, url));
     if (problem !== null) return err(failed("bad-request", problem));
   }
-  if (direction === "pull" && filters.some(({ type }) => type === "label")) {
-    if (source !== null && source.type !== "harbor") {
-      const cause = `registry ${source.name} has the type ${source.type}`;
-      return err(failed("bad-request", `a label filter needs a source of type harbor; ${cause}`));
-    }
-  }
   // The project may be newer than the policy, which can then still be disabled.
   const isDisabling = !enabled && before?.destNamespace === destNamespace;
   const name = parseProjectName(destNamespace.split("/")[0] ?? "");
@@ -223,7 +218,8 @@ async function checkRequest(
       return err(failed("bad-request", `${cause}; choose another destination namespace`));
     }
   }
-  return ok(fields.value);
+  const warnings = policyWarnings(fields.value, source?.type ?? "harbor");
+  return ok({ fields: fields.value, warnings });
 }
 
 async function createPolicy(
@@ -231,11 +227,13 @@ async function createPolicy(
   { body, headers, identity }: ApiRequest<unknown, unknown, ApiReplicationPolicyRequest>,
   replication: Replication,
 ): Promise<ApiReply> {
-  const fields = await checkRequest(context, { body, headers }, null);
-  if (!fields.ok) return fields.error;
-  const created = await replication.createPolicy(fields.value, requestActor(context, identity));
+  const checked = await checkRequest(context, { body, headers }, null);
+  if (!checked.ok) return checked.error;
+  const { fields, warnings } = checked.value;
+  const created = await replication.createPolicy(fields, requestActor(context, identity));
   if (!created.ok) return replicationFailed(created.error);
-  return { status: 201, headers: { Location: `${base}/${created.value.id}` }, body: null };
+  const location = { Location: `${base}/${created.value.id}` };
+  return withWarnings({ status: 201, headers: location, body: null }, warnings);
 }
 
 async function updatePolicy(
@@ -246,11 +244,12 @@ async function updatePolicy(
   const id = request.params.policy;
   const before = await replication.findPolicy(id);
   if (before === null) return policyUnknown(id);
-  const fields = await checkRequest(context, request, before);
-  if (!fields.ok) return fields.error;
+  const checked = await checkRequest(context, request, before);
+  if (!checked.ok) return checked.error;
+  const { fields, warnings } = checked.value;
   const by = requestActor(context, request.identity);
-  const updated = await replication.updatePolicy(id, fields.value, by);
-  return updated.ok ? reply(200, null) : replicationFailed(updated.error);
+  const updated = await replication.updatePolicy(id, fields, by);
+  return updated.ok ? withWarnings(reply(200, null), warnings) : replicationFailed(updated.error);
 }
 
 async function deletePolicy(

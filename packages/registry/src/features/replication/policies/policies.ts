@@ -102,13 +102,9 @@ export function deletePolicy(store: Store, id: number, by: Actor): Outcome<null>
 
 async function check(
   transaction: Transaction,
-  { name, trigger, direction, registryId }: PolicyFields,
+  { name, trigger, registryId }: PolicyFields,
   { others, nowMs }: { readonly others: readonly Policy[]; readonly nowMs: number },
 ): Promise<ReplicationFailure | null> {
-  if (trigger.type === "event_based" && direction === "pull") {
-    const message = "a pull policy cannot be event-based; use a manual or scheduled trigger";
-    return { code: "policy-invalid", message };
-  }
   const cron = trigger.type === "scheduled" ? checkCron(trigger.cron, nowMs) : null;
   if (cron?.ok === false) return { code: "policy-invalid", message: cron.error.message };
   if (others.some((other) => other.name === name)) {

@@ -1,10 +1,15 @@
-// Validates the body that creates or replaces a policy. A field that would have no effect is an
-// error. The checks that need stored data, and the cron expression, are left to replication.ts.
+// Validates the body that creates or replaces a policy. The checks that need stored data, and the
+// cron expression, are left to replication.ts.
 
 import { err, ok, type Result } from "@sampan/env";
 import { parseRepositoryName } from "@sampan/oci/model";
 import type { ApiReplicationPolicyRequest } from "../../../schema/index.ts";
-import type { PolicyFields, PolicyFilter, PolicyTrigger } from "./policy.core.ts";
+import {
+  hasEvents,
+  type PolicyFields,
+  type PolicyFilter,
+  type PolicyTrigger,
+} from "./policy.core.ts";
 
 type Request = ApiReplicationPolicyRequest;
 type FilterRequest = NonNullable<Request["filters"]>[number];
@@ -53,9 +58,6 @@ export function parsePolicyRequest(
   const deletion = parseDeletion(request, before);
   if (!deletion.ok) return deletion;
   const isEventBased = trigger.value.type === "event_based";
-  if (deletion.value && !isEventBased) {
-    return err("only an event-based policy replicates deletions; turn deletion off");
-  }
   const singleActiveReplication = request.single_active_replication ?? false;
   if (singleActiveReplication && isEventBased) {
     return err("single active replication is not allowed for an event-based policy");
@@ -80,6 +82,23 @@ export function parsePolicyRequest(
   });
 }
 
+/** Names the settings that have no effect. Harbor stores them too, so its clients send them. */
+export function policyWarnings(policy: PolicyFields, sourceType: string): (string | false)[] {
+  const { trigger, deletion, direction, filters } = policy;
+  return [
+    deletion && !hasEvents(policy) && "deletion: only an event-based policy replicates deletions",
+    trigger.type !== "scheduled" &&
+      trigger.cron !== undefined &&
+      "cron: the trigger is not scheduled",
+    trigger.type === "event_based" &&
+      direction === "pull" &&
+      "trigger: a pull policy has no events",
+    sourceType !== "harbor" &&
+      filters.some(({ type }) => type === "label") &&
+      `label filter: no artifact in a registry of type ${sourceType} has labels`,
+  ];
+}
+
 /** The flag has two names. A client that reads a policy and sends it back may change only one. */
 function parseDeletion(request: Request, before: PolicyFields | null): Result<boolean, string> {
   const older = request.deletion ?? request.replicate_deletion ?? false;
@@ -100,7 +119,7 @@ function parseTrigger(trigger: Request["trigger"]): Result<PolicyTrigger, string
   if (type !== "manual" && type !== "event_based") {
     return err(`invalid trigger type "${type}": expected manual, scheduled or event_based`);
   }
-  return cron === "" ? ok({ type }) : err(`the trigger type ${type} takes no cron expression`);
+  return ok(cron === "" ? { type } : { type, cron });
 }
 
 /** Returns null for an empty pattern or list of labels, which selects everything, as in Harbor. */
@@ -113,12 +132,14 @@ function parseFilter(filter: FilterRequest): Result<PolicyFilter | null, string>
   if (decoration === "excludes" && (type === "name" || type === "resource")) {
     return err(`a ${type} filter cannot exclude; only tag and label filters can`);
   }
+  // Terraform reports a change if a decoration that it omitted reads back as the default.
+  const decorated = filter.decoration ? ({ decoration } as const) : {};
   switch (type) {
     case "name":
     case "tag":
       if (typeof value !== "string") return err(`the value of a ${type} filter must be a string`);
       if (value === "") return ok(null);
-      return ok(type === "tag" ? { type, value, decoration } : { type, value });
+      return ok(type === "tag" ? { type, value, ...decorated } : { type, value });
     case "label":
       if (!isLabelList(value)) {
         return err(
@@ -126,7 +147,7 @@ function parseFilter(filter: FilterRequest): Result<PolicyFilter | null, string>
             `each of 1 to ${labelCharsMax} characters`,
         );
       }
-      return ok(value.length === 0 ? null : { type, value, decoration });
+      return ok(value.length === 0 ? null : { type, value, ...decorated });
     case "resource":
       if (value === "image" || value === "artifact") return ok({ type, value });
       return err("the value of a resource filter must be image or artifact");

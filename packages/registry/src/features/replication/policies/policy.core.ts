@@ -7,17 +7,16 @@ export type PolicyFilter =
   /** A doublestar pattern for the source repository. */
   | { readonly type: "name"; readonly value: string }
   /** A doublestar pattern. An untagged artifact is matched as the empty tag. */
-  | { readonly type: "tag"; readonly value: string; readonly decoration: Decoration }
+  | { readonly type: "tag"; readonly value: string; readonly decoration?: Decoration }
   /** Matches an artifact that has all of these labels. */
-  | { readonly type: "label"; readonly value: readonly string[]; readonly decoration: Decoration }
+  | { readonly type: "label"; readonly value: readonly string[]; readonly decoration?: Decoration }
   /** `image` selects container images and their indexes; `artifact` selects everything. */
   | { readonly type: "resource"; readonly value: "image" | "artifact" };
 
 export type PolicyTrigger =
-  | { readonly type: "manual" }
   | { readonly type: "scheduled"; readonly cron: string }
-  /** Only for a push policy. */
-  | { readonly type: "event_based" };
+  /** Only a push policy has events. `cron` has no effect here, and is stored for clients to read back. */
+  | { readonly type: "manual" | "event_based"; readonly cron?: string };
 
 export interface PolicyFields {
   readonly name: string;
@@ -56,6 +55,14 @@ export interface Policy extends PolicyFields {
   readonly hasCopyRecords?: boolean;
 }
 
+export function hasEvents(policy: PolicyFields): boolean {
+  return policy.direction === "push" && policy.trigger.type === "event_based";
+}
+
 export function followsEvents(policy: PolicyFields): boolean {
-  return policy.enabled && policy.direction === "push" && policy.trigger.type === "event_based";
+  return policy.enabled && hasEvents(policy);
+}
+
+export function replicatesDeletions(policy: PolicyFields): boolean {
+  return policy.deletion && hasEvents(policy);
 }

@@ -21,7 +21,7 @@ import {
   isImageType,
   subjectOfTag,
 } from "../policies/filters.core.ts";
-import type { Policy } from "../policies/policy.core.ts";
+import { type Policy, replicatesDeletions } from "../policies/policy.core.ts";
 import type { NewChange } from "../workers/changes.store.ts";
 import { type CopyItem, type DeletionItem, type Item, isDigest } from "./item.core.ts";
 
@@ -85,7 +85,7 @@ export async function selectChange(
   const artifact = digest && (await readArtifact(reader, filters, { repository, digest }));
   if (digest === null || artifact === null) {
     const isDeleted = change.deleted !== undefined || state?.digest === null;
-    if (!policy.deletion || !isDeleted) return null;
+    if (!replicatesDeletions(policy) || !isDeleted) return null;
     return deletionOf(change, { policy, filters, version: state?.version ?? change.changedMs });
   }
   let root: Digest | null = digest;

@@ -13,7 +13,7 @@ import { clearQueue, sweepExecutions } from "../executions/history.ts";
 import type { PolicyContext } from "../executions/tasks.ts";
 import { activityKey, changesRange, type Queue, queueStopKey } from "../keys.store.ts";
 import { findPolicy } from "../policies/policies.store.ts";
-import { followsEvents } from "../policies/policy.core.ts";
+import { followsEvents, replicatesDeletions } from "../policies/policy.core.ts";
 import { hasUnreadEvents } from "../policies/status.job.ts";
 import { findRecord, listRecords, scanRecords } from "../records.store.ts";
 import type { Alarm } from "../transfer/concurrency.ts";
@@ -103,7 +103,7 @@ export class PolicyWorker {
       this.#seenStamp = null;
       if (run.executionId !== null) this.#unswept += 1;
       if (run.kind !== "cleanup") this.#retryAtMs = 0;
-      if (run.kind === "full" && !policy.deletion) {
+      if (run.kind === "full" && !replicatesDeletions(policy)) {
         this.#start("cleanup", null, ({ abort }) =>
           sweepCopies({ store, lease, policy }, abort.signal),
         );
