@@ -113,7 +113,12 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/state",
-    values: ["packages/oci", "packages/env", "packages/registry/src/schema"],
+    values: [
+      "packages/oci",
+      "packages/env",
+      "packages/registry/src/schema",
+      "packages/registry/src/public/checks.ts",
+    ],
     why: "it uses only the public API, of Sampan or of Harbor",
   },
   {

@@ -1,3 +1,5 @@
 // A registry's configuration as one document: export, plan and apply.
 
 export { type Api, ApiError } from "./api.ts";
+export { type Document, documentSchema } from "./document/document.ts";
+export { Secret } from "./document/secret.ts";

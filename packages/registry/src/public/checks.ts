@@ -1,0 +1,41 @@
+// The registry's checks of a request that need no stored data, so that a client can run them first.
+
+export { newPasswordWeakness } from "../auth/passwords.ts";
+export { robotNameGrammar } from "../auth/robot-login.ts";
+export { robotSecretWeakness } from "../auth/robot-secrets.ts";
+export { normalizeDn } from "../core/distinguished-name.ts";
+export { isInDoubt, type PatternScope, patternProblem } from "../core/pattern-check.ts";
+export { parseProjectName } from "../core/project-name.ts";
+export { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
+export {
+  absentItems,
+  type Configuration,
+  checkChange,
+  combinationFault,
+  configurationItems,
+  defaultConfiguration,
+} from "../features/configuration/configuration.core.ts";
+export { parseGroup } from "../features/groups/group.core.ts";
+export { immutableRulesMax } from "../features/immutability/immutability.core.ts";
+export {
+  nameProblem as preheatNameProblem,
+  parseAuth as parsePreheatAuth,
+  parseEndpoint,
+} from "../features/preheat/instance.core.ts";
+export { parseSettings as parsePreheatSettings } from "../features/preheat/policy.core.ts";
+export { isProxyKey } from "../features/projects/project-metadata.api.ts";
+export { parseRepositoryFilter } from "../features/proxy-cache/repository-filter.ts";
+export {
+  changeDraft as changeRegistryDraft,
+  checkTarget as checkRegistryDraft,
+  newDraft as newRegistryDraft,
+} from "../features/registries/registry-draft.api.ts";
+export { parseRegistryUrl, registryTypes } from "../features/registries/registry-type.core.ts";
+export { parsePolicyRequest as parseReplicationPolicy } from "../features/replication/policies/policy-request.api.ts";
+export { parseRules as parseRetentionRules } from "../features/retention/rules.api.ts";
+export { parseTarget as parseScannerTarget } from "../features/scanners/registration.core.ts";
+export { parseSignerRequest } from "../features/signing/signers-request.api.ts";
+export { profileProblem, userNameProblem } from "../features/users/user-profile.core.ts";
+export { parsePolicy as parseWebhookPolicy } from "../features/webhooks/policy-request.api.ts";
+export { parseRule as parseWorkloadRule } from "../features/workload-identity/rule-request.api.ts";
+export { parseCron } from "../jobs/cron.ts";

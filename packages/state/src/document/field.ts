@@ -1,0 +1,137 @@
+// The building blocks of the document. One field gives a type, a JSON Schema and a parser.
+
+import { isDeepStrictEqual } from "node:util";
+import { err, ok, type Result } from "@sampan/env";
+
+export type Path = readonly (string | number)[];
+
+export interface Problem {
+  readonly path: Path;
+  readonly message: string;
+}
+
+export interface Parsing {
+  readonly problems: Problem[];
+  readonly omitsDefaults: boolean;
+}
+
+export interface Field<T> {
+  readonly schema: { readonly default?: unknown; readonly [keyword: string]: unknown };
+  /** Returns the canonical form. An invalid value is reported and returned unchanged. */
+  parse(value: unknown, path: Path, parsing: Parsing): T;
+}
+
+export type ValueOf<F> = F extends Field<infer T> ? T : never;
+type Fields = Readonly<Record<string, Field<unknown>>>;
+type ObjectOf<F extends Fields, Required extends keyof F> = {
+  -readonly [K in Required]: ValueOf<F[K]>;
+} & {
+  -readonly [K in Exclude<keyof F, Required>]?: ValueOf<F[K]> | undefined;
+};
+
+const itemsMax = 100_000;
+
+export function isMapping(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+export function field<T>(
+  schema: Field<T>["schema"],
+  parse: (value: unknown, path: Path, parsing: Parsing) => Result<T, string>,
+): Field<T> {
+  return {
+    schema,
+    parse(value, path, parsing) {
+      const parsed = value === null ? err("has no value") : parse(value, path, parsing);
+      if (parsed.ok) return parsed.value;
+      parsing.problems.push({ path, message: parsed.error });
+      return value as T;
+    },
+  };
+}
+
+/** A scalar is parsed from its text, so that YAML cannot turn the tag `1.10` into the number 1.1. */
+export function scalar<T>(schema: Field<T>["schema"], parse: (text: string) => Result<T, string>) {
+  return field(schema, (value) =>
+    typeof value === "object"
+      ? err("must be a single value; put quotes around text that starts with { or [")
+      : parse(String(value)),
+  );
+}
+
+/** Adds a description, and the value that an omitted field has. */
+export function about<T>(description: string, inner: Field<T>, fallback?: NoInfer<T>): Field<T> {
+  const schema = { description, ...inner.schema };
+  return { ...inner, schema: fallback === undefined ? schema : { ...schema, default: fallback } };
+}
+
+export function object<F extends Fields, Required extends keyof F & string = never>(
+  fields: F,
+  required: readonly Required[] = [],
+): Field<ObjectOf<F, NoInfer<Required>>> {
+  const entries = Object.entries(fields);
+  const properties = Object.fromEntries(entries.map(([name, { schema }]) => [name, schema]));
+  const schema = { type: "object", additionalProperties: false, properties };
+  return field(required.length > 0 ? { ...schema, required } : schema, (value, path, parsing) => {
+    if (!isMapping(value)) return err(`must be a mapping, with fields such as ${entries[0]?.[0]}`);
+    const parsed: [string, unknown][] = [];
+    for (const [name, inner] of entries) {
+      const isRequired = required.includes(name as Required);
+      if (value[name] === undefined) {
+        if (isRequired) parsing.problems.push({ path, message: `needs the field ${name}` });
+        continue;
+      }
+      const each = inner.parse(value[name], [...path, name], parsing);
+      const isDefault = !isRequired && isDeepStrictEqual(each, inner.schema.default);
+      if (!(parsing.omitsDefaults && isDefault)) parsed.push([name, each]);
+    }
+    for (const [name, each] of Object.entries(value)) {
+      if (Object.hasOwn(fields, name) || each === undefined) continue;
+      const message = `is not a known field; ${suggest(name, Object.keys(fields))}`;
+      parsing.problems.push({ path: [...path, name], message });
+      parsed.push([name, each]);
+    }
+    return ok(Object.fromEntries(parsed) as ObjectOf<F, Required>);
+  });
+}
+
+export function listOf<T>(item: Field<T>, maxItems = itemsMax): Field<T[]> {
+  const schema = { type: "array", maxItems, default: [], items: item.schema };
+  return field(schema, (value, path, parsing) => {
+    if (!Array.isArray(value))
+      return err('must be a list, as in [a, b] or with "- " before each item');
+    if (value.length > maxItems) return err(`must have at most ${maxItems} items`);
+    return ok(value.map((each, index) => item.parse(each, [...path, index], parsing)));
+  });
+}
+
+/** A list whose order means nothing. A single item needs no brackets. */
+export function setOf<T extends string | number>(item: Field<T>, maxItems: number): Field<T[]> {
+  const list = listOf(item, maxItems);
+  return field({ default: [], anyOf: [item.schema, list.schema] }, (value, path, parsing) =>
+    ok([...new Set(list.parse([value].flat(), path, parsing))].sort()),
+  );
+}
+
+export function mapOf<T>(item: Field<T>, maxProperties: number): Field<Record<string, T>> {
+  const schema = { type: "object", maxProperties, default: {}, additionalProperties: item.schema };
+  return field(schema, (value, path, parsing) => {
+    if (!isMapping(value)) return err("must be a mapping");
+    const keys = Object.keys(value).sort();
+    if (keys.length > maxProperties) return err(`must have at most ${maxProperties} entries`);
+    const entries = keys.map((key) => [key, item.parse(value[key], [...path, key], parsing)]);
+    return ok(Object.fromEntries(entries));
+  });
+}
+
+/** Names the choice that shares the most letter pairs with `given`, or else all choices. */
+export function suggest(given: string, choices: readonly string[]): string {
+  const pairsOf = (text: string) =>
+    [...` ${text}`].map((_, at) => ` ${text} `.toLowerCase().slice(at, at + 2));
+  const pairs = new Set(pairsOf(given));
+  const score = (choice: string) =>
+    pairsOf(choice).filter((pair) => pairs.has(pair)).length /
+    (Math.max(choice.length, given.length) + 1);
+  const [best = ""] = choices.toSorted((a, b) => score(b) - score(a));
+  return score(best) >= 0.5 ? `did you mean ${best}?` : `expected one of ${choices.join(", ")}`;
+}
