@@ -34,6 +34,7 @@ import { createConfigurationFeature } from "./features/configuration/index.ts";
 import { createGcFeature } from "./features/gc/index.ts";
 import { createGroupsFeature } from "./features/groups/index.ts";
 import { createImmutabilityFeature } from "./features/immutability/index.ts";
+import { createImportLedgerFeature } from "./features/import-ledger/index.ts";
 import {
   createInfrastructureFeature,
   type Infrastructure,
@@ -201,6 +202,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createLdapFeature(env, deps),
     createWebhooksFeature(env, deps, options),
     createImmutabilityFeature(),
+    createImportLedgerFeature(),
     createRetentionFeature(env, deps, options),
     createQuotasFeature(env, deps),
     createRegistriesFeature(env, deps, [findProxyProjectUse, usedByPolicy]),

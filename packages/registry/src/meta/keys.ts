@@ -181,6 +181,7 @@ export const featureBytes = {
   retention: 22,
   webhooks: 23,
   pulls: 24,
+  importLedger: 25,
 } as const;
 
 /**

@@ -14,6 +14,7 @@ export * from "./configuration.ts";
 export * from "./event.ts";
 export * from "./group.ts";
 export * from "./immutable.ts";
+export * from "./import-ledger.ts";
 export * from "./infrastructure.ts";
 export * from "./job.ts";
 export * from "./label.ts";

@@ -1,12 +1,13 @@
 // What earlier imports have written. Sampan stores it, so any machine can resume an import, and a
 // restored backup has the ledger that matches its data.
 
+import { ledgerEntriesMax } from "@sampan/registry/schema";
 import { type Api, call, get } from "../api.ts";
 
 export interface Ledger {
   get(key: string): string | undefined;
   keys(prefix: string): string[];
-  /** A null value deletes its key. */
+  /** A key is printable ASCII. A null value deletes its key. */
   write(entries: Readonly<Record<string, string | null>>): Promise<void>;
 }
 
@@ -15,7 +16,6 @@ interface Page {
 }
 
 const path = "/system/import-ledger";
-const entriesPerWrite = 50;
 
 /** In a dry run, writes last only as long as the returned object. */
 export async function openLedger(sampan: Api, { dryRun }: { dryRun: boolean }): Promise<Ledger> {
@@ -32,8 +32,8 @@ export async function openLedger(sampan: Api, { dryRun }: { dryRun: boolean }): 
       const changed = Object.entries(given)
         .map(([key, value]) => ({ key, value }))
         .filter(({ key, value }) => (known.get(key) ?? null) !== value);
-      for (let at = 0; at < changed.length; at += entriesPerWrite) {
-        const entries = changed.slice(at, at + entriesPerWrite);
+      for (let at = 0; at < changed.length; at += ledgerEntriesMax) {
+        const entries = changed.slice(at, at + ledgerEntriesMax);
         if (!dryRun) await call(sampan, "PUT", path, { entries });
         for (const { key, value } of entries) {
           if (value === null) known.delete(key);

@@ -46,6 +46,7 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanOidcOnboard: () => ({ body: { username: "ann" } }),
   sampanMoveOidcAccounts: () => ({ body: { from: "https://old.example.com" } }),
   pingOIDC: () => ({ body: {} }),
+  sampanUpdateImportLedger: () => ({ body: { entries: [] } }),
   sampanGetBackupBlob: () => ({ query: "location=none&bytes=0" }),
   ListWebhookJobs: () => ({ query: "policy_id=1" }),
   headProject: () => ({ query: "project_name=none" }),

@@ -1,0 +1,19 @@
+// The import ledger over HTTP.
+
+import assert from "node:assert/strict";
+import { check } from "../../management/testing/api-world.ts";
+
+const path = "/api/v2.0/system/import-ledger";
+
+check("entries are written, listed after a key, and deleted", async ({ call }) => {
+  const write = async (...entries: unknown[]) =>
+    (await call(`PUT ${path}`, { body: { entries } })).status;
+  const [a, ab, b] = ["a", "a/b", "b"].map((key) => ({ key, value: `é ${key}` }));
+  assert.equal(await write(b, ab, a), 200);
+  assert.deepEqual((await call(`GET ${path}?after=a`)).json.entries, [ab, b]);
+  assert.equal(await write({ key: "a/b", value: null }), 200);
+  for (const key of ["", "a\0", "a".repeat(513)]) {
+    assert.ok([400, 422].includes(await write(ab, { key, value: "" })));
+  }
+  assert.deepEqual((await call(`GET ${path}`)).json.entries, [a, b]);
+});

@@ -1,0 +1,36 @@
+// The routes of the import ledger.
+
+import { commitFailed } from "../../management/failure.ts";
+import { type ApiRequest, type Route, read, reply } from "../../management/route.ts";
+import { type ApiImportLedger, importLedgerSchema } from "../../schema/index.ts";
+import { listEntries, writeEntries } from "./ledger.store.ts";
+
+const path = "/api/v2.0/system/import-ledger";
+
+export const ledgerRoutes: readonly Route[] = [
+  {
+    operation: "sampanGetImportLedger",
+    method: "GET",
+    path,
+    access: { system: "configuration:read" },
+    schema: {
+      query: { type: "object", properties: { after: { type: "string", maxLength: 512 } } },
+      reply: importLedgerSchema,
+    },
+    async handle(context, { query }: ApiRequest<unknown, { readonly after?: string }>) {
+      const entries = await read(context, (reader) => listEntries(reader, query.after || null));
+      return reply(200, { entries });
+    },
+  },
+  {
+    operation: "sampanUpdateImportLedger",
+    method: "PUT",
+    path,
+    access: { system: "configuration:update" },
+    schema: { body: importLedgerSchema },
+    async handle({ store }, { body }: ApiRequest<unknown, unknown, ApiImportLedger>) {
+      const written = await writeEntries(store, body.entries);
+      return written.ok ? reply(200, null) : commitFailed(written.error);
+    },
+  },
+];
