@@ -35,6 +35,7 @@ import { createGcFeature } from "./features/gc/index.ts";
 import { createGroupsFeature } from "./features/groups/index.ts";
 import { createImmutabilityFeature } from "./features/immutability/index.ts";
 import { createImportLedgerFeature } from "./features/import-ledger/index.ts";
+import { createImportedContentFeature } from "./features/imported-content/index.ts";
 import {
   createInfrastructureFeature,
   type Infrastructure,
@@ -199,6 +200,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createScannersFeature(),
     createSecurityHubFeature(env, { store: deps.store, reports: scanning.reports }),
     createLabelsFeature(),
+    createImportedContentFeature(),
     createLdapFeature(env, deps),
     createWebhooksFeature(env, deps, options),
     createImmutabilityFeature(),

@@ -63,7 +63,7 @@ export async function planCopy(source: CopySource): Promise<Result<CopyPlan, Cop
   const draft: Draft = {
     source,
     manifests: [],
-    seen: new Set(),
+    seen: new Set(source.copiedChildren),
     referrers: new Map(),
     bytes: 0,
   };

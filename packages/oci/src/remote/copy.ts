@@ -32,6 +32,8 @@ export interface CopySource {
   readonly verifyTag?: boolean;
   /** If true, the children of an index that the source lacks are left out. */
   readonly sparse?: boolean;
+  /** Children of an index that the target is known to have. They are neither read nor pushed. */
+  readonly copiedChildren?: readonly Digest[];
   readonly signal: AbortSignal | undefined;
 }
 

@@ -5,6 +5,7 @@
 import type { Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../core/project-name.ts";
 import { removeImmutableRules } from "../features/immutability/immutable-tags.store.ts";
+import { removeImportOf } from "../features/imported-content/import-keys.store.ts";
 import { removeLabelsOf } from "../features/labels/artifact-labels.store.ts";
 import { removeQuota } from "../features/quotas/quotas.store.ts";
 import { removeSbomOf } from "../features/sbom/sbom-records.store.ts";
@@ -32,6 +33,8 @@ export const manifestCleanups: readonly ManifestCleanup[] = [
   removeSbomOf,
   // Signature verdicts
   removeVerdictOf,
+  // Import records
+  removeImportOf,
 ];
 
 export const projectCleanups: readonly ProjectCleanup[] = [

@@ -182,6 +182,7 @@ export const featureBytes = {
   webhooks: 23,
   pulls: 24,
   importLedger: 25,
+  importedContent: 26,
 } as const;
 
 /**

@@ -15,6 +15,7 @@ export * from "./event.ts";
 export * from "./group.ts";
 export * from "./immutable.ts";
 export * from "./import-ledger.ts";
+export * from "./imported-content.ts";
 export * from "./infrastructure.ts";
 export * from "./job.ts";
 export * from "./label.ts";

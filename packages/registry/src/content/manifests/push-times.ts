@@ -13,7 +13,7 @@ import {
   pushTimesRange,
   readKey,
 } from "../../meta/keys.ts";
-import { decodeManifest, encodeManifest } from "./manifest-records.ts";
+import { decodeManifest, encodeManifest, type ManifestRecord } from "./manifest-records.ts";
 import type { ListedManifest } from "./manifests.ts";
 
 export interface PushTime {
@@ -38,7 +38,16 @@ export async function lowerPushTime(transaction: Transaction, of: PushTime): Pro
   const { repository, digest, pushedMs } = of;
   const link = await transaction.get(manifestKey(repository, digest));
   const record = link === null ? null : decodeManifest(link);
-  if (record === null || record.pushedMs <= pushedMs) return;
+  if (record !== null && record.pushedMs > pushedMs) await movePushTime(transaction, of, record);
+}
+
+/** Sets the push time of the manifest whose link is `record`. */
+export async function movePushTime(
+  transaction: Transaction,
+  of: PushTime,
+  record: ManifestRecord,
+): Promise<void> {
+  const { repository, digest, pushedMs } = of;
   transaction.put(manifestKey(repository, digest), encodeManifest({ ...record, pushedMs }));
   if ((await transaction.get(pushTimeKey(repository, record.pushedMs, digest))) === null) return;
   deletePushTime(transaction, { repository, digest, pushedMs: record.pushedMs });

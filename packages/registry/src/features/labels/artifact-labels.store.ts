@@ -63,14 +63,12 @@ export function addArtifactLabel(
       return attempt.mayBeDone ? ok(null) : err({ code: "label-added" });
     }
     if (ids.length >= artifactLabelsMax) return err({ code: "labels-too-many" });
-    await transaction.lock(contested);
-    for (const key of keysOf(what, labelId)) transaction.put(key, noBytes);
-    addEvent(transaction, what, { operation: "create", name: label.name });
+    await writeArtifactLabel(transaction, what, { operation: "create", name: label.name });
     return ok(null);
   });
 }
 
-function mayHave(repository: RepositoryName, label: Label): boolean {
+export function mayHave(repository: RepositoryName, label: Label): boolean {
   return label.project === null || label.project.name === projectOf(repository);
 }
 
@@ -85,9 +83,8 @@ export function removeArtifactLabel(
       return attempt.mayBeDone ? ok(null) : err({ code: "label-not-added" });
     }
     const label = await findLabel(transaction, labelId);
-    for (const key of keysOf(what, labelId)) transaction.delete(key);
     const name = label?.name ?? String(labelId);
-    addEvent(transaction, what, { operation: "delete", name });
+    await writeArtifactLabel(transaction, what, { operation: "delete", name });
     return ok(null);
   });
 }
@@ -103,7 +100,7 @@ function keysOf(of: ManifestOf, labelId: number) {
   return [manifestLabelKey(of, labelId), labelManifestKey(labelId, of)];
 }
 
-async function labelIdsOf(reader: Reader, of: ManifestOf): Promise<number[]> {
+export async function labelIdsOf(reader: Reader, of: ManifestOf): Promise<number[]> {
   const range = manifestLabelsRange(of);
   const entries = await reader.scan(range, { limit: artifactLabelsMax, keysOnly: true });
   return entries.map(({ key }) => {
@@ -135,14 +132,20 @@ export async function labelsOfArtifacts(
   return ids.map((own) => own.map((id) => byId.get(id) ?? null).filter((label) => label !== null));
 }
 
-function addEvent(
+/** Adds or removes the label. The caller has checked that this is possible. */
+export async function writeArtifactLabel(
   transaction: Transaction,
-  { repository, digest, actor, nowMs }: ArtifactLabel,
+  { repository, digest, labelId, actor, nowMs }: ArtifactLabel,
   what: { readonly operation: "create" | "delete"; readonly name: string },
-): void {
+): Promise<void> {
+  const { operation } = what;
+  const keys = keysOf({ repository, digest }, labelId);
+  if (operation === "create") {
+    await transaction.lock([manifestKey(repository, digest), labelKey(labelId)]);
+    for (const key of keys) transaction.put(key, noBytes);
+  } else for (const key of keys) transaction.delete(key);
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   const name = `${what.name} on ${repository}@${digest}`;
-  const { operation } = what;
   const project = projectOf(repository);
   outbox.add({ type: "managed", resource: "artifact-label", operation, name, project });
 }

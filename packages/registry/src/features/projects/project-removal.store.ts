@@ -48,6 +48,7 @@ import {
   readImmutableTags,
   type TagImmutable,
 } from "../immutability/immutable-tags.store.ts";
+import { importedRepositoryKey } from "../imported-content/import-keys.store.ts";
 import { removeProjectLabels } from "../labels/labels.store.ts";
 import { removeProjectMembers } from "../members/members.store.ts";
 import { unlinkUpstream } from "../proxy-cache/upstream-links.store.ts";
@@ -110,6 +111,7 @@ function condemn(
     transaction.put(repositoryKey(repository), encodeRepository({ ...record, state }));
     transaction.delete(repositoryDescriptionKey(repository));
     transaction.delete(repositoryPullsKey(repository));
+    transaction.delete(importedRepositoryKey(repository));
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     outbox.add({ type: "repository.deleted", repository });
     return ok(null);

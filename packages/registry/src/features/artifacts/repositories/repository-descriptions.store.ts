@@ -3,7 +3,7 @@
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { findRepository } from "../../../content/repositories/repositories.ts";
 import { projectOf } from "../../../core/project-name.ts";
@@ -36,20 +36,28 @@ export interface Description {
 
 export function setDescription(
   store: Store,
-  { repository, text, actor, nowMs }: Description,
+  description: Description,
 ): Promise<Result<null, { readonly code: "repository-unknown" } | CommitFailure>> {
+  const { repository } = description;
   return runTransaction(store, async (transaction) => {
     if ((await findRepository(transaction, repository)) === null) {
       return err({ code: "repository-unknown" as const });
     }
     // Conflicts with a concurrent deletion of the repository.
     await transaction.lock([repositoryKey(repository)]);
-    const key = repositoryDescriptionKey(repository);
-    if (text === "") transaction.delete(key);
-    else transaction.put(key, encodeJson(descriptionVersion, { text }));
-    const what = { resource: "repository", operation: "update", name: repository } as const;
-    const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
-    outbox.add({ type: "managed", ...what, project: projectOf(repository) });
+    putDescription(transaction, description);
     return ok(null);
   });
+}
+
+export function putDescription(
+  transaction: Transaction,
+  { repository, text, actor, nowMs }: Description,
+): void {
+  const key = repositoryDescriptionKey(repository);
+  if (text === "") transaction.delete(key);
+  else transaction.put(key, encodeJson(descriptionVersion, { text }));
+  const what = { resource: "repository", operation: "update", name: repository } as const;
+  const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
+  outbox.add({ type: "managed", ...what, project: projectOf(repository) });
 }
