@@ -59,6 +59,7 @@ import { createRegistriesFeature } from "./features/registries/index.ts";
 import { createReplicationFeature, usedByPolicy } from "./features/replication/index.ts";
 import type { Replication } from "./features/replication/replication.ts";
 import { createRetentionFeature } from "./features/retention/index.ts";
+import { createAccountImportFeature } from "./features/account-import/index.ts";
 import { createRobotsFeature } from "./features/robots/index.ts";
 import { createSbomFeature, createSbomScans } from "./features/sbom/index.ts";
 import { createScannersFeature, createSelectScanner } from "./features/scanners/index.ts";
@@ -192,6 +193,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createMembersFeature(),
     createGroupsFeature(),
     createRobotsFeature(),
+    createAccountImportFeature(),
     createWorkloadIdentityFeature(),
     createArtifactsFeature(env, signingDeps),
     scanning.createFeature(createSbomScans(env, sbomDeps)),

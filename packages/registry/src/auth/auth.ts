@@ -142,6 +142,9 @@ export interface Auth {
     client?: UnauthenticatedClient,
   ): Promise<Result<string, AuthFailure>>;
 
+  /** Returns a new hash that matches no password. */
+  unusableHash(): string;
+
   /** Checks the old password and sets the new one. */
   changePassword(change: PasswordChange): Promise<Result<null, PasswordChangeFailure>>;
 
@@ -227,6 +230,7 @@ export function createAuth(
       const hash = await passwords.hash(password, laneOf(client));
       return hash.ok ? hash : err(tooMany(busyRetryAfterS));
     },
+    unusableHash: passwords.unusable,
     sessions: createSessions(env, { store, configuration, rechecks }),
     external,
     failedLogins,

@@ -35,6 +35,7 @@ import type { LoginThrottle } from "./login-throttle.ts";
 import { createLoginThrottle } from "./login-throttle.ts";
 import type { Passwords } from "./passwords.ts";
 import { passwordCharsMax } from "./passwords.ts";
+import { rehashIfImported } from "./rehash.ts";
 import { userIdentity } from "./revalidation.ts";
 import { endedOf, findRobotAs, type RobotEnded, robotIdentity } from "./robot-login.ts";
 import { isMadeSecret, isRightSecret } from "./robot-secrets.ts";
@@ -203,7 +204,11 @@ async function checkPassword(
   if (account === null) return err(wrong);
   const { ended, identity } = account;
   if (!verified.value) return err({ ...wrong, account: actorOf(identity) });
-  if (ended === null) return ok(identity);
+  if (ended === null) {
+    const accepted = { identity, secret: password, hash: account.passwordHash };
+    await rehashIfImported(state.env, state, accepted);
+    return ok(identity);
+  }
   const reason = ended.code === "robot-ended" ? ended.how : "disabled";
   return err({ reason, failure: ended, account: actorOf(identity) });
 }
@@ -284,7 +289,10 @@ function accountOf(user: User): Account {
   return { passwordHash: hash, identity: accountIdentity(user, ref), ended };
 }
 
-/** Finds a user whose secret is stored here, or a robot whose secret was chosen instead of generated. */
+/**
+ * Finds a user whose secret is stored here, or a robot. robot-login.ts checks generated secrets first,
+ * but another process may have replaced an imported hash since then.
+ */
 async function readAccount({ env, store }: LoginState, name: string): Promise<Account | null> {
   return withSnapshot(store, async (snapshot) => {
     const normalized = name.normalize("NFC");
@@ -300,7 +308,7 @@ async function readAccount({ env, store }: LoginState, name: string): Promise<Ac
     const robot = name.startsWith(prefix)
       ? await findRobotAs(snapshot, name.slice(prefix.length))
       : null;
-    if (robot === null || isMadeSecret(robot.secretHash)) return null;
+    if (robot === null) return null;
     const ended = endedOf(robot, env.clock.now());
     return { passwordHash: robot.secretHash, identity: robotIdentity(robot, prefix), ended };
   });

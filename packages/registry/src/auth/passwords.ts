@@ -10,6 +10,7 @@ import type { Env, Result } from "@sampan/env";
 import { IoError, ok } from "@sampan/env";
 import type { Lane } from "./check-queue.ts";
 import { createCheckQueue } from "./check-queue.ts";
+import { type ImportedHash, matchesImportedHash, parseImportedHash } from "./imported-hashes.ts";
 
 export interface ScryptCosts {
   /** Base-2 logarithm of N. */
@@ -22,6 +23,8 @@ export interface ScryptCosts {
 export const scryptCosts: ScryptCosts = { logN: 15, r: 8, p: 3 };
 const saltBytes = 16;
 const hashBytes = 32;
+/** With fewer iterations, PBKDF2 is much faster than the decoy. */
+const slowIterationsMin = 100_000;
 
 export const passwordCharsMin = 8;
 /** Harbor's bound. */
@@ -52,10 +55,19 @@ export function createPasswords(env: Env, costs: ScryptCosts): Passwords {
   const enter = createCheckQueue();
   const unusable = () =>
     formatHash({ ...costs, salt: env.random.bytes(saltBytes) }, env.random.bytes(hashBytes));
+  const runDecoy = () => runScrypt("", { ...costs, salt: new Uint8Array(saltBytes) });
+  const verifyImported = async (password: string, imported: ImportedHash) => {
+    const isRight = await matchesImportedHash(password, imported);
+    // A fast refusal would reveal that the account exists.
+    if (!isRight && imported.iterations < slowIterationsMin) await runDecoy();
+    return isRight;
+  };
   return {
     decoy: unusable(),
     unusable,
     async verify(password, passwordHash, lane) {
+      const imported = parseImportedHash(passwordHash);
+      if (imported !== null) return enter(lane, () => verifyImported(password, imported));
       const { parameters, hash } = parseHash(passwordHash);
       const derived = await enter(lane, () => runScrypt(password, parameters));
       return derived.ok ? ok(timingSafeEqual(derived.value, hash)) : derived;
@@ -65,7 +77,7 @@ export function createPasswords(env: Env, costs: ScryptCosts): Passwords {
         const checking = check();
         // A failure is reported by the `await` below, and must not count as unhandled until then.
         checking.catch(() => {});
-        await runScrypt("", { ...costs, salt: new Uint8Array(saltBytes) });
+        await runDecoy();
         return { checking };
       });
       return started.ok ? ok(await started.value.checking) : started;
@@ -137,8 +149,9 @@ function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("base64").replace(/=+$/, "");
 }
 
+/** The optional last part is described in secret-fingerprint.ts. */
 const grammar =
-  /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,3}),p=(\d{1,3})\$([A-Za-z0-9+/]+)\$([A-Za-z0-9+/]+)$/;
+  /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,3}),p=(\d{1,3})\$([A-Za-z0-9+/]+)\$([A-Za-z0-9+/]+)(?:\$was=.+)?$/;
 
 function parseHash(text: string): { parameters: Parameters; hash: Buffer } {
   const match = grammar.exec(text);

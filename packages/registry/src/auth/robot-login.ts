@@ -1,6 +1,6 @@
 // Robot login with a name and secret. A generated secret costs one store read and is not throttled,
 // because it cannot be brute-forced. A fleet that still uses an old secret therefore causes no
-// lockout. A chosen secret is checked like a password (password-login.ts).
+// lockout. A chosen or newly imported secret is checked like a password (password-login.ts).
 
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";

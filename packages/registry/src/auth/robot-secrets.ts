@@ -19,8 +19,18 @@ export interface MadeSecret {
 export function makeRobotSecret(env: Env): MadeSecret {
   let secret = generatePassword(env);
   while (robotSecretWeakness(secret) !== null) secret = generatePassword(env);
+  return { secret, hash: hashMadeSecret(env, secret) };
+}
+
+/** `secret` must be a generated one. */
+export function hashMadeSecret(env: Env, secret: string): string {
   const salt = Buffer.from(env.random.bytes(saltBytes)).toString("base64url");
-  return { secret, hash: `${scheme}${salt}$${digest(salt, secret).toString("base64url")}` };
+  return `${scheme}${salt}$${digest(salt, secret).toString("base64url")}`;
+}
+
+/** Harbor generates 32 random letters and digits, of which about 25 are distinct. */
+export function isMadeByHarbor(secret: string): boolean {
+  return /^[A-Za-z0-9]{32}$/.test(secret) && new Set(secret).size >= 18;
 }
 
 export function isMadeSecret(hash: string): boolean {

@@ -3,6 +3,7 @@
 // derives the types at compile time only, so it is never loaded. Names and fields are Harbor's.
 
 export * from "./access-token.ts";
+export * from "./account-import.ts";
 export * from "./advisory.ts";
 export * from "./allowlist.ts";
 export * from "./allowlist-text.ts";

@@ -29,6 +29,8 @@ export const userSchema = {
     /** Not in Harbor. */
     auth_source: { type: "string", enum: ["local", "ldap", "oidc"] },
     /** Not in Harbor. */
+    /** The `origin` with which the user was imported. */
+    imported_from: { type: "string" },
     disabled: { type: "boolean" },
     creation_time: time,
     update_time: time,

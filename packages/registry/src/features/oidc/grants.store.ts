@@ -2,8 +2,8 @@
 //
 //   1  digest of the issuer and the subject      Grant
 //
-// A grant is written only after the provider has authenticated the person. A refresh token may be
-// valid only once, so a process takes the grant's lease before it uses the token.
+// A grant is written only after the provider has authenticated the person, or by an import. A
+// refresh token may be valid only once, so a process takes the grant's lease before it uses the token.
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
@@ -27,6 +27,8 @@ export interface Grant extends GrantId {
   /** When the provider issued the tokens, in milliseconds since the epoch. */
   readonly issuedMs: number;
   readonly lease: Lease | null;
+  /** The tokens came from another registry, and have not been refreshed here. */
+  readonly imported?: boolean;
 }
 
 export interface Lease {
@@ -63,6 +65,13 @@ export function putGrant(
     transaction.put(grantKey(grant), encodeJson(version, { ...grant, lease: null }));
     return ok(null);
   });
+}
+
+/** Stores an imported grant, unless the registry has its own or is refreshing the previous one. */
+export async function importGrant(transaction: Transaction, grant: Grant): Promise<void> {
+  const current = await findGrant(transaction, grant);
+  if (current !== null && (!current.imported || current.lease !== null)) return;
+  transaction.put(grantKey(grant), encodeJson(version, grant));
 }
 
 /** Names the purpose for which a grant's tokens are encrypted, which binds them to the person. */

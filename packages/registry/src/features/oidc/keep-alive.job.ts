@@ -38,6 +38,8 @@ export async function keepGrantsAlive(
     );
     if (user === null && ageMs > signInMs) await changeGrant(store, grant, null);
     if (user === null || user.disabled || ageMs < refreshAfterMs) continue;
+    // A refresh could void the token of the other registry, which may still be in use.
+    if (grant.imported) continue;
     const configuration = await withSnapshot(store, readConfiguration);
     const { auth_mode: mode, oidc_endpoint: endpoint } = configuration;
     if (mode !== "oidc_auth" || issuerName(endpoint) !== issuer) continue;

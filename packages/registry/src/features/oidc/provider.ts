@@ -51,7 +51,7 @@ export interface OidcProvider {
 }
 
 /** What a grant holds in encrypted form. */
-interface Secrets extends Tokens {
+export interface Secrets extends Tokens {
   /** The claims that only an ID token supplies. A refresh need not return a new ID token. */
   readonly idClaims: Claims;
 }
@@ -151,7 +151,7 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
         idClaims,
       });
       if (!sealed.ok) return sealed;
-      return changeGrant(store, grant, { sealed: sealed.value, issuedMs: env.clock.now() });
+      return changeGrant(store, grant, { sealed: sealed.value, issuedMs: env.clock.now(), imported: false });
     };
     // The old refresh token may be void now, so the new one is stored before anything else can fail.
     if (!(await save(before.idClaims)).ok) return storeBusy;

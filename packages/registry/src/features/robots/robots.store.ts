@@ -35,6 +35,8 @@ export interface Robot {
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;
   readonly updatedMs: number;
+  /** The fingerprints of the secret before the first import, and of the last imported one. */
+  readonly imported?: { readonly placeholder: string; readonly base: { readonly secret: string } };
 }
 
 export interface RobotProject {
@@ -160,20 +162,36 @@ export function createRobot(
 
 /** Omitted fields stay unchanged. */
 export type RobotChange = { readonly id: number } & By &
-  Partial<Pick<Robot, "description" | "durationDays" | "disabled" | "grants" | "secretHash">>;
+  Partial<Omit<Robot, "id" | "name" | "project" | "creator" | "updatedMs">>;
 
 export function changeRobot(
   store: Store,
-  { id, actor, nowMs, ...change }: RobotChange,
+  change: RobotChange,
 ): Promise<Result<Robot, { readonly code: "robot-unknown" } | CommitFailure>> {
-  return runTransaction(store, async (transaction) => {
-    const record = await findRecord(transaction, id);
-    if (record === null) return err({ code: "robot-unknown" as const });
-    const changed = { ...record, ...change, updatedMs: nowMs };
-    transaction.put(robotKey(id), encodeJson(robotVersion, changed));
-    addEvent(transaction, changed, { operation: "update", actor, nowMs });
-    return ok(robotIn(changed));
-  });
+  return runTransaction(store, (transaction) => updateRobot(transaction, change));
+}
+
+export async function updateRobot(
+  transaction: Transaction,
+  { id, actor, nowMs, ...change }: RobotChange,
+): Promise<Result<Robot, { readonly code: "robot-unknown" }>> {
+  const record = await findRecord(transaction, id);
+  if (record === null) return err({ code: "robot-unknown" });
+  const changed = { ...record, ...change, updatedMs: nowMs };
+  transaction.put(robotKey(id), encodeJson(robotVersion, changed));
+  addEvent(transaction, changed, { operation: "update", actor, nowMs });
+  return ok(robotIn(changed));
+}
+
+/** Stores another hash of the same secret, unless the secret has changed. This is not an event. */
+export async function replaceSecretHash(
+  transaction: Transaction,
+  id: number,
+  { from, to }: { readonly from: string; readonly to: string },
+): Promise<void> {
+  const record = await findRecord(transaction, id);
+  if (record?.secretHash !== from) return;
+  transaction.put(robotKey(id), encodeJson(robotVersion, { ...record, secretHash: to }));
 }
 
 export function deleteRobot(

@@ -12,7 +12,7 @@ import { read, reply } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { type ApiCliSecretRequest, cliSecretRequestSchema } from "../../schema/index.ts";
 import { openSecret, sealSecret } from "../registries/sealed-secrets.ts";
-import { type CliSecretSetting, saveCliSecret } from "./external-users.store.ts";
+import { type CliSecretSetting, cliSecretAddress, saveCliSecret } from "./external-users.store.ts";
 import { type UserParams, userFor, userParams } from "./users.api.ts";
 import type { ExternalUser, User } from "./users.store.ts";
 
@@ -86,7 +86,7 @@ export async function ownCliSecret(
   }
   if (cliSecret === undefined) return null;
   const { sealed } = cliSecret;
-  return read(context, (reader) => openSecret(reader, { sealed, address: addressOf(user.id) }));
+  return read(context, (reader) => openSecret(reader, { sealed, address: cliSecretAddress(user.id) }));
 }
 
 async function save(
@@ -94,12 +94,8 @@ async function save(
   { secret, hash }: { readonly secret: string; readonly hash: string },
   setting: Omit<CliSecretSetting, "cliSecret" | "nowMs">,
 ): Promise<Result<ExternalUser, { readonly code: "user-unknown" } | CommitFailure>> {
-  const sealed = await sealSecret(env, store, { secret, address: addressOf(setting.id) });
+  const sealed = await sealSecret(env, store, { secret, address: cliSecretAddress(setting.id) });
   if (!sealed.ok) return sealed;
   const cliSecret = { hash, sealed: sealed.value };
   return saveCliSecret(store, { ...setting, cliSecret, nowMs: env.clock.now() });
-}
-
-function addressOf(userId: number): string {
-  return `cli-secret:${userId}`;
 }

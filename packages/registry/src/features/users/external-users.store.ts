@@ -197,6 +197,11 @@ export function endIdTokens(
   });
 }
 
+/** Returns the address for which a user's CLI secret is encrypted. */
+export function cliSecretAddress(userId: number): string {
+  return `cli-secret:${userId}`;
+}
+
 export interface CliSecretSetting {
   readonly id: number;
   readonly cliSecret: CliSecret;

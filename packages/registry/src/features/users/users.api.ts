@@ -248,6 +248,7 @@ export function apiUser(user: User): ApiUser {
     auth_source: external?.provider ?? "local",
     ...(external?.provider === "oidc" ? { oidc_user_meta: oidcMeta(user, external) } : {}),
     disabled: user.disabled,
+    ...(user.imported === undefined ? {} : { imported_from: user.imported.origin }),
     creation_time: isoTime(user.createdMs),
     update_time: isoTime(user.updatedMs),
   };
@@ -414,7 +415,7 @@ async function setDisabled(
 
 const emailTaken = "a user with this email address already exists";
 
-function userFailed(
+export function userFailed(
   failure: UserCreationFailure | UserChangeFailure | CommitFailure,
   id = 0,
 ): ApiReply {

@@ -54,6 +54,17 @@ export interface User {
   readonly external?: External;
   /** The groups that the provider last reported. Absent for a local user. */
   readonly groupIds?: readonly number[];
+  readonly imported?: ImportedUser;
+}
+
+/** What the next import of a user needs. */
+export interface ImportedUser {
+  /** Identifies the account in the other registry. */
+  readonly origin: string;
+  /** The fingerprint of the user's secret until one is imported or set. */
+  readonly placeholder: string;
+  /** The values that were last imported. `secret` and `tokens` are fingerprints. */
+  readonly base: Required<UserChange["fields"]> & Readonly<Record<"secret" | "tokens", string>>;
 }
 
 export type ProviderName = "ldap" | "oidc";
@@ -204,6 +215,7 @@ export interface UserCreation {
   readonly passwordHash: string;
   readonly external?: External;
   readonly groupIds?: readonly number[];
+  readonly imported?: ImportedUser;
   readonly actor: string;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
@@ -240,12 +252,8 @@ export async function insertUser(
     return isOurs ? ok(found) : err({ code: "user-exists" });
   }
   const { name, external, actor, nowMs } = creation;
-  const isFromDirectory = external?.provider === "ldap";
-  const lookAlikes = await findLookAlikes(transaction, name);
-  if (lookAlikes.some((other) => !isFromDirectory || blocksDirectoryName(other, name))) {
-    return err({ code: "name-too-similar" });
-  }
-  if (isFromDirectory) await releaseExternalEmail(transaction, name);
+  if (await hasLookAlike(transaction, creation)) return err({ code: "name-too-similar" });
+  if (external?.provider === "ldap") await releaseExternalEmail(transaction, name);
   const mustDropEmail =
     external !== undefined && (await findTaken(transaction, creation)) === "email-taken";
   const email = mustDropEmail ? "" : creation.email;
@@ -255,6 +263,15 @@ export async function insertUser(
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "managed", resource: "user", operation: "create", name, project: null });
   return ok(user);
+}
+
+/** Returns true if a new user's name is too similar to that of an existing one. */
+export async function hasLookAlike(
+  reader: Reader,
+  { name, external }: Pick<User, "name" | "external">,
+): Promise<boolean> {
+  const lookAlikes = await findLookAlikes(reader, name);
+  return lookAlikes.some((other) => external?.provider !== "ldap" || blocksDirectoryName(other, name));
 }
 
 /**
@@ -422,7 +439,7 @@ export function changeUser(
   });
 }
 
-function changeEvent(before: User, after: User): EventBody {
+export function changeEvent(before: User, after: User): EventBody {
   const toggle = after.disabled ? "disable" : "enable";
   const operation = before.disabled === after.disabled ? "update" : toggle;
   return { type: "managed", resource: "user", operation, name: after.name, project: null };

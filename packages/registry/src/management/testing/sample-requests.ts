@@ -42,6 +42,7 @@ const inSystem = [{ kind: "system", namespace: "/", access: createRobots }];
 const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanPostToken: () => ({ body: { grant_type: "other" } }),
   setCliSecret: () => ({ body: { secret: "Chosen-123" } }),
+  sampanImportUser: () => ({ body: { origin: "other", username: "admin" } }),
   sampanLogin: () => ({ body: { principal: "admin", password: adminPassword } }),
   sampanOidcOnboard: () => ({ body: { username: "ann" } }),
   sampanMoveOidcAccounts: () => ({ body: { from: "https://old.example.com" } }),
