@@ -122,6 +122,11 @@ export const areas: readonly Area[] = [
     why: "it uses only the public API, of Sampan or of Harbor",
   },
   {
+    path: "packages/state/src/harbor/accounts/database.ts",
+    values: ["packages/state", "packages/env", "packages/kv/src/postgres"],
+    why: "it connects to Harbor's PostgreSQL as the metadata store connects to its own",
+  },
+  {
     path: "packages/p2p/src/core",
     values: ["packages/oci/src/model"],
     why: pureNote,

@@ -27,3 +27,23 @@ export async function openPostgresStore(
     throw error;
   }
 }
+
+/**
+ * Runs queries on another application's database, in one read-only transaction on one snapshot, and
+ * returns all their rows. The URL and the variables mean what they do for a store.
+ */
+export async function readPostgres<Row>(
+  env: Env,
+  options: PostgresOptions & { readonly timeoutMs: number },
+  queries: readonly string[],
+): Promise<Row[]> {
+  const settings = resolveSettings(options);
+  const address = settings.address.replace(/\?.*/, "");
+  const database = new Database(env, { ...settings, address }, { ...options, connectionsMax: 1 });
+  try {
+    const mode = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY";
+    return await database.runOnce<Row>([mode, ...queries]);
+  } finally {
+    database.close();
+  }
+}

@@ -72,6 +72,7 @@ export const importedAccountSchema = {
     kept: { type: "array", items: { type: "string" } },
     /** The email address is invalid or another account's, and was not stored. */
     email_refused: { type: "boolean" },
+    disabled: { type: "boolean" },
     /** No password or secret has been imported or set. */
     needs_secret: { type: "boolean" },
   },

@@ -28,9 +28,9 @@ export const userSchema = {
     },
     /** Not in Harbor. */
     auth_source: { type: "string", enum: ["local", "ldap", "oidc"] },
-    /** Not in Harbor. */
-    /** The `origin` with which the user was imported. */
+    /** Not in Harbor. The `origin` with which the user was imported. */
     imported_from: { type: "string" },
+    /** Not in Harbor. */
     disabled: { type: "boolean" },
     creation_time: time,
     update_time: time,

@@ -1,0 +1,110 @@
+// Reads from Harbor's PostgreSQL what its API does not return: hashes and encrypted secrets.
+
+import { type Env, errorCode, IoError } from "@sampan/env";
+import { decryptRows } from "./encryption.ts";
+
+/** Every query returns rows of this form. A `name` is unique within its kind. */
+export interface Row {
+  readonly kind: keyof typeof queries;
+  readonly name: string;
+  /** Null if it cannot be decrypted. */
+  readonly value: string | null;
+  readonly salt?: string | null;
+  readonly algorithm?: string | null;
+  /** Milliseconds since the epoch, if Harbor's time zone is UTC. */
+  readonly created?: number;
+}
+
+export interface HarborDatabase {
+  find(kind: Row["kind"], name: string): Row | undefined;
+  all(kind: Row["kind"]): readonly Row[];
+}
+
+export interface DatabaseOptions {
+  readonly url: string;
+  /** The content of Harbor's `secretkey` file. */
+  readonly secretKey: Uint8Array;
+  /** The environment, for libpq's variables such as PGPASSWORD. */
+  readonly variables: Readonly<Record<string, string | undefined>>;
+}
+
+const created = "floor(extract(epoch FROM creation_time) * 1000)::float8 AS created";
+const oidcUsers = "oidc_user JOIN harbor_user USING (user_id) WHERE NOT deleted";
+
+/** These columns exist in every version from 2.8 on. */
+const queries = {
+  schema: "version::text AS name, dirty::text AS value FROM schema_migrations",
+  user: `username AS name, password AS value, salt, password_version AS algorithm, ${created}
+    FROM harbor_user WHERE NOT deleted`,
+  // User 2 is a placeholder that every Harbor has.
+  "deleted user": "user_id::text AS name, '' AS value FROM harbor_user WHERE deleted AND user_id > 2",
+  "OIDC subject": `username AS name, subiss AS value FROM ${oidcUsers}`,
+  "OIDC tokens": `username AS name, token AS value FROM ${oidcUsers}`,
+  "CLI secret": `username AS name, secret AS value FROM ${oidcUsers}`,
+  robot: `name, secret AS value, salt, 'sha256' AS algorithm, ${created} FROM robot WHERE visible`,
+  "internal robot": "id::text AS name, '' AS value FROM robot WHERE NOT visible",
+  registry: "name, access_secret AS value FROM registry",
+  scanner: "name, access_cred AS value FROM scanner_registration",
+  "preheat instance": "name, auth_data AS value FROM p2p_preheat_instance",
+  setting: `k AS name, v AS value FROM properties
+    WHERE k IN ('ldap_search_password', 'oidc_client_secret')`,
+} as const;
+
+/** The number of the migration of Harbor 2.8.0. */
+const schemaVersionMin = 110;
+const rowsOfKindMax = 200_000;
+const timeoutMs = 120_000;
+/** The SQLSTATEs of an unknown table and an unknown column. */
+const unknownNames = ["42P01", "42703"];
+
+/** Throws an `IoError` if the schema is too old or the key is wrong. */
+export async function readHarborDatabase(
+  env: Env,
+  options: DatabaseOptions,
+): Promise<HarborDatabase> {
+  return openRows(await readRows(env, options), options.secretKey);
+}
+
+export async function readRows(env: Env, { url, variables }: DatabaseOptions): Promise<Row[]> {
+  const { readPostgres } = await import("@sampan/kv/postgres");
+  const statements = Object.entries(queries).map(
+    ([kind, query]) => `SELECT '${kind}' AS kind, ${query} LIMIT ${rowsOfKindMax + 1}`,
+  );
+  try {
+    return await readPostgres<Row>(env, { url, variables, timeoutMs }, statements);
+  } catch (error) {
+    if (!(error instanceof IoError && unknownNames.includes(errorCode(error.cause) ?? ""))) {
+      throw error;
+    }
+    throw unusable(
+      `it lacks the tables of Harbor 2.8 or later (${error.message}); ` +
+        'Harbor usually names its database "registry"',
+    );
+  }
+}
+
+export function openRows(rows: readonly Row[], secretKey: Uint8Array): HarborDatabase {
+  const schema = rows.find(({ kind }) => kind === "schema");
+  if (!(Number(schema?.name) >= schemaVersionMin)) {
+    throw unusable("its schema is older than that of Harbor 2.8; upgrade Harbor first");
+  }
+  if (schema?.value === "true") {
+    throw unusable(`its migration ${schema.name} has not finished; complete Harbor's upgrade first`);
+  }
+  const kinds = new Map<string, Map<string, Row>>();
+  for (const row of decryptRows(rows, secretKey)) {
+    const named = kinds.get(row.kind) ?? new Map<string, Row>();
+    kinds.set(row.kind, named.set(row.name, row));
+    if (named.size > rowsOfKindMax) {
+      throw unusable(`it has more than ${rowsOfKindMax} rows of the kind "${row.kind}"`);
+    }
+  }
+  return {
+    find: (kind, name) => kinds.get(kind)?.get(name),
+    all: (kind) => [...(kinds.get(kind)?.values() ?? [])],
+  };
+}
+
+function unusable(reason: string): IoError {
+  return new IoError("incompatible", `cannot use Harbor's database: ${reason}`);
+}
