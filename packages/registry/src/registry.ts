@@ -22,6 +22,7 @@ import type { Distribution } from "./distribution/distribution.ts";
 import { createPullPolicy } from "./distribution/pull-policy.ts";
 import { createEventConsumers } from "./events/consumer.ts";
 import { createSequencer } from "./events/sequencer.ts";
+import { createAccountImportFeature } from "./features/account-import/index.ts";
 import type { AdvisoryOptions } from "./features/advisories/advisories.job.ts";
 import { createAdvisoriesFeature } from "./features/advisories/index.ts";
 import {
@@ -59,7 +60,6 @@ import { createRegistriesFeature } from "./features/registries/index.ts";
 import { createReplicationFeature, usedByPolicy } from "./features/replication/index.ts";
 import type { Replication } from "./features/replication/replication.ts";
 import { createRetentionFeature } from "./features/retention/index.ts";
-import { createAccountImportFeature } from "./features/account-import/index.ts";
 import { createRobotsFeature } from "./features/robots/index.ts";
 import { createSbomFeature, createSbomScans } from "./features/sbom/index.ts";
 import { createScannersFeature, createSelectScanner } from "./features/scanners/index.ts";

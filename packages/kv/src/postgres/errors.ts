@@ -17,7 +17,8 @@ export function connectError(address: string, error: unknown): IoError {
   if (state.startsWith("28") || state === "42501") {
     return new IoError("denied", `${message}; check the user, the password and sslmode`, error);
   }
-  if (state === "3D000") return new IoError("invalid", `${message}; check its name, or create it first`, error);
+  if (state === "3D000")
+    return new IoError("invalid", `${message}; check its name, or create it first`, error);
   if (/CERT|SIGNATURE/.test(state) || lacksTls(error)) {
     return new IoError("denied", `${message}; check sslmode, sslrootcert and the host name`, error);
   }

@@ -164,7 +164,10 @@ export function isFrom(current: ActiveProvider, source: ProfileSource): boolean 
   return current.provider.name === source.provider && current.issuer === source.issuer;
 }
 
-export function newNameProblem(name: string, { robot_name_prefix: prefix }: Configuration): string | null {
+export function newNameProblem(
+  name: string,
+  { robot_name_prefix: prefix }: Configuration,
+): string | null {
   if (name.startsWith(prefix)) return `username must not start with the robot prefix ${prefix}`;
   return userNameProblem(name);
 }

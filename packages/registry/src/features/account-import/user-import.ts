@@ -152,7 +152,13 @@ async function mergeUser(transaction: Transaction, user: User, { given, actorId 
   return {
     taken,
     imported: { origin: given.origin, placeholder, base: merged.base },
-    result: { name, kept, disabled: taken.disabled ?? disabled, email_refused: isEmailRefused, needs_secret: needsSecret },
+    result: {
+      name,
+      kept,
+      disabled: taken.disabled ?? disabled,
+      email_refused: isEmailRefused,
+      needs_secret: needsSecret,
+    },
   };
 }
 

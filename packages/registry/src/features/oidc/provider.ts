@@ -151,7 +151,11 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
         idClaims,
       });
       if (!sealed.ok) return sealed;
-      return changeGrant(store, grant, { sealed: sealed.value, issuedMs: env.clock.now(), imported: false });
+      return changeGrant(store, grant, {
+        sealed: sealed.value,
+        issuedMs: env.clock.now(),
+        imported: false,
+      });
     };
     // The old refresh token may be void now, so the new one is stored before anything else can fail.
     if (!(await save(before.idClaims)).ok) return storeBusy;

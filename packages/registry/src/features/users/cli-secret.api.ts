@@ -86,7 +86,9 @@ export async function ownCliSecret(
   }
   if (cliSecret === undefined) return null;
   const { sealed } = cliSecret;
-  return read(context, (reader) => openSecret(reader, { sealed, address: cliSecretAddress(user.id) }));
+  return read(context, (reader) =>
+    openSecret(reader, { sealed, address: cliSecretAddress(user.id) }),
+  );
 }
 
 async function save(

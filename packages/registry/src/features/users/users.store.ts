@@ -271,7 +271,9 @@ export async function hasLookAlike(
   { name, external }: Pick<User, "name" | "external">,
 ): Promise<boolean> {
   const lookAlikes = await findLookAlikes(reader, name);
-  return lookAlikes.some((other) => external?.provider !== "ldap" || blocksDirectoryName(other, name));
+  return lookAlikes.some(
+    (other) => external?.provider !== "ldap" || blocksDirectoryName(other, name),
+  );
 }
 
 /**

@@ -37,7 +37,8 @@ const queries = {
   user: `username AS name, password AS value, salt, password_version AS algorithm, ${created}
     FROM harbor_user WHERE NOT deleted`,
   // User 2 is a placeholder that every Harbor has.
-  "deleted user": "user_id::text AS name, '' AS value FROM harbor_user WHERE deleted AND user_id > 2",
+  "deleted user":
+    "user_id::text AS name, '' AS value FROM harbor_user WHERE deleted AND user_id > 2",
   "OIDC subject": `username AS name, subiss AS value FROM ${oidcUsers}`,
   "OIDC tokens": `username AS name, token AS value FROM ${oidcUsers}`,
   "CLI secret": `username AS name, secret AS value FROM ${oidcUsers}`,
@@ -89,7 +90,9 @@ export function openRows(rows: readonly Row[], secretKey: Uint8Array): HarborDat
     throw unusable("its schema is older than that of Harbor 2.8; upgrade Harbor first");
   }
   if (schema?.value === "true") {
-    throw unusable(`its migration ${schema.name} has not finished; complete Harbor's upgrade first`);
+    throw unusable(
+      `its migration ${schema.name} has not finished; complete Harbor's upgrade first`,
+    );
   }
   const kinds = new Map<string, Map<string, Row>>();
   for (const row of decryptRows(rows, secretKey)) {

@@ -41,7 +41,9 @@ export function decryptRows(rows: readonly Row[], keyFile: Uint8Array): Row[] {
 /** Accepts a line ending, which an editor or `echo` adds. */
 function keyIn(file: Uint8Array): Uint8Array {
   if (keySizes.includes(file.length)) return file;
-  const line = Buffer.from(file).toString("latin1").replace(/\r?\n$/, "");
+  const line = Buffer.from(file)
+    .toString("latin1")
+    .replace(/\r?\n$/, "");
   if (keySizes.includes(line.length)) return Buffer.from(line, "latin1");
   throw new IoError("invalid", `the secret key has ${line.length} bytes instead of 16; ${keyHint}`);
 }

@@ -2,7 +2,13 @@
 // them as requests to Sampan's import routes.
 
 import { IoError } from "@sampan/env";
-import type { ApiOidcTokens, ApiRobot, ApiRobotImport, ApiUser, ApiUserImport } from "@sampan/registry/schema";
+import type {
+  ApiOidcTokens,
+  ApiRobot,
+  ApiRobotImport,
+  ApiUser,
+  ApiUserImport,
+} from "@sampan/registry/schema";
 import { type Api, ApiError, get, items } from "../../api.ts";
 import type { Finding } from "../finding.ts";
 import type { HarborDatabase, Row } from "./database.ts";
@@ -46,7 +52,7 @@ export async function readAccounts(api: Api, database: HarborDatabase | null): P
   }
   const settings = await get<Settings>(api, "/configurations");
   const harbor: Harbor = { api, database, settings, findings: [] };
-  const source = `harbor/${Date.parse(admin.creation_time)}/`;
+  const source = `harbor/${Date.parse(admin.creation_time ?? "")}/`;
   const users: ApiUserImport[] = [];
   const origins = new Set<string>();
   for await (const user of items<ApiUser>(api, "/users?sort=user_id")) {
@@ -65,7 +71,10 @@ export async function readAccounts(api: Api, database: HarborDatabase | null): P
 }
 
 /** Tells an account from another one of the same name. Harbor stores its times without a zone. */
-function isRowOf(row: Row | undefined, { creation_time }: { readonly creation_time: string }): row is Row {
+function isRowOf(
+  row: Row | undefined,
+  { creation_time = "" }: ApiUser | ApiRobot,
+): row is Row {
   return (Date.parse(creation_time) - Number(row?.created)) % zoneStepMs === 0;
 }
 
@@ -75,8 +84,10 @@ async function loginOf(harbor: Harbor, user: ApiUser): Promise<Partial<ApiUserIm
   const row = harbor.database?.find("user", user.username);
   const hasRow = isRowOf(row, user);
   if (mode === "ldap_auth") return { ldap: true };
-  if (mode === "oidc_auth") return oidcLoginOf(hasRow ? harbor : { ...harbor, database: null }, user);
-  if (mode !== "db_auth") return `Sampan has no auth_mode ${mode}; use LDAP, OIDC or local accounts`;
+  if (mode === "oidc_auth")
+    return oidcLoginOf(hasRow ? harbor : { ...harbor, database: null }, user);
+  if (mode !== "db_auth")
+    return `Sampan has no auth_mode ${mode}; use LDAP, OIDC or local accounts`;
   const hash = hasRow ? hashOf(row) : null;
   return hash === null ? {} : { password_hash: hash };
 }
@@ -97,7 +108,10 @@ async function oidcLoginOf({ api, database, settings }: Harbor, user: ApiUser) {
   return { oidc: { issuer, subject: joined.slice(0, -issuer.length), ...credentials } };
 }
 
-async function readOidcMeta(api: Api, user: ApiUser): Promise<{ subiss?: string; secret?: string }> {
+async function readOidcMeta(
+  api: Api,
+  user: ApiUser,
+): Promise<{ subiss?: string; secret?: string }> {
   try {
     return (await get<ApiUser>(api, `/users/${user.user_id}`)).oidc_user_meta ?? {};
   } catch (error) {
@@ -145,8 +159,8 @@ async function readRobots({ api, database, settings, findings }: Harbor) {
 }
 
 /** Sampan counts the duration from the creation, so this time gives the robot the same expiry. */
-function startOf({ duration, expires_at: expiresS, creation_time: created }: ApiRobot): number {
-  if (duration > 0 && expiresS !== -1) return Math.max(0, expiresS - duration * secondsPerDay);
+function startOf({ duration, expires_at: expiresS, creation_time: created = "" }: ApiRobot): number {
+  if (duration !== null && duration > 0 && expiresS !== -1) return Math.max(0, expiresS - duration * secondsPerDay);
   return Math.floor(Date.parse(created) / 1000);
 }
 

@@ -48,13 +48,19 @@ export async function importUsers(
 ): Promise<ImportedUsers> {
   const names = new Map([[accounts.admin, "admin"]]);
   const findings: Finding[] = [
-    { type: "changed", subject: "user admin", message: "it keeps the password that it has in Sampan" },
+    {
+      type: "changed",
+      subject: "user admin",
+      message: "it keeps the password that it has in Sampan",
+    },
   ];
   const earlier = new Map<string, ApiUser>();
   for await (const user of items<ApiUser>(sampan, "/users")) {
     if (user.imported_from?.startsWith(accounts.source)) earlier.set(user.imported_from, user);
   }
-  const otherSetting = options.dryRun ? undefined : await findOther(sampan, accounts, directorySettings);
+  const otherSetting = options.dryRun
+    ? undefined
+    : await findOther(sampan, accounts, directorySettings);
   let directoryProblem = otherSetting && `Sampan's ${otherSetting} differs from Harbor's`;
 
   for (const user of accounts.users) {
@@ -109,7 +115,7 @@ function* userFindings(
   if (result.needs_secret) {
     const remedy = oidc
       ? "the user must log in to the portal and copy a new CLI secret"
-      : "set a password with: sampan user passwd NAME";
+      : "set a password with: sampan user password NAME";
     yield lacksSecret(subject, accounts, remedy);
   } else if (oidc !== undefined && !oidc.tokens?.refresh_token) {
     const message = "no refresh token was read, so the CLI secret needs a login to the portal";
@@ -133,13 +139,24 @@ export async function importRobots(
       result = { name: robot.name, kept: [], needs_secret: robot.secret_hash === undefined };
     }
     if (result instanceof ApiError) {
-      findings.push({ type: "secret", subject, message: `cannot set its secret: ${result.reason}` });
+      findings.push({
+        type: "secret",
+        subject,
+        message: `cannot set its secret: ${result.reason}`,
+      });
     } else if (result.needs_secret) {
-      findings.push(lacksSecret(subject, accounts, "get a new one with: sampan robot refresh NAME"));
+      findings.push(
+        lacksSecret(subject, accounts, "get a new one with: sampan robot refresh NAME"),
+      );
     } else findings.push(...conflicts(subject, result));
   }
-  if (robots.length > 0 && !options.dryRun && (await findOther(sampan, accounts, ["robot_name_prefix"]))) {
-    const message = "their login names have changed: Sampan's robot_name_prefix differs from Harbor's";
+  if (
+    robots.length > 0 &&
+    !options.dryRun &&
+    (await findOther(sampan, accounts, ["robot_name_prefix"]))
+  ) {
+    const message =
+      "their login names have changed: Sampan's robot_name_prefix differs from Harbor's";
     findings.push({ type: "conflict", subject: "robots", message });
   }
   return findings;
