@@ -71,10 +71,7 @@ export async function readAccounts(api: Api, database: HarborDatabase | null): P
 }
 
 /** Tells an account from another one of the same name. Harbor stores its times without a zone. */
-function isRowOf(
-  row: Row | undefined,
-  { creation_time = "" }: ApiUser | ApiRobot,
-): row is Row {
+function isRowOf(row: Row | undefined, { creation_time = "" }: ApiUser | ApiRobot): row is Row {
   return (Date.parse(creation_time) - Number(row?.created)) % zoneStepMs === 0;
 }
 
@@ -159,8 +156,13 @@ async function readRobots({ api, database, settings, findings }: Harbor) {
 }
 
 /** Sampan counts the duration from the creation, so this time gives the robot the same expiry. */
-function startOf({ duration, expires_at: expiresS, creation_time: created = "" }: ApiRobot): number {
-  if (duration !== null && duration > 0 && expiresS !== -1) return Math.max(0, expiresS - duration * secondsPerDay);
+function startOf({
+  duration,
+  expires_at: expiresS,
+  creation_time: created = "",
+}: ApiRobot): number {
+  if (duration !== null && duration > 0 && expiresS !== -1)
+    return Math.max(0, expiresS - duration * secondsPerDay);
   return Math.floor(Date.parse(created) / 1000);
 }
 

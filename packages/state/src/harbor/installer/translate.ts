@@ -33,16 +33,25 @@ const remarks: readonly (readonly [RegExp, Finding["type"], string])[] = [
   [/^log/, "changed", "Sampan logs to standard error"],
   [/^proxy(?=\.\w+_proxy)/, "missing", "set HTTP_PROXY, HTTPS_PROXY and NO_PROXY for Sampan"],
   [/^storage_service\.ca_bundle/, "missing", "name this file in NODE_EXTRA_CA_CERTS"],
-  [/^storage_service\.s3(?=\.(access|secret)key)/, "secret", "set s3AccessKeyFile and s3SecretKeyFile"],
+  [
+    /^storage_service\.s3(?=\.(access|secret)key)/,
+    "secret",
+    "set s3AccessKeyFile and s3SecretKeyFile",
+  ],
   [/^storage_service\.s3(?=\.(encrypt|keyid))/, "missing", "set the bucket's default encryption"],
-  [/^storage_service\.(azure|gcs|oss|swift)/, "missing", "Sampan stores blobs in files or in S3; this file uses its data directory"],
+  [
+    /^storage_service\.(azure|gcs|oss|swift)/,
+    "missing",
+    "Sampan stores blobs in files or in S3; this file uses its data directory",
+  ],
   [/^external_database\.harbor\.password/, "secret", "set storePasswordFile"],
 ];
 
 const matching = (pattern: RegExp) => (text: string) => (pattern.test(text) ? text : undefined);
 const path = matching(/^\/\P{C}*$/u);
 const host = matching(/^[\w.:[\]-]+$/);
-const port = (text: string) => (/^[1-9]\d*$/.test(text) && Number(text) < 65_536 ? text : undefined);
+const port = (text: string) =>
+  /^[1-9]\d*$/.test(text) && Number(text) < 65_536 ? text : undefined;
 
 function flag(text: string): boolean | undefined {
   const parsed = parseBoolean(text);
@@ -72,7 +81,13 @@ export function translateInstaller(text: string): Translation {
     },
   };
   const { externalUrl, ...listening } = network(harbor);
-  const settings = { ...data(harbor), ...listening, ...store(harbor), ...s3(harbor), ...operation(harbor) };
+  const settings = {
+    ...data(harbor),
+    ...listening,
+    ...store(harbor),
+    ...s3(harbor),
+    ...operation(harbor),
+  };
   values.delete("_version");
   for (const name of [...values.keys()].sort()) {
     const remark = remarks.find(([pattern]) => pattern.test(name));
@@ -100,16 +115,27 @@ function network({ take, report }: Installer): Settings {
   const hasTls = tlsCertificate !== undefined && tlsKey !== undefined;
   const wantsTls = (httpsPort ?? tlsCertificate ?? tlsKey) !== undefined;
   const [scheme, listenPort] = wantsTls ? ["https", httpsPort ?? "443"] : ["http", httpPort];
-  const byName = take("hostname", (name) => host(name) && origin(`${scheme}://${name}:${listenPort}`));
+  const byName = take(
+    "hostname",
+    (name) => host(name) && origin(`${scheme}://${name}:${listenPort}`),
+  );
   const externalUrl = take("external_url", origin) ?? byName;
   if (wantsTls && !hasTls) {
     report("missing", "https", "Sampan listens on loopback; set tlsCertificate, tlsKey and listen");
     return { externalUrl };
   }
   if (hasTls) report("changed", "http", "Sampan has one port, and does not redirect HTTP to HTTPS");
-  report("changed", `${scheme}.port`, "while Harbor runs on the same machine, give Sampan another --listen");
+  report(
+    "changed",
+    `${scheme}.port`,
+    "while Harbor runs on the same machine, give Sampan another --listen",
+  );
   if (externalUrl !== byName) {
-    report("changed", "external_url", "list the proxy in trustedProxies, and set externalUrl at the cut-over");
+    report(
+      "changed",
+      "external_url",
+      "list the proxy in trustedProxies, and set externalUrl at the cut-over",
+    );
   }
   return { listen: `:${listenPort}`, tlsCertificate, tlsKey, externalUrl };
 }
@@ -121,10 +147,17 @@ function store({ take, report }: Installer): Settings {
   const address = `${server.replace(/^[^[]*:.*:.*/, "[$&]")}:${take(`${at}.port`, port) ?? 5432}`;
   const user = encodeURIComponent(take(`${at}.username`, matching(/^\P{C}+$/u)) ?? "postgres");
   const name = take(`${at}.db_name`, String) === "sampan" ? "sampan_metadata" : "sampan";
-  const mode = take(`${at}.ssl_mode`, matching(/^(disable|allow|prefer|require|verify-(ca|full))$/));
+  const mode = take(
+    `${at}.ssl_mode`,
+    matching(/^(disable|allow|prefer|require|verify-(ca|full))$/),
+  );
   const query = mode === undefined ? "" : `?sslmode=${mode.replace("verify-ca", "verify-full")}`;
   if (mode?.startsWith("verify")) {
-    report("changed", `${at}.ssl_mode`, "Sampan verifies the host name; for a private CA, set storeCa");
+    report(
+      "changed",
+      `${at}.ssl_mode`,
+      "Sampan verifies the host name; for a private CA, set storeCa",
+    );
   }
   report("changed", at, `create the database ${name} on this server`);
   return { store: `postgres://${user}@${address}/${name}${query}` };
@@ -139,14 +172,17 @@ function s3({ take, report }: Installer): Settings {
   const blobs = `s3://${bucket}/${root.startsWith("/sampan") ? "blobs-of-sampan" : "sampan"}`;
   const scheme = take(`${at}.secure`, flag) === false ? "http" : "https";
   const endpoint = take(`${at}.regionendpoint`, String);
-  const s3Endpoint = endpoint && origin(endpoint.includes("://") ? endpoint : `${scheme}://${endpoint}`);
+  const s3Endpoint =
+    endpoint && origin(endpoint.includes("://") ? endpoint : `${scheme}://${endpoint}`);
   // Without its endpoint, the name would be that of someone's bucket at AWS.
   if (endpoint !== undefined && !s3Endpoint) {
     report("missing", at, "regionendpoint is not a URL without a path; set blobs and s3Endpoint");
     return {};
   }
   report("changed", at, `Sampan stores its own copy of the blobs under ${blobs}`);
-  const isDirect = ["disable", "disabled"].map((name) => take(`storage_service.redirect.${name}`, flag));
+  const isDirect = ["disable", "disabled"].map((name) =>
+    take(`storage_service.redirect.${name}`, flag),
+  );
   return {
     blobs,
     s3Region: take(`${at}.region`, matching(/^[A-Za-z0-9-]{1,64}$/)),
@@ -166,15 +202,22 @@ function operation({ take, report }: Installer): Settings {
   const metricsPort = take("metric.port", port) ?? "9090";
   const hasMetrics = take("metric.enabled", flag);
   if (hasMetrics) {
-    report("changed", "metric", "Sampan serves /metrics on loopback; see adminListen and insecureListen");
+    report(
+      "changed",
+      "metric",
+      "Sampan serves /metrics on loopback; see adminListen and insecureListen",
+    );
   }
   const age = take("upload_purging.age", (text) => {
     const ms = parseDuration(text);
-    return ms.ok && ms.value >= uploadExpiryMs.min && ms.value <= uploadExpiryMs.max ? text : undefined;
+    return ms.ok && ms.value >= uploadExpiryMs.min && ms.value <= uploadExpiryMs.max
+      ? text
+      : undefined;
   });
   const isDryRun = take("upload_purging.dryrun", flag);
   const keepsUploads = take("upload_purging.enabled", flag) === false || isDryRun;
-  if (keepsUploads) report("changed", "upload_purging", "Sampan deletes idle uploads after 30 days");
+  if (keepsUploads)
+    report("changed", "upload_purging", "Sampan deletes idle uploads after 30 days");
   return {
     adminListen: hasMetrics ? `127.0.0.1:${metricsPort}` : undefined,
     uploadExpiry: keepsUploads ? "30d" : age,

@@ -11,7 +11,9 @@ export function parseValues(given: string): Map<string, string> {
   if (given.length > charsMax) throw invalid("it is larger than 1 MiB");
   const text = given.replace(/^\uFEFF/, "").replace(/\r\n?/g, "\n");
   // YAML reads such a space as part of the name, which would silently move the value.
-  const spaced = text.split("\n").findIndex((line) => /^ *(?:\w+:?)?[\u00a0\u2007\u202f]/.test(line));
+  const spaced = text
+    .split("\n")
+    .findIndex((line) => /^ *(?:\w+:?)?[\u00a0\u2007\u202f]/.test(line));
   if (spaced !== -1) throw invalid(`line ${spaced + 1} has a no-break space; use a normal space`);
   const lineCounter = new LineCounter();
   const documents = parseAllDocuments(text, {
@@ -40,7 +42,9 @@ export function parseValues(given: string): Map<string, string> {
     for (const [name, value] of found) values.set(name, value);
   }
   if (!values.has("hostname") && !values.has("external_url")) {
-    throw invalid("it has no hostname; give the file of Harbor's installer, not the chart's values");
+    throw invalid(
+      "it has no hostname; give the file of Harbor's installer, not the chart's values",
+    );
   }
   return values;
 }
