@@ -1,5 +1,8 @@
 // Imports a Harbor's configuration, accounts and content.
 
+export { openRows, type Row } from "./accounts/database.ts";
+export * from "./accounts/index.ts";
 export { connectHarbor, connectSampan, type Side } from "./connections.ts";
 export { compareContent, copyContent, surveyContent } from "./content/index.ts";
 export type { Finding } from "./finding.ts";
+export { translateInstaller } from "./installer/index.ts";
