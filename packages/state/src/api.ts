@@ -84,3 +84,13 @@ export async function list<Item>(api: Api, path: string): Promise<Item[]> {
   for await (const item of items<Item>(api, path)) all.push(item);
   return all;
 }
+
+/** Returns no items if the server lacks the route, as Harbor lacks Sampan's extensions. */
+export async function listIfSupported<Item>(api: Api, path: string): Promise<Item[]> {
+  try {
+    return await list<Item>(api, path);
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 404) return [];
+    throw error;
+  }
+}

@@ -23,6 +23,7 @@ export {
   parseEndpoint,
 } from "../features/preheat/instance.core.ts";
 export { parseSettings as parsePreheatSettings } from "../features/preheat/policy.core.ts";
+export { vulnerabilityKey } from "../features/projects/allowlist.core.ts";
 export { isProxyKey } from "../features/projects/project-metadata.api.ts";
 export { parseRepositoryFilter } from "../features/proxy-cache/repository-filter.ts";
 export {
@@ -34,7 +35,7 @@ export { parseRegistryUrl, registryTypes } from "../features/registries/registry
 export { parsePolicyRequest as parseReplicationPolicy } from "../features/replication/policies/policy-request.api.ts";
 export { parseRules as parseRetentionRules } from "../features/retention/rules.api.ts";
 export { parseTarget as parseScannerTarget } from "../features/scanners/registration.core.ts";
-export { parseSignerRequest } from "../features/signing/signers-request.api.ts";
+export { parseSignerRequest, signerRequestOf } from "../features/signing/signers-request.api.ts";
 export { profileProblem, userNameProblem } from "../features/users/user-profile.core.ts";
 export { parsePolicy as parseWebhookPolicy } from "../features/webhooks/policy-request.api.ts";
 export { parseRule as parseWorkloadRule } from "../features/workload-identity/rule-request.api.ts";

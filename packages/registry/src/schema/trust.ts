@@ -34,7 +34,7 @@ export const signerRequestSchema = {
 } as const;
 export type ApiSignerRequest = XStatic<typeof signerRequestSchema>;
 
-/** Responses leave out the trusted root, because of its size. */
+/** Responses leave out the trusted root, because of its size, unless a list asks for it. */
 export const signerSchema = {
   type: "object",
   required: ["name", "type", "scope", "creator", "creation_time"],
@@ -48,6 +48,7 @@ export const signerSchema = {
     identity: { type: "string" },
     identity_pattern: { type: "string" },
     issuer: { type: "string" },
+    trusted_root: { type: "string" },
     certificates: { type: "string" },
     subject: { type: "string" },
     timestamp_certificates: { type: "string" },

@@ -36,8 +36,9 @@ const patternsMax = 15;
 
 const lowerCaseRule = "must consist of lower-case letters and digits, separated by . _ or -";
 const projectName = name(255, (given) => (checks.parseProjectName(given) ? null : lowerCaseRule));
-const robotName = (charsMax: number) =>
-  name(charsMax, (given) => (checks.robotNameGrammar.test(given) ? null : lowerCaseRule));
+const robotName = name(255, (given) =>
+  checks.robotNameGrammar.test(given) ? null : lowerCaseRule,
+);
 
 const allowlist = object({
   expires: about("When the whole list expires", date),
@@ -179,7 +180,9 @@ const keySet = text(64 * 1024, (given) => {
 
 const workloadIdentity = object(
   {
-    name: robotName(64),
+    name: name(64, (given) =>
+      /^[a-z0-9][\w.-]*$/i.test(given) ? null : "must consist of letters, digits and . _ -",
+    ),
     issuer: trimmed(512),
     audience: trimmed(512),
     claims: about("Each claim must match one of its patterns", mapOf(setOf(name(512), 16), 16)),
@@ -192,7 +195,7 @@ const permissions = (catalogue: Iterable<string>) => setOf(choice([...catalogue]
 const projectPermissions = permissions(checks.projectCatalogue);
 
 const robotFields = {
-  name: about("Without the prefix and the project", robotName(255)),
+  name: about("Without the prefix and the project", robotName),
   description: description(),
   duration: about(
     "Lifetime from its creation; the default is robot_token_duration",
@@ -253,7 +256,10 @@ const retention = object({
 });
 
 const webhookTarget = object({
-  url: about("The address of an HTTP target", trimmed(2048)),
+  url: about(
+    "The address of an HTTP target",
+    text(2048, (given) => ok(given.includes("://") ? given.trim() : `http://${given.trim()}`)),
+  ),
   slack: about("The address of a Slack target, which contains its token", secret),
   format: about("The payload of an HTTP target", choice(webhookPayloadFormats), "Default"),
   auth_header: about("The value of the Authorization header", secret),

@@ -9,7 +9,7 @@ export class Secret {
   readonly source: { readonly file: string } | { readonly env: string };
   #value: string | undefined;
   /** Why there is no value. */
-  error = "was not given";
+  error = "the secret is unknown";
 
   constructor(source: Secret["source"]) {
     this.source = source;
@@ -64,4 +64,18 @@ export function secretsIn(value: unknown, path: Path = []): { path: Path; secret
   if (Array.isArray(value)) return value.flatMap((each, at) => secretsIn(each, [...path, at]));
   if (!isMapping(value)) return [];
   return Object.entries(value).flatMap(([name, each]) => secretsIn(each, [...path, name]));
+}
+
+/** Returns JSON with sorted keys, in which all secrets are alike. */
+export function maskedText(value: unknown): string | undefined {
+  return JSON.stringify(value, function (this: Record<string, unknown>, key, each: unknown) {
+    if (this[key] instanceof Secret) return "(secret)";
+    return isMapping(each)
+      ? Object.fromEntries(
+          Object.keys(each)
+            .sort()
+            .map((name) => [name, each[name]]),
+        )
+      : each;
+  });
 }

@@ -80,6 +80,25 @@ async function signerOf(body: ApiSignerRequest): Promise<Signer> {
   }
 }
 
+/** Returns the request that adds exactly this signer. */
+export function signerRequestOf(signer: Signer): ApiSignerRequest {
+  const { name, type } = signer;
+  switch (type) {
+    case "key":
+      return { name, type, public_key: signer.publicKey };
+    case "keyless": {
+      const { identity, issuer, trustedRoot } = signer;
+      const field = signer.isPattern ? "identity_pattern" : "identity";
+      return { name, type, [field]: identity, issuer, trusted_root: trustedRoot };
+    }
+    case "certificate": {
+      const request = { name, type, certificates: signer.roots, subject: signer.subject };
+      if (signer.timestampRoots === null) return request;
+      return { ...request, timestamp_certificates: signer.timestampRoots };
+    }
+  }
+}
+
 /** Parses a required field, and adds the field's name to any error. */
 function parseField(body: ApiSignerRequest, field: Field, parse: (text: string) => string): string {
   const text = body[field]?.trim() ?? "";

@@ -4,7 +4,7 @@
 // them needs the permission to list members, which a public project does not give to everyone.
 
 import { createHash, createPublicKey } from "node:crypto";
-import type { Signer } from "@sampan/trust/model";
+
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
@@ -23,7 +23,7 @@ import {
   signersBytesMax,
   signersMax,
 } from "./signers.store.ts";
-import { parseSignerRequest } from "./signers-request.api.ts";
+import { parseSignerRequest, signerRequestOf } from "./signers-request.api.ts";
 
 const projectPath = "/api/v2.0/projects/:project/signers";
 const systemPath = "/api/v2.0/system/signers";
@@ -43,10 +43,10 @@ const projectSignerParams = {
 const listQuery = {
   type: "object",
   required: ["page", "page_size"],
-  properties: pageQuery,
+  properties: { ...pageQuery, with_trusted_root: { type: "boolean" } },
 } as const;
 
-type ListRequest = ApiRequest<unknown, PageQuery>;
+type ListRequest = ApiRequest<unknown, PageQuery & { readonly with_trusted_root?: boolean }>;
 type AddRequest = ApiRequest<unknown, unknown, ApiSignerRequest>;
 type RemoveRequest = ApiRequest<XStatic<typeof signerParams>>;
 type Project = SignerChange["project"];
@@ -110,7 +110,7 @@ async function list(context: Context, request: ListRequest, project: Project): P
   }));
   const all = [...own, ...system];
   const body = pageOf(all, request.query).map((record) =>
-    apiSigner(record, own.includes(record) ? "project" : "system"),
+    apiSigner(record, own.includes(record) ? "project" : "system", request.query.with_trusted_root),
   );
   return pagedReply(request.url, request.query, { total: all.length, body });
 }
@@ -137,34 +137,21 @@ function changeOf({ env }: Context, request: ApiRequest, project: Project): Sign
   return { project, actor: actorOf(request.identity), nowMs: env.clock.now() };
 }
 
-function apiSigner(record: SignerRecord, scope: ApiSigner["scope"]): ApiSigner {
+function apiSigner(record: SignerRecord, scope: ApiSigner["scope"], withRoot = false): ApiSigner {
+  const { trusted_root, ...fields } = signerRequestOf(record.signer);
   return {
-    name: record.signer.name,
-    type: record.signer.type,
+    ...fields,
     scope,
-    ...detailsOf(record.signer),
+    ...(withRoot && trusted_root !== undefined ? { trusted_root } : {}),
+    ...(fields.public_key === undefined ? {} : { fingerprint: fingerprintOf(fields.public_key) }),
     creator: record.creator,
     creation_time: isoTime(record.createdMs),
   };
 }
 
-function detailsOf(signer: Signer): Partial<ApiSigner> {
-  switch (signer.type) {
-    case "key": {
-      const der = createPublicKey(signer.publicKey).export({ type: "spki", format: "der" });
-      const fingerprint = `sha256:${createHash("sha256").update(der).digest("hex")}`;
-      return { public_key: signer.publicKey, fingerprint };
-    }
-    case "keyless": {
-      const { identity, issuer } = signer;
-      return signer.isPattern ? { identity_pattern: identity, issuer } : { identity, issuer };
-    }
-    case "certificate": {
-      const details = { certificates: signer.roots, subject: signer.subject };
-      if (signer.timestampRoots === null) return details;
-      return { ...details, timestamp_certificates: signer.timestampRoots };
-    }
-  }
+function fingerprintOf(publicKey: string): string {
+  const der = createPublicKey(publicKey).export({ type: "spki", format: "der" });
+  return `sha256:${createHash("sha256").update(der).digest("hex")}`;
 }
 
 function signerFailed(

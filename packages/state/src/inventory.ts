@@ -1,0 +1,66 @@
+// The objects on a server, read on demand. It translates the document's names to the server's ids.
+
+import { type Api, get } from "./api.ts";
+import { type Note, subjectOf } from "./entries.ts";
+import { type Kind, Refusal, type Scope, type Stored } from "./kinds/kind.ts";
+import { project } from "./kinds/projects.ts";
+
+type Keys = readonly string[];
+
+export function isInProject(kind: Kind | undefined): boolean {
+  return kind !== undefined && (kind === project || isInProject(kind.parent));
+}
+
+export function createInventory(api: Api) {
+  const notes: Note[] = [];
+  const bodies = new Map<string, Promise<unknown>>();
+  const lists = new Map<string, Promise<Map<string, Stored>>>();
+
+  /** `owner` has the keys of the parent object. */
+  async function scopeOf(kind: Kind, owner: Keys): Promise<Scope> {
+    return {
+      api,
+      project: isInProject(kind.parent) ? (owner[0] ?? null) : null,
+      ownerId: kind.parent === undefined ? 0 : await idOf(kind.parent, owner),
+      all: async <T>(other: Kind<T>) => [...(await byKey(other, [])).values()] as Stored<T>[],
+      idOf: (other, key) => idOf(other, [key]),
+      cached: <Body>(path: string) => once(bodies, path, () => get(api, path)) as Promise<Body>,
+      note: (key, message) => notes.push({ subject: subjectOf(kind, [...owner, key]), message }),
+    };
+  }
+
+  function byKey(kind: Kind, owner: Keys): Promise<Map<string, Stored>> {
+    return once(lists, subjectOf(kind, owner), async () => {
+      const scope = await scopeOf(kind, owner);
+      const found = new Map<string, Stored>();
+      for (const stored of await kind.read(scope)) {
+        const key = kind.key?.(stored.value, {}) ?? "";
+        if (found.has(key)) scope.note(key, "it exists twice, and only the first is kept");
+        else found.set(key, stored);
+      }
+      return found;
+    });
+  }
+
+  async function idOf(kind: Kind, keys: Keys): Promise<number | string> {
+    const [owner, key] = [keys.slice(0, -1), keys.at(-1) ?? ""];
+    if (!(await byKey(kind, owner)).has(key)) {
+      // The object, or a setting that its name depends on, may be newer than what was read.
+      lists.delete(subjectOf(kind, owner));
+      bodies.clear();
+    }
+    const stored = (await byKey(kind, owner)).get(key);
+    if (stored === undefined) throw new Refusal(`${subjectOf(kind, keys)} does not exist`);
+    return stored.id;
+  }
+
+  return { notes, scopeOf, byKey, idOf };
+}
+
+export type Inventory = ReturnType<typeof createInventory>;
+
+function once<Value>(cache: Map<string, Value>, key: string, load: () => Value): Value {
+  const value = cache.get(key) ?? load();
+  cache.set(key, value);
+  return value;
+}

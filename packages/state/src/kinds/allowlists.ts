@@ -1,0 +1,66 @@
+// The CVE allowlists of the system and of a project.
+
+import { vulnerabilityKey } from "@sampan/registry/checks";
+import type { ApiCveAllowlist, ApiProject } from "@sampan/registry/schema";
+import { call, get, listIfSupported } from "../api.ts";
+import type { Allowlist } from "../document/document.ts";
+import { dateText } from "../document/scalars.ts";
+import { type Kind, projectPath } from "./kind.ts";
+import { project } from "./projects.ts";
+
+function decode(stored: ApiCveAllowlist | undefined): Allowlist {
+  const { expires_at, items, expiring_items = [] } = stored ?? {};
+  return {
+    expires: typeof expires_at === "number" ? dateText(expires_at) : undefined,
+    cves: items?.map((each) => each.cve_id).filter((id) => id?.trim()),
+    until: Object.fromEntries(
+      expiring_items.map((each) => [each.cve_id, dateText(each.expires_at)]),
+    ),
+  };
+}
+
+function encode({ expires, cves = [], until = {} }: Allowlist): ApiCveAllowlist {
+  return {
+    expires_at: expires === undefined ? null : Date.parse(expires) / 1000,
+    items: cves.map((cve_id) => ({ cve_id })),
+    expiring_items: Object.entries(until).map(([cve_id, date]) => ({
+      cve_id,
+      expires_at: Date.parse(date) / 1000,
+    })),
+  };
+}
+
+export const systemAllowlist: Kind<Allowlist> = {
+  name: "CVE allowlist",
+  at: ["cve_allowlist"],
+  implied: () => ({}),
+  check({ cves = [], until = {} }) {
+    const keys = [...cves, ...Object.keys(until)].map(vulnerabilityKey);
+    const invalid = keys.find((key) => !/^[^,;]{1,64}$/.test(key));
+    if (invalid !== undefined)
+      return `"${invalid}" is not one ID; write a list as [CVE-2024-3094, CVE-2023-45853]`;
+    const repeated = keys.find((key, index) => keys.indexOf(key) < index);
+    return repeated === undefined ? null : `${repeated} is listed twice`;
+  },
+  read: async ({ api }) => [{ id: 0, value: decode(await get(api, "/system/CVEAllowlist")) }],
+  create: ({ api }, value) => call(api, "PUT", "/system/CVEAllowlist", encode(value)),
+};
+
+export const projectAllowlist: Kind<Allowlist> = {
+  ...systemAllowlist,
+  name: "project CVE allowlist",
+  parent: project,
+  async read(scope) {
+    const vex = await listIfSupported(scope.api, projectPath(scope, "/vex"));
+    if (vex.length > 0)
+      scope.note(
+        "",
+        "the project's VEX documents are left out, because the server does not keep their text",
+      );
+    return [
+      { id: 0, value: decode((await scope.cached<ApiProject>(projectPath(scope))).cve_allowlist) },
+    ];
+  },
+  create: (scope, value) =>
+    call(scope.api, "PUT", projectPath(scope), { cve_allowlist: encode(value) }),
+};

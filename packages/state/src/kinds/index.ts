@@ -1,0 +1,55 @@
+// Every kind of object. To add one, give it a field in document/document.ts and a row here.
+
+import { projectAllowlist, systemAllowlist } from "./allowlists.ts";
+import { immutabilityRule } from "./immutability.ts";
+import type { Kind } from "./kind.ts";
+import { label, projectLabel } from "./labels.ts";
+import { member } from "./members.ts";
+import { preheatInstance, preheatPolicy } from "./preheat.ts";
+import { project, projectMetadata, quota } from "./projects.ts";
+import { registry } from "./registries.ts";
+import { replicationPolicy } from "./replication.ts";
+import { retentionPolicy } from "./retention.ts";
+import { projectRobot, projectWorkloadIdentity, robot, workloadIdentity } from "./robots.ts";
+import { defaultScanner, projectScanner, scanner } from "./scanners.ts";
+import { schedules } from "./schedules.ts";
+import { readOnlyMode, settings } from "./settings.ts";
+import { projectSigner, signer } from "./signers.ts";
+import { group, user } from "./users.ts";
+import { webhook } from "./webhooks.ts";
+
+/** In the order of creation: a kind follows those that it refers to, or that protect from it. */
+export const kinds: readonly Kind[] = [
+  settings,
+  readOnlyMode,
+  systemAllowlist,
+  user,
+  group,
+  label,
+  registry,
+  scanner,
+  defaultScanner,
+  preheatInstance,
+  signer,
+  project,
+  quota,
+  projectScanner,
+  projectAllowlist,
+  projectSigner,
+  projectMetadata,
+  member,
+  projectLabel,
+  projectRobot,
+  projectWorkloadIdentity,
+  immutabilityRule,
+  retentionPolicy,
+  webhook,
+  preheatPolicy,
+  robot,
+  workloadIdentity,
+  replicationPolicy,
+  ...schedules,
+];
+
+export const childKinds = (parent: Kind | undefined) =>
+  kinds.filter((kind) => kind.parent === parent);

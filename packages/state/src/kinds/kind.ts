@@ -1,0 +1,136 @@
+// What export, plan and apply need to know about one kind of object.
+
+import type { Result } from "@sampan/env";
+import { type Api, call } from "../api.ts";
+import type { Document, Project, Settings } from "../document/document.ts";
+import type { Path } from "../document/field.ts";
+
+/** What a plan needs to know about a server, beyond its configuration. */
+export interface Facts {
+  /** The user who is logged in, if any. */
+  readonly caller: string | null;
+  readonly projectsWithImages: readonly string[];
+}
+
+/** An object on a server. */
+export interface Stored<T = unknown> {
+  readonly id: number | string;
+  readonly value: T;
+}
+
+/** The system, a project or a robot on a server. */
+export interface Scope {
+  readonly api: Api;
+  /** The name of the enclosing project, or null. */
+  readonly project: string | null;
+  /** The id of the parent object. */
+  readonly ownerId: number | string;
+  /** Returns the objects of a top-level kind. */
+  all<T>(kind: Kind<T>): Promise<readonly Stored<T>[]>;
+  /** Throws `Refusal` if the top-level object does not exist. */
+  idOf(kind: Kind, key: string): Promise<number | string>;
+  /** Sends a GET once for all kinds. */
+  cached<Body>(path: string): Promise<Body>;
+  /** Reports what the document cannot express. */
+  note(key: string, message: string): void;
+}
+
+export interface Planning<T> {
+  readonly key: string;
+  readonly before: T | undefined;
+  /** These three are as the plan leaves them. */
+  readonly project: Project | undefined;
+  readonly settings: Settings;
+  readonly defaultScanner: string | undefined;
+  readonly facts: Facts;
+  readonly prune: boolean;
+}
+
+export interface Update<T> {
+  readonly id: number | string;
+  readonly key: string;
+  readonly after: T;
+  readonly fields: readonly string[];
+}
+
+export interface Reference {
+  readonly kind: Kind;
+  readonly key: string;
+  readonly mayBeAbsent?: boolean;
+  /** Where the name stands in the referring object. */
+  readonly at: readonly string[];
+}
+
+export interface Kind<T = unknown> {
+  readonly name: string;
+  readonly parent?: Kind;
+  /** Its place in the parent object, or in the document. */
+  readonly at: readonly string[];
+  /** Identifies an item of a list. A kind without it has at most one object per parent. */
+  key?(value: T, document: Document): string;
+  /** The key of an object that every server has, and that a document can only refer to. */
+  readonly builtIn?: string;
+  /** Each field counts as an object: it stays if it is omitted, unless the plan prunes. */
+  readonly hasSeparateFields?: boolean;
+  /** The field of a secret that is only set at creation and rotation, because its owner may change it. */
+  readonly initialSecret?: string;
+  /** For each secret, the fields whose change makes the server forget it. */
+  readonly secretBindings?: Readonly<Record<string, readonly string[]>>;
+  /** The fields in which no two objects can have the same value. */
+  readonly unique?: readonly string[];
+  /** The server removes the references to such an object when it is deleted. */
+  readonly cascades?: boolean;
+  /** If a change of that kind fails in a project, no change of this kind is made there. */
+  readonly guardedBy?: Kind;
+
+  /** For an object that always exists: its value if an export omits it. */
+  implied?(planning: Planning<T>): T;
+  /** The value to which pruning resets it, if that differs from the implied one. */
+  reset?(planning: Planning<T>): T;
+  /** Returns the value to store, if that is not simply the one in the document. */
+  merge?(wanted: T, planning: Planning<T>): T;
+  references?(value: T, planning: Planning<T>): readonly Reference[];
+  /** Returns why the server would refuse the value, or null. */
+  check?(value: T, planning: Planning<T>): string | { at: Path; message: string } | null;
+  /** Returns why the object cannot be created yet, or null. */
+  postpone?(value: T, planning: Planning<T>): string | null;
+  /** Returns why pruning must leave the object, or null. */
+  keep?(value: T, planning: Planning<T>): string | null;
+  /** Returns how the change exposes images to deletion, or null. A deletion has no `after`. */
+  warn?(before: T, after: T | undefined): string | null;
+
+  read(scope: Scope): Promise<Stored<T>[]>;
+  /** Also replaces the object, if the kind has no `update`. */
+  create(scope: Scope, value: T, key: string): Promise<unknown>;
+  update?(scope: Scope, update: Update<T>): Promise<unknown>;
+  remove?(scope: Scope, id: number | string, key: string): Promise<unknown>;
+}
+
+/** A change cannot be made, though the server works. */
+export class Refusal extends Error {
+  override readonly name = "Refusal";
+}
+
+export const byName = ({ name }: { readonly name: string }) => name;
+
+export const errorOf = (result: Result<unknown, string>) => (result.ok ? null : result.error);
+
+export const projectPath = ({ project }: Scope, rest = "") =>
+  `/projects/${encodeURIComponent(project ?? "")}${rest}`;
+
+/** The writes of a collection that takes the same body in POST and PUT. */
+export function collection<T>(
+  pathOf: (scope: Scope) => string,
+  bodyOf: (value: T, scope: Scope) => object | Promise<object>,
+  addressedBy: "id" | "key" = "id",
+): Required<Pick<Kind<T>, "create" | "update" | "remove">> {
+  const itemPath = (scope: Scope, id: number | string, key: string) =>
+    `${pathOf(scope)}/${encodeURIComponent(addressedBy === "id" ? id : key)}`;
+  return {
+    create: async (scope, value) =>
+      call(scope.api, "POST", pathOf(scope), await bodyOf(value, scope)),
+    update: async (scope, { id, key, after }) =>
+      call(scope.api, "PUT", itemPath(scope, id, key), { id, ...(await bodyOf(after, scope)) }),
+    remove: (scope, id, key) => call(scope.api, "DELETE", itemPath(scope, id, key)),
+  };
+}

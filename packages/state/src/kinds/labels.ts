@@ -1,0 +1,31 @@
+// The labels of the system and of a project.
+
+import type { ApiLabel } from "@sampan/registry/schema";
+import { list } from "../api.ts";
+import type { Label } from "../document/document.ts";
+import { byName, collection, type Kind } from "./kind.ts";
+import { project } from "./projects.ts";
+
+export const label: Kind<Label> = {
+  name: "label",
+  at: ["labels"],
+  key: byName,
+  async read(scope) {
+    const query = scope.project === null ? "scope=g" : `scope=p&project_id=${scope.ownerId}`;
+    const labels = await list<ApiLabel>(scope.api, `/labels?${query}`);
+    return labels.map(({ id, name, description, color }) => ({
+      id,
+      value: { name, description, color },
+    }));
+  },
+  ...collection<Label>(
+    () => "/labels",
+    (value, scope) => ({
+      ...value,
+      scope: scope.project === null ? "g" : "p",
+      project_id: scope.ownerId,
+    }),
+  ),
+};
+
+export const projectLabel: Kind<Label> = { ...label, name: "project label", parent: project };

@@ -1,0 +1,118 @@
+// Projects, with their metadata and quotas.
+
+import { isProxyKey, parseRepositoryFilter } from "@sampan/registry/checks";
+import type { ApiMember, ApiProject, ApiQuota } from "@sampan/registry/schema";
+import { call, list } from "../api.ts";
+import type { Metadata, Project } from "../document/document.ts";
+import { bytesOf, sizeText } from "../document/scalars.ts";
+import { metadataFields } from "../document/settings.ts";
+import { byName, errorOf, type Kind, projectPath, type Scope } from "./kind.ts";
+import { registry } from "./registries.ts";
+import { readSetting } from "./settings.ts";
+
+export async function readMetadata(scope: Scope): Promise<Record<string, string>> {
+  return { ...(await scope.cached<ApiProject>(projectPath(scope))).metadata };
+}
+
+export const project: Kind<Project> = {
+  name: "project",
+  at: ["projects"],
+  key: byName,
+  merge: (wanted, { before }) => ({ proxy_cache: before?.proxy_cache, ...wanted }),
+  references: ({ proxy_cache: key }) =>
+    key === undefined ? [] : [{ kind: registry, key, at: ["proxy_cache"] }],
+  check: (value, { before = value }) =>
+    before.proxy_cache === value.proxy_cache
+      ? null
+      : "proxy_cache can be set only when a project is created",
+  keep: ({ name }, { facts }) => (facts.projectsWithImages.includes(name) ? "it has images" : null),
+  async read(scope) {
+    const registries = new Map(
+      (await scope.all(registry)).map(({ id, value }) => [id, value.name]),
+    );
+    return (await list<ApiProject>(scope.api, "/projects")).map(
+      ({ project_id: id, name, metadata, registry_id }) => {
+        const proxy_cache = registry_id
+          ? (registries.get(registry_id) ?? `#${registry_id}`)
+          : undefined;
+        return { id, value: { name, public: /^(true|1)$/i.test(metadata?.public), proxy_cache } };
+      },
+    );
+  },
+  async create({ api, idOf }, { name, proxy_cache, ...value }) {
+    const registry_id = proxy_cache === undefined ? null : await idOf(registry, proxy_cache);
+    await call(api, "POST", "/projects", { project_name: name, public: value.public, registry_id });
+    // The server adds the caller as a member, but the result must not depend on who applies.
+    const members = `/projects/${name}/members`;
+    for (const { id } of await list<ApiMember>(api, members))
+      await call(api, "DELETE", `${members}/${id}`);
+  },
+  update: ({ api }, { after }) =>
+    call(api, "PUT", `/projects/${after.name}`, { public: after.public === true }),
+  // The server refuses if the project has received an image since the plan.
+  remove: ({ api }, _id, name) => call(api, "DELETE", `/projects/${name}`),
+};
+
+/** Sends the defaults too, because the server keeps the keys that a request omits. */
+function apiMetadata(value: Metadata, fields: readonly string[]): Record<string, string> {
+  const entries = (fields as (keyof Metadata)[]).map((name) => {
+    const text = String(value[name] ?? metadataFields[name]?.schema.default);
+    return [name, name === "proxy_cache_size_limit" ? String(bytesOf(text)) : text];
+  });
+  return Object.fromEntries(entries);
+}
+
+const writeMetadata = (scope: Scope, value: Metadata, fields: readonly string[]) =>
+  call(scope.api, "PUT", projectPath(scope), { metadata: apiMetadata(value, fields) });
+
+/** What a vulnerability policy does if it lacks Sampan's options, as Harbor's does. */
+const lenient = { prevent_vul_strict_coverage: "false", prevent_vul_unrated: "allow" };
+
+export const projectMetadata: Kind<Metadata> = {
+  name: "project metadata",
+  parent: project,
+  at: ["metadata"],
+  hasSeparateFields: true,
+  implied: () => ({}),
+  check(value, planning) {
+    const names = Object.keys(value);
+    const stray = planning.project?.proxy_cache === undefined ? names.find(isProxyKey) : undefined;
+    if (stray !== undefined) return `${stray} applies only to a project with proxy_cache`;
+    return errorOf(parseRepositoryFilter(apiMetadata(value, names)));
+  },
+  async read(scope) {
+    const { registry_id } = await scope.cached<ApiProject>(projectPath(scope));
+    const { public: _, retention_id, harbor_project_id, ...stored } = await readMetadata(scope);
+    const entries = Object.entries({
+      ...(stored["prevent_vul"] === "true" ? lenient : {}),
+      ...stored,
+    })
+      .filter(([name, text]) => text !== "" && (registry_id || !isProxyKey(name)))
+      .map(([name, text]) => [
+        name,
+        name === "proxy_cache_size_limit" ? sizeText(Number(text)) : text,
+      ]);
+    return [{ id: 0, value: Object.fromEntries(entries) }];
+  },
+  create: (scope, value) => writeMetadata(scope, value, Object.keys(value)),
+  update: (scope, { after, fields }) => writeMetadata(scope, after, fields),
+};
+
+export const quota: Kind<string> = {
+  name: "quota",
+  parent: project,
+  at: ["quota"],
+  implied: () => "unlimited",
+  reset: ({ settings }) => settings.storage_per_project ?? "unlimited",
+  async read(scope) {
+    const [stored] = await list<ApiQuota>(
+      scope.api,
+      `/quotas?reference=project&reference_id=${scope.ownerId}`,
+    );
+    const bytes = stored?.hard.storage ?? -1;
+    const hasDefault = Number(await readSetting(scope, "storage_per_project")) > 0;
+    return bytes > 0 || hasDefault ? [{ id: 0, value: sizeText(bytes) }] : [];
+  },
+  create: (scope, value) =>
+    call(scope.api, "PUT", projectPath(scope), { storage_limit: bytesOf(value) }),
+};

@@ -1,0 +1,153 @@
+// A project's retention policy. It is read and written whole, because a policy that lacks one of its
+// rules deletes what that rule retains.
+
+import { isDeepStrictEqual } from "node:util";
+import { parseRetentionRules } from "@sampan/registry/checks";
+import {
+  type ApiRetentionPolicy,
+  type ApiRetentionRule,
+  decodeRetentionRule,
+  emptyRetentionPolicy,
+  encodeRetentionRule,
+  type RetentionTemplate,
+  retentionTemplates,
+  retentionTrigger,
+} from "@sampan/registry/schema";
+import { find } from "../api.ts";
+import type { Retention, RetentionRule } from "../document/document.ts";
+import { apiCron } from "../document/scalars.ts";
+import { immutabilityRule } from "./immutability.ts";
+import { collection, type Kind } from "./kind.ts";
+import { project, readMetadata } from "./projects.ts";
+import {
+  hasOnlyPatterns,
+  selectionOf,
+  selectionProblem,
+  selectionText,
+  selectorsOf,
+} from "./selection.ts";
+
+const fieldOf = {
+  latestPushedK: "last_pushed",
+  latestPulledN: "last_pulled",
+  latestActiveK: "last_active",
+  nDaysSinceLastPush: "pushed_within",
+  lastXDays: "pushed_within",
+  nDaysSinceLastPull: "pulled_within",
+  always: "always",
+} as const satisfies Record<RetentionTemplate, keyof RetentionRule>;
+
+const criteria = [...new Set(Object.values(fieldOf))];
+const criteriaOf = (rule: RetentionRule) => criteria.filter((name) => rule[name] !== undefined);
+const amountOf = (rule: RetentionRule) =>
+  Number.parseInt(String(rule[criteriaOf(rule)[0] ?? "always"]), 10) || 0;
+/** A rule stays the same rule when its number changes. */
+const identityOf = (rule: RetentionRule) => `${criteriaOf(rule)} ${selectionText(rule)}`;
+
+function encode(rule: RetentionRule): ApiRetentionRule {
+  const templates = Object.keys(fieldOf) as RetentionTemplate[];
+  const template = templates.find((each) => rule[fieldOf[each]] !== undefined) ?? "always";
+  const settings = {
+    ...selectorsOf(rule),
+    template,
+    amount: amountOf(rule),
+    untagged: rule.untagged === true,
+  };
+  return { ...encodeRetentionRule(settings), disabled: rule.enabled === false };
+}
+
+function decode(rule: ApiRetentionRule): RetentionRule {
+  const { template, amount, untagged, ...selectors } = decodeRetentionRule(rule);
+  const unit = retentionTemplates[template];
+  const criterion = unit === null || (unit === "DAYS" ? `${amount}d` : amount);
+  return {
+    [fieldOf[template]]: criterion,
+    ...selectionOf(selectors),
+    untagged,
+    enabled: !rule.disabled,
+  };
+}
+
+function whyUnsupported(rule: ApiRetentionRule): string | null {
+  if (!hasOnlyPatterns(rule)) return "its selectors are not patterns for repositories and tags";
+  const parsed = parseRetentionRules([rule]);
+  return parsed.ok ? null : parsed.error.message.replace("retention rule 1: ", "");
+}
+
+const enabledRules = (policy: Retention | undefined) =>
+  (policy?.rules ?? []).filter((rule) => rule.enabled !== false);
+
+export const retentionPolicy: Kind<Retention> = {
+  name: "retention policy",
+  parent: project,
+  at: ["retention"],
+  guardedBy: immutabilityRule,
+  merge(wanted, { before, prune }) {
+    const listed = (wanted.rules ?? []).map((rule) => ({
+      ...rule,
+      and: undefined,
+      ...selectionOf(selectorsOf(rule)),
+    }));
+    const identities = listed.map(identityOf);
+    const unlisted = (before?.rules ?? []).filter((rule) => !identities.includes(identityOf(rule)));
+    const rules = prune ? listed : [...listed, ...unlisted];
+    // The order of the rules has no effect.
+    const texts = (list: RetentionRule[] = []) =>
+      list.map((rule) => JSON.stringify([criteriaOf(rule), encode(rule)])).sort();
+    return {
+      ...wanted,
+      rules: isDeepStrictEqual(texts(rules), texts(before?.rules)) ? before?.rules : rules,
+    };
+  },
+  check({ rules = [] }, planning) {
+    const stored = planning.before?.rules?.map(selectionText) ?? [];
+    for (const [index, rule] of rules.entries()) {
+      const at = ["rules", index];
+      if (criteriaOf(rule).length !== 1)
+        return { at, message: `a rule needs exactly one of ${criteria.join(", ")}` };
+      const message = stored.includes(selectionText(rule))
+        ? null
+        : selectionProblem(rule, planning);
+      if (message !== null) return { at, message };
+    }
+    const parsed = parseRetentionRules(rules.map(encode));
+    return parsed.ok ? null : parsed.error.message;
+  },
+  warn(before, after) {
+    const rules = enabledRules(after);
+    const covers = (rule: RetentionRule, old: RetentionRule) =>
+      identityOf(rule) === identityOf(old) &&
+      amountOf(rule) >= amountOf(old) &&
+      rule.untagged === old.untagged;
+    const lost = enabledRules(before).filter((old) => !rules.some((rule) => covers(rule, old)));
+    // A policy without rules deletes nothing.
+    if (rules.length === 0 || lost.length === 0) return null;
+    return `its next run may delete what these rules retained: ${lost.map(identityOf).join(", ")}`;
+  },
+  async read(scope) {
+    const id = Number((await readMetadata(scope))["retention_id"]);
+    const policy = id ? await find<ApiRetentionPolicy>(scope.api, `/retentions/${id}`) : null;
+    if (policy === null) return [];
+    const rules = policy.rules ?? [];
+    const reasons = rules.flatMap(
+      (rule, index) => whyUnsupported(rule)?.replace(/^/, `rule ${index + 1}: `) ?? [],
+    );
+    if ((policy.algorithm || "or").toLowerCase() !== "or")
+      reasons.push(`its algorithm is ${policy.algorithm}`);
+    if (reasons.length > 0) {
+      scope.note("", `left out: ${reasons.join("; ")}`);
+      return [];
+    }
+    const schedule = policy.trigger?.settings?.cron || undefined;
+    return [{ id, value: { schedule, unit: policy.unit, rules: rules.map(decode) } }];
+  },
+  ...collection<Retention>(
+    () => "/retentions",
+    ({ schedule, unit = "artifact", rules = [] }, { ownerId }) => ({
+      ...emptyRetentionPolicy(Number(ownerId)),
+      trigger: retentionTrigger(apiCron(schedule)),
+      unit,
+      rules: rules.map(encode),
+    }),
+  ),
+};

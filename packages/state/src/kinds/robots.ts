@@ -1,0 +1,137 @@
+// The robots of the system and of a project, and their workload identities.
+
+import { parseWorkloadRule, robotSecretWeakness } from "@sampan/registry/checks";
+import type { ApiRobot, ApiWorkloadRule } from "@sampan/registry/schema";
+import { call, get, list, listIfSupported } from "../api.ts";
+import type { Robot, WorkloadIdentity } from "../document/document.ts";
+import { daysOf } from "../document/scalars.ts";
+import { byName, errorOf, type Kind, type Scope } from "./kind.ts";
+import { project } from "./projects.ts";
+import { readSetting } from "./settings.ts";
+
+function bodyOf({ name, description, duration, enabled, ...value }: Robot, scope: Scope) {
+  const level = scope.project === null ? "system" : "project";
+  const grant = (kind: string, namespace: string, permissions: readonly string[] = []) => {
+    const access = permissions
+      .map((each) => each.split(":"))
+      .map(([resource, action]) => ({ resource, action }));
+    return access.length === 0 ? [] : [{ kind, namespace, access }];
+  };
+  const permissions = [
+    ...grant(level, scope.project ?? "/", value.permissions),
+    ...Object.entries(value.projects ?? {}).flatMap((entry) => grant("project", ...entry)),
+  ];
+  const days = duration === "never" ? -1 : duration && daysOf(duration);
+  return { name, description, level, duration: days, disable: enabled === false, permissions };
+}
+
+/** Returns why the document cannot describe the robot, or null. */
+function whyUnsupported({ editable, permissions }: ApiRobot): string | null {
+  const access = (permissions ?? []).flatMap((each) => each.access ?? []);
+  if (editable === false) return "it is a legacy robot, whose permissions are in its token";
+  if (access.some(({ effect }) => effect && effect !== "allow"))
+    return "it has a permission that denies";
+  return null;
+}
+
+function decode(stored: ApiRobot, name: string, scope: Scope): Robot {
+  const own: string[] = [];
+  const projects = new Map<string, string[]>();
+  for (const { kind, namespace, access } of stored.permissions ?? []) {
+    const names = (access ?? []).map(({ resource, action }) => `${resource}:${action}`);
+    if (kind === "system" || namespace === scope.project) own.push(...names);
+    else projects.set(namespace, [...(projects.get(namespace) ?? []), ...names]);
+  }
+  // Harbor has no duration for a robot that got the default one in an early release.
+  const days =
+    stored.duration ||
+    Math.round((stored.expires_at - Date.parse(stored.creation_time ?? "") / 1000) / 86_400);
+  return {
+    name,
+    description: stored.description,
+    duration: stored.expires_at === -1 ? "never" : `${days}d`,
+    enabled: !stored.disable,
+    permissions: own,
+    projects: projects.size === 0 ? undefined : Object.fromEntries(projects),
+  };
+}
+
+export const robot: Kind<Robot> = {
+  name: "robot",
+  at: ["robots"],
+  key: byName,
+  initialSecret: "secret",
+  // The default duration applies only at creation. Later it could end the robot's life at once.
+  merge: (wanted, { before }) => ({ duration: before?.duration, ...wanted }),
+  references: ({ projects = {} }) =>
+    Object.keys(projects)
+      .filter((key) => key !== "*")
+      .map((key) => ({ kind: project, key, at: ["projects", key] })),
+  check({ permissions, projects = {}, duration, secret }) {
+    const lists = [...(permissions ? [permissions] : []), ...Object.values(projects)];
+    if (lists.length === 0 || lists.some((each) => each.length === 0))
+      return "needs permissions, such as repository:pull";
+    if (duration === "0d") return "duration must be at least 1d, or never";
+    return secret?.value === undefined ? null : robotSecretWeakness(secret.value);
+  },
+  async read(scope) {
+    const q = scope.project === null ? "Level=system" : `Level=project,ProjectID=${scope.ownerId}`;
+    const prefix = `${await readSetting(scope, "robot_name_prefix")}${scope.project === null ? "" : `${scope.project}+`}`;
+    return (await list<ApiRobot>(scope.api, `/robots?q=${encodeURIComponent(q)}`)).flatMap(
+      (each) => {
+        const name = each.name.startsWith(prefix) ? each.name.slice(prefix.length) : each.name;
+        const reason = whyUnsupported(each);
+        if (reason === null) return { id: each.id, value: decode(each, name, scope) };
+        scope.note(name, `left out: ${reason}`);
+        return [];
+      },
+    );
+  },
+  create: (scope, value) =>
+    call(scope.api, "POST", "/robots", { ...bodyOf(value, scope), secret: value.secret?.value }),
+  async update(scope, { id, after, fields }) {
+    const path = `/robots/${id}`;
+    if (fields.some((each) => each !== "secret")) {
+      const { name } = await get<ApiRobot>(scope.api, path);
+      await call(scope.api, "PUT", path, { ...bodyOf(after, scope), name });
+    }
+    if (fields.includes("secret"))
+      await call(scope.api, "PATCH", path, { secret: after.secret?.value });
+  },
+  remove: ({ api }, id) => call(api, "DELETE", `/robots/${id}`),
+};
+
+export const projectRobot: Kind<Robot> = { ...robot, name: "project robot", parent: project };
+
+const rulesPath = ({ ownerId }: Scope) => `/robots/${ownerId}/workload-identities`;
+const ruleOf = (value: WorkloadIdentity) => ({ ...value, jwks: JSON.parse(value.jwks ?? "null") });
+
+export const workloadIdentity: Kind<WorkloadIdentity> = {
+  name: "workload identity",
+  parent: robot,
+  at: ["workload_identities"],
+  key: byName,
+  check: (value) => errorOf(parseWorkloadRule(ruleOf(value), true)),
+  async read(scope) {
+    const rules = await listIfSupported<ApiWorkloadRule>(scope.api, rulesPath(scope));
+    return rules.map(({ name, issuer, audience, claims, jwks }) => ({
+      id: name,
+      value: {
+        name,
+        issuer,
+        audience,
+        claims: claims as WorkloadIdentity["claims"],
+        jwks: jwks ? JSON.stringify(jwks) : undefined,
+      },
+    }));
+  },
+  create: (scope, value) =>
+    call(scope.api, "PUT", `${rulesPath(scope)}/${value.name}`, ruleOf(value)),
+  remove: (scope, name) => call(scope.api, "DELETE", `${rulesPath(scope)}/${name}`),
+};
+
+export const projectWorkloadIdentity: Kind<WorkloadIdentity> = {
+  ...workloadIdentity,
+  name: "project workload identity",
+  parent: projectRobot,
+};

@@ -1,0 +1,91 @@
+// External scanners, and the choice of a scanner for the system and for a project.
+
+import { parseScannerTarget } from "@sampan/registry/checks";
+import type { ApiScanner } from "@sampan/registry/schema";
+import { call, find, list } from "../api.ts";
+import type { Scanner } from "../document/document.ts";
+import { Secret } from "../document/secret.ts";
+import { byName, collection, errorOf, type Kind, projectPath } from "./kind.ts";
+import { project } from "./projects.ts";
+
+const builtIn = "Sampan";
+
+export const scanner: Kind<Scanner> = {
+  name: "scanner",
+  at: ["scanners"],
+  key: byName,
+  builtIn,
+  unique: ["url"],
+  secretBindings: { credential: ["url", "auth"] },
+  check({ url, auth = "", credential }) {
+    if (!auth !== !credential) return "auth and credential need each other";
+    if (credential?.value === undefined) return null;
+    return errorOf(
+      parseScannerTarget({ url, auth, credential: credential.value, skipCertVerify: false }, null),
+    );
+  },
+  async read(scope) {
+    return (await list<ApiScanner>(scope.api, "/scanners")).map((each) => {
+      const { uuid: id, name, description, url, skip_certVerify: insecure } = each;
+      if (each.use_internal_addr)
+        scope.note(
+          name,
+          "use_internal_addr is left out; the scanner must reach the registry's external URL",
+        );
+      const auth = (each.auth?.replace("X-ScannerAdapter-API-Key", "APIKey") ||
+        "none") as Scanner["auth"];
+      const credential = each.auth ? Secret.placeholder("scanner", name, "credential") : undefined;
+      return {
+        id,
+        value: { name, description, url, auth, credential, insecure, enabled: !each.disabled },
+      };
+    });
+  },
+  ...collection<Scanner>(
+    () => "/scanners",
+    ({ credential, insecure, enabled, ...same }) => ({
+      ...same,
+      access_credential: credential?.value,
+      skip_certVerify: insecure,
+      disabled: enabled === false,
+    }),
+  ),
+};
+
+const references = (key: string) => [{ kind: scanner, key, at: [] }];
+
+export const defaultScanner: Kind<string> = {
+  name: "default scanner",
+  at: ["default_scanner"],
+  implied: () => builtIn,
+  references,
+  async read({ api }) {
+    const all = await list<ApiScanner>(api, "/scanners");
+    return all
+      .filter((each) => each.is_default)
+      .map(({ uuid, name }) => ({ id: uuid, value: name }));
+  },
+  create: async (scope, name) =>
+    call(scope.api, "PATCH", `/scanners/${await scope.idOf(scanner, name)}`, { is_default: true }),
+};
+
+export const projectScanner: Kind<string> = {
+  name: "project scanner",
+  parent: project,
+  at: ["scanner"],
+  implied: (planning) => planning.defaultScanner ?? builtIn,
+  references,
+  async read(scope) {
+    const [[usual], all] = [await scope.all(defaultScanner), await scope.all(scanner)];
+    // The request makes the server contact the scanner, so it is sent only if there is a choice.
+    if (all.every(({ id }) => id === usual?.id)) return [];
+    const chosen = await find<ApiScanner>(scope.api, projectPath(scope, "/scanner"));
+    return chosen?.uuid && chosen.uuid !== usual?.id
+      ? [{ id: chosen.uuid, value: chosen.name }]
+      : [];
+  },
+  create: async (scope, name) =>
+    call(scope.api, "PUT", projectPath(scope, "/scanner"), {
+      uuid: await scope.idOf(scanner, name),
+    }),
+};

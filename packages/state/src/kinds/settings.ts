@@ -1,0 +1,83 @@
+// The system settings, and read-only mode, which a plan must order around its other changes.
+
+import { absentItems, combinationFault, defaultConfiguration } from "@sampan/registry/checks";
+import { call } from "../api.ts";
+import type { Settings } from "../document/document.ts";
+import { bytesOf, sizeText } from "../document/scalars.ts";
+import { Secret } from "../document/secret.ts";
+import type { Kind, Scope } from "./kind.ts";
+
+const path = "/configurations";
+
+/** The server does not show whether it has a secret, so the account's name stands for it. */
+const secrets = [
+  { name: "ldap_search_password", account: "ldap_search_dn", url: "ldap_url" },
+  { name: "oidc_client_secret", account: "oidc_client_id", url: "oidc_endpoint" },
+] as const;
+
+type Items = Record<string, { value?: unknown } | null>;
+
+export async function readSetting(scope: Scope, name: keyof Settings): Promise<unknown> {
+  return (await scope.cached<Items>(path))[name]?.value;
+}
+
+function write({ api }: Scope, after: Settings, fields: readonly string[]) {
+  const values: Record<string, unknown> = {
+    ...defaultConfiguration,
+    ...after,
+    storage_per_project: bytesOf(after.storage_per_project ?? "unlimited"),
+  };
+  const body = Object.fromEntries(fields.map((name) => [name, values[name]]));
+  for (const { name } of secrets) body[name] = after[name]?.value;
+  return call(api, "PUT", path, body);
+}
+
+export const settings: Kind<Settings> = {
+  name: "settings",
+  at: ["settings"],
+  hasSeparateFields: true,
+  secretBindings: Object.fromEntries(
+    secrets.map(({ name, account, url }) => [name, [account, url]]),
+  ),
+  implied: () => ({}),
+  merge(wanted, { before }) {
+    const after = { ...wanted };
+    for (const { name, account } of secrets) {
+      if (after[account]) after[name] ??= before?.[name];
+      else if (after[name] === before?.[name]) delete after[name];
+    }
+    return after;
+  },
+  check(value) {
+    const stray = secrets.find(
+      ({ name, account, url }) => value[name] && !(value[account] && value[url]),
+    );
+    if (stray !== undefined) return `${stray.name} needs ${stray.url} and ${stray.account}`;
+    return combinationFault(
+      Object.assign({}, defaultConfiguration, value, { storage_per_project: -1 }),
+    );
+  },
+  async read(scope) {
+    const value: Record<string, unknown> = {};
+    for (const [name, item] of Object.entries(await scope.cached<Items>(path))) {
+      const isOff = !item?.value || item.value === absentItems[name];
+      if (name in defaultConfiguration || !isOff) value[name] = item?.value;
+    }
+    value["storage_per_project"] = sizeText(Number(value["storage_per_project"] ?? -1));
+    for (const { name, account, url } of secrets) {
+      if (value[account] && value[url]) value[name] = new Secret({ env: name.toUpperCase() });
+    }
+    return [{ id: 0, value }];
+  },
+  create: (scope, value) => write(scope, value, Object.keys(value)),
+  update: (scope, { after, fields }) => write(scope, after, fields),
+};
+
+export const readOnlyMode: Kind<boolean> = {
+  name: "read-only mode",
+  parent: settings,
+  at: ["read_only"],
+  implied: () => false,
+  read: async (scope) => [{ id: 0, value: (await readSetting(scope, "read_only")) === true }],
+  create: ({ api }, value) => call(api, "PUT", path, { read_only: value }),
+};

@@ -1,0 +1,63 @@
+// The trusted signers of the system and of a project.
+
+import { ok, type Result } from "@sampan/env";
+import { parseSignerRequest, signerRequestOf } from "@sampan/registry/checks";
+import type { ApiSigner, ApiSignerRequest } from "@sampan/registry/schema";
+import { call, listIfSupported } from "../api.ts";
+import type { Signer } from "../document/document.ts";
+import { byName, type Kind, projectPath, type Scope } from "./kind.ts";
+import { project } from "./projects.ts";
+
+const pathOf = (scope: Scope) =>
+  scope.project === null ? "/system/signers" : projectPath(scope, "/signers");
+
+function bodyOf(value: Signer): ApiSignerRequest {
+  const keyless = value.identity ?? value.identity_pattern ?? value.issuer;
+  const type = (value.certificates ?? value.subject) ? "certificate" : keyless ? "keyless" : "key";
+  return { ...value, type } as ApiSignerRequest;
+}
+
+/** Checks a signer, and rewrites its keys and certificates as the server would store them. */
+export async function canonicalSigner(value: Signer): Promise<Result<Signer, string>> {
+  const parsed = await parseSignerRequest(bodyOf(value));
+  if (!parsed.ok) return parsed;
+  const { type: _, ...fields } = signerRequestOf(parsed.value);
+  return ok(fields);
+}
+
+const create = (scope: Scope, value: Signer) =>
+  call(scope.api, "POST", pathOf(scope), bodyOf(value));
+const remove = (scope: Scope, name: number | string) =>
+  call(scope.api, "DELETE", `${pathOf(scope)}/${name}`);
+
+export const signer: Kind<Signer> = {
+  name: "signer",
+  at: ["signers"],
+  key: byName,
+  async read(where) {
+    const all = await listIfSupported<ApiSigner>(
+      where.api,
+      `${pathOf(where)}?with_trusted_root=true`,
+    );
+    return all
+      .filter(({ scope }) => where.project === null || scope === "project")
+      .map(({ type, scope, fingerprint, creator, creation_time, ...value }) => ({
+        id: value.name,
+        value,
+      }));
+  },
+  create,
+  /** The API cannot replace a signer, so a copy is trusted between its removal and its addition. */
+  async update(scope, { after }) {
+    const copy = `${after.name.slice(0, 48)}.being-replaced`;
+    // An interrupted run may have left the copy.
+    await scope.api.send("DELETE", `${pathOf(scope)}/${copy}`);
+    await create(scope, { ...after, name: copy });
+    await remove(scope, after.name);
+    await create(scope, after);
+    await remove(scope, copy);
+  },
+  remove,
+};
+
+export const projectSigner: Kind<Signer> = { ...signer, name: "project signer", parent: project };

@@ -1,0 +1,150 @@
+// Users and groups.
+
+import { randomUUID } from "node:crypto";
+import {
+  defaultConfiguration,
+  newPasswordWeakness,
+  normalizeDn,
+  parseGroup,
+  profileProblem,
+  userNameProblem,
+} from "@sampan/registry/checks";
+import type { ApiGroup, ApiUser } from "@sampan/registry/schema";
+import { call, list } from "../api.ts";
+import type { Group, User } from "../document/document.ts";
+import { byName, collection, errorOf, type Kind, type Scope, type Update } from "./kind.ts";
+import { readSetting } from "./settings.ts";
+
+const profileOf = ({ name, source, email = "", real_name, comment = "" }: User) => ({
+  email,
+  realname: real_name ?? (source === undefined ? name : ""),
+  comment,
+});
+
+async function updateUser({ api }: Scope, { id, after, fields }: Omit<Update<User>, "key">) {
+  const put = (path: string, body: object) => call(api, "PUT", `/users/${id}${path}`, body);
+  const has = (name: string) => fields.includes(name);
+  if (has("enabled")) await put("/disabled", { disabled: after.enabled === false });
+  if (has("admin")) await put("/sysadmin", { sysadmin_flag: after.admin === true });
+  if (["email", "real_name", "comment"].some(has)) await put("", profileOf(after));
+  if (has("password")) await put("/password", { new_password: after.password?.value });
+}
+
+export const user: Kind<User> = {
+  name: "user",
+  at: ["users"],
+  key: byName,
+  builtIn: "admin",
+  initialSecret: "password",
+  unique: ["name", "email"],
+  cascades: true,
+  merge: (wanted) =>
+    wanted.real_name === wanted.name ? { ...wanted, real_name: undefined } : wanted,
+  check(value, { before, facts, settings }) {
+    const { name, source, password } = value;
+    if (before !== undefined && before.source !== source)
+      return `source is ${before.source ?? "local"}, and cannot be changed`;
+    if (
+      name === facts.caller &&
+      ((before?.admin && !value.admin) || value.enabled === false || password)
+    ) {
+      return "you cannot demote or disable your own account, or rotate its password; log in as another administrator";
+    }
+    if (source !== undefined) {
+      return value.email || value.real_name || password
+        ? "email, real_name and password come from the login provider"
+        : null;
+    }
+    const prefix = settings.robot_name_prefix ?? defaultConfiguration.robot_name_prefix;
+    if (before === undefined && name.startsWith(prefix))
+      return `the name must not start with the robot prefix ${prefix}`;
+    const { realname, ...profile } = profileOf(value);
+    const isSameProfile =
+      before !== undefined && before.email === value.email && before.real_name === value.real_name;
+    return (
+      (before === undefined ? userNameProblem(name) : null) ??
+      (isSameProfile ? null : profileProblem({ ...profile, realName: realname })) ??
+      (password?.value === undefined ? null : newPasswordWeakness(password.value))
+    );
+  },
+  postpone({ source }, { settings }) {
+    if (source === "oidc")
+      return "an OIDC account is created at its first login; apply again afterwards";
+    return source === "ldap" && settings.auth_mode !== "ldap_auth"
+      ? "auth_mode is not ldap_auth"
+      : null;
+  },
+  keep({ name, source }, { facts }) {
+    if (name === facts.caller) return "it is your own account";
+    return source === undefined ? null : "it belongs to the login provider";
+  },
+  async read(scope) {
+    // In Harbor, every user but the initial administrator belongs to the provider in use.
+    const mode = await readSetting(scope, "auth_mode");
+    const provider = (["ldap", "oidc"] as const).find((each) => mode === `${each}_auth`) ?? "local";
+    return (await list<ApiUser>(scope.api, "/users")).map((each) => {
+      const { username: name, auth_source: source = provider, email, realname, comment } = each;
+      const profile =
+        source === "local" ? { email, real_name: realname === name ? "" : realname } : {};
+      return {
+        id: each.user_id,
+        value: {
+          name,
+          source,
+          ...profile,
+          comment,
+          admin: each.sysadmin_flag,
+          enabled: !each.disabled,
+        },
+      };
+    });
+  },
+  async create(scope, after) {
+    const { name, source } = after;
+    const password = after.password?.value ?? `Aa1-${randomUUID()}`;
+    if (source === "ldap")
+      await call(scope.api, "POST", "/ldap/users/import", { ldap_uid_list: [name] });
+    else await call(scope.api, "POST", "/users", { username: name, password, ...profileOf(after) });
+    const fields = ["enabled", "admin", ...(source === "ldap" ? ["comment"] : [])].filter(
+      (each) => each in after,
+    );
+    if (fields.length > 0)
+      await updateUser(scope, { id: await scope.idOf(user, name), after, fields });
+  },
+  update: updateUser,
+  remove: ({ api }, id) => call(api, "DELETE", `/users/${id}`),
+};
+
+const groupTypes = { ldap: 1, oidc: 3 } as const;
+
+export const groupKey = (nameOrDn: string) => normalizeDn(nameOrDn) ?? nameOrDn;
+
+export const group: Kind<Group> = {
+  name: "group",
+  at: ["groups"],
+  key: ({ name, dn }) => groupKey(dn || name),
+  cascades: true,
+  // The server keeps a DN as it was first spelled.
+  merge: (wanted, { before }) => ({ ...wanted, ...before, name: wanted.name }),
+  check: ({ name, dn }) =>
+    errorOf(parseGroup({ type: "oidc", name })) ??
+    (dn ? errorOf(parseGroup({ type: "ldap", dn })) : null),
+  async read(scope) {
+    return (await list<ApiGroup>(scope.api, "/usergroups")).flatMap(
+      ({ id, group_name: name, group_type, ldap_group_dn: dn }) => {
+        if (group_type === groupTypes.ldap) return { id, value: { name: name || (dn ?? ""), dn } };
+        if (group_type === groupTypes.oidc) return { id, value: { name } };
+        scope.note(name, "left out: it is neither an LDAP group nor an OIDC group");
+        return [];
+      },
+    );
+  },
+  ...collection<Group>(
+    () => "/usergroups",
+    ({ name, dn }) => ({
+      group_name: name,
+      group_type: dn ? groupTypes.ldap : groupTypes.oidc,
+      ldap_group_dn: dn,
+    }),
+  ),
+};

@@ -1,0 +1,97 @@
+// A project's webhooks.
+
+import { parseWebhookPolicy } from "@sampan/registry/checks";
+import type {
+  ApiWebhookPolicy,
+  ApiWebhookPolicyRequest,
+  ApiWebhookTarget,
+} from "@sampan/registry/schema";
+import { list } from "../api.ts";
+import type { Webhook } from "../document/document.ts";
+import { maskedText, Secret } from "../document/secret.ts";
+import { byName, collection, errorOf, type Kind, projectPath, type Scope } from "./kind.ts";
+import { project } from "./projects.ts";
+
+type Target = Webhook["targets"][number];
+
+const pathOf = (scope: Scope) => projectPath(scope, "/webhook/policies");
+
+/** Null keeps the stored secret, and an empty string removes it. */
+const apiSecret = (secret: Secret | undefined) =>
+  secret === undefined ? "" : (secret.value ?? null);
+
+function bodyOf({
+  name,
+  description = "",
+  events,
+  targets,
+  enabled = true,
+}: Webhook): ApiWebhookPolicyRequest {
+  return {
+    name,
+    description,
+    enabled,
+    event_types: events,
+    targets: targets.map((target) => ({
+      type: target.slack ? "slack" : "http",
+      address: target.slack?.value ?? target.url ?? "",
+      payload_format: target.format ?? (target.slack ? "" : "Default"),
+      auth_header: apiSecret(target.auth_header),
+      secret: apiSecret(target.secret),
+      skip_cert_verify: target.insecure === true,
+    })),
+  };
+}
+
+/** Harbor returns the header itself. */
+function decode(
+  stored: ApiWebhookTarget & { auth_header?: string },
+  words: readonly string[],
+): Target {
+  const { address, auth_header } = stored;
+  const placeholder = (word: string) => Secret.placeholder("webhook", ...words, word);
+  const format = (stored.payload_format || "Default") as Target["format"];
+  return {
+    ...(stored.type === "slack"
+      ? { slack: placeholder("slack").fill(address) }
+      : { url: address, format }),
+    auth_header:
+      stored.has_auth_header || auth_header
+        ? placeholder("auth-header").fill(auth_header || undefined)
+        : undefined,
+    secret: stored.has_secret ? placeholder("secret") : undefined,
+    insecure: stored.skip_cert_verify,
+  };
+}
+
+export const webhook: Kind<Webhook> = {
+  name: "webhook",
+  parent: project,
+  at: ["webhooks"],
+  key: byName,
+  merge(wanted, { before }) {
+    // An update must repeat a Slack address, so the stored one is used if the targets are the same.
+    if (before === undefined || maskedText(wanted.targets) !== maskedText(before.targets))
+      return wanted;
+    const targets = wanted.targets.map((each, index) =>
+      each.slack?.value === undefined ? { ...each, slack: before.targets[index]?.slack } : each,
+    );
+    return { ...wanted, targets };
+  },
+  check(value) {
+    const index = value.targets.findIndex(({ url, slack }) => !url === !slack);
+    if (index >= 0)
+      return { at: ["targets", index], message: "a target needs either url or slack" };
+    return errorOf(parseWebhookPolicy(bodyOf(value)));
+  },
+  async read(scope) {
+    return (await list<ApiWebhookPolicy>(scope.api, pathOf(scope))).map((each) => {
+      const { id, name = `webhook-${id}`, description, enabled = false } = each;
+      const targets = (each.targets ?? []).map((target, index) =>
+        decode(target, [scope.project ?? "", name, `${index + 1}`]),
+      );
+      return { id, value: { name, description, events: each.event_types ?? [], targets, enabled } };
+    });
+  },
+  ...collection(pathOf, bodyOf),
+};
