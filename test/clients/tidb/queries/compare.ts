@@ -167,10 +167,10 @@ function operandsOf({ operands }: Expression): Expression[] {
   return operands.flatMap((each) => [each, ...operandsOf(each)]);
 }
 
-/** A panic, or IN failing to make a hash key of a quotient with more than 30 digits after the point. */
+/** A panic, or IN failing to make a hash key of a result with more than 30 digits after the point. */
 function isInternalFault(result: Answer, query: Query): boolean {
   if (!("error" in result)) return false;
-  if (/Bad Number/.test(result.error)) return / \/ .* in \(/s.test(pushedSql(query));
+  if (/Bad Number/.test(result.error)) return / [*/] .* in \(/s.test(pushedSql(query));
   return /^Error 2013 |runtime error: |Invalid byteSize|should never be called/.test(result.error);
 }
 
