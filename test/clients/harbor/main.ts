@@ -2,12 +2,14 @@
 
 import type { Check } from "../client.ts";
 import { runStages } from "../stages.ts";
+import { contentChecks } from "./content.ts";
 import { connectHarbor, type Site } from "./servers.ts";
 
 type Part = readonly [summary: string, prepare: (site: Site) => Promise<readonly Check[]>];
 
 const parts: Readonly<Record<string, Part>> = {
   // The parts run in this order.
+  content: ["the import of artifacts, with their times and labels", contentChecks],
 };
 
 const usage = `usage: HARBOR_URL=URL HARBOR_PASSWORD=PASSWORD npm run clients -- harbor [PART…]

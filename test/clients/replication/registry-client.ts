@@ -11,6 +11,7 @@ export interface RegistryClient {
   request(method: string, path: string, init?: RequestParts): Promise<Response>;
   /** Without a tag, pushes by digest. */
   push(repository: string, image: Image, tag?: string): Promise<void>;
+  pushBlob(repository: string, blob: Content): Promise<void>;
   /** Returns null if the tag or digest does not exist. */
   resolve(repository: string, reference: string): Promise<string | null>;
   /** Asserts that the reference resolves to the image, and compares every byte of its content. */
@@ -75,6 +76,7 @@ export function createRegistryClient(
   return {
     request,
     resolve,
+    pushBlob,
     async push(repository, image, tag) {
       for (const content of contentsOf(image)) {
         if (!isManifest(content)) {

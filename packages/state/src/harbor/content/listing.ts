@@ -56,6 +56,7 @@ export interface Artifact extends Times {
 }
 
 const pageSize = 100;
+const accessoryDepthMax = 32;
 const details = "with_tag=true&with_label=true&with_accessory=true";
 
 /** Remembers digests and tags. Callers ask a registry again for one that no longer fitted. */
@@ -129,7 +130,10 @@ export async function* listArtifacts(
   const { api, remote } = run.harbor;
 
   // Harbor lists no accessories, so each takes a request. One can have accessories of its own.
-  async function* withAccessories(page: readonly HarborArtifact[]): AsyncGenerator<Artifact[]> {
+  async function* withAccessories(
+    page: readonly HarborArtifact[],
+    depth = 0,
+  ): AsyncGenerator<Artifact[]> {
     const artifacts: Artifact[] = [];
     for (const each of page) {
       if (!seen.has(each.digest)) run.count("artifacts");
@@ -141,11 +145,19 @@ export async function* listArtifacts(
       if (artifact !== null) artifacts.push(artifact);
     }
     // The accessories go first, so that a signed image is never seen unsigned.
-    yield* lookUp(page.flatMap((each) => each.accessories ?? []).map(({ digest }) => digest));
+    yield* lookUp(
+      page.flatMap((each) => each.accessories ?? []).map(({ digest }) => digest),
+      depth + 1,
+    );
     yield artifacts;
   }
 
-  async function* lookUp(references: readonly string[]): AsyncGenerator<Artifact[]> {
+  async function* lookUp(references: readonly string[], depth = 0): AsyncGenerator<Artifact[]> {
+    if (depth > accessoryDepthMax) {
+      const message = `it is an accessory more than ${accessoryDepthMax} levels deep`;
+      for (const each of references) run.report("missing", subjectOf(repository, each), message);
+      return;
+    }
     for (let start = 0; start < references.length; start += pageSize) {
       const unseen = references.slice(start, start + pageSize).filter((each) => !seen.has(each));
       const page = new Map<string, HarborArtifact>();
@@ -154,7 +166,7 @@ export async function* listArtifacts(
         const found = await run.attempt(subject, () => findArtifact(api, repository, reference));
         if (found !== null) page.set(found.digest, found);
       });
-      if (page.size > 0) yield* withAccessories([...page.values()]);
+      if (page.size > 0) yield* withAccessories([...page.values()], depth);
     }
   }
 

@@ -23,7 +23,9 @@ import type { Project } from "./project.ts";
 import type { Run } from "./run.ts";
 import { type Destination, type Transfer, transfer } from "./transfer.ts";
 
-type Compared = ApiImportStates["artifacts"][number] & { readonly artifact: Artifact };
+/** An artifact with too many tags for one request is split, and only its first part is counted. */
+type Part = Artifact & { readonly isFirst: boolean };
+type Compared = ApiImportStates["artifacts"][number] & { readonly artifact: Part };
 
 interface Visit extends Destination {
   readonly run: Run;
@@ -74,9 +76,9 @@ export async function visitRepository(
   if (run.pass !== "copy") await reportDeletedReferences(run, repository, seen);
 }
 
-/** Splits the artifacts into requests. One with too many tags appears in several. */
-function* batchesOf(artifacts: readonly Artifact[]): Generator<Artifact[]> {
-  let batch: Artifact[] = [];
+/** Splits the artifacts into requests. */
+function* batchesOf(artifacts: readonly Artifact[]): Generator<Part[]> {
+  let batch: Part[] = [];
   let room = importedTagsMax;
   for (const artifact of artifacts) {
     for (let start = 0; start === 0 || start < artifact.tags.length; start += importedTagsMax) {
@@ -86,17 +88,18 @@ function* batchesOf(artifacts: readonly Artifact[]): Generator<Artifact[]> {
         batch = [];
         room = importedTagsMax;
       }
-      batch.push({ ...artifact, tags });
+      batch.push({ ...artifact, tags, isFirst: start === 0 });
       room -= tags.length;
     }
   }
   if (batch.length > 0) yield batch;
 }
 
-async function visitBatch(visit: Visit, batch: readonly Artifact[]): Promise<void> {
+async function visitBatch(visit: Visit, batch: readonly Part[]): Promise<void> {
   const { run, project } = visit;
   let compared = await updateArtifacts(visit, batch);
   const transfers = compared
+    .filter(({ artifact, state }) => artifact.isFirst || state !== "absent")
     .map(transferOf)
     .filter(({ isAbsent, tags }) => isAbsent || tags.length > 0);
   const images = transfers.filter(({ artifact }) => artifact.children.length === 0);
@@ -130,7 +133,7 @@ function reportDifferences(visit: Visit, { artifact, state, tags }: Compared): v
   const { run, repository } = visit;
   const { digest, labels } = artifact;
   visit.isOutdated ||= state === "outdated";
-  if (state === "absent" && run.pass === "compare") {
+  if (state === "absent" && artifact.isFirst && run.pass === "compare") {
     run.report("missing", subjectOf(repository, digest), `Sampan does not have it; ${runAgain}`);
   }
   // A survey comes before the labels are created.
@@ -161,7 +164,7 @@ function labelIdsOf({ project }: Visit, { labels }: Artifact): number[] {
   return labels.flatMap((label) => project.labelIdOf(label) ?? []).slice(0, labelsMax);
 }
 
-async function updateArtifacts(visit: Visit, batch: readonly Artifact[]): Promise<Compared[]> {
+async function updateArtifacts(visit: Visit, batch: readonly Part[]): Promise<Compared[]> {
   const artifacts = batch.map((each) => {
     const { digest, pushed_ms, pulled_ms, tags } = each;
     return { digest, pushed_ms, pulled_ms, tags: [...tags], label_ids: labelIdsOf(visit, each) };

@@ -1,5 +1,6 @@
 // The state that the steps of one pass over Harbor's content share.
 
+import { setMaxListeners } from "node:events";
 import { IoError } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import { classifyError, createMountCache, type Remote } from "@sampan/oci/remote";
@@ -69,6 +70,8 @@ export class Run {
     this.#options = options;
     this.#slots = new Semaphore(options.concurrency ?? concurrencyDefault);
     this.signal = options.signal;
+    // Every request in flight listens.
+    if (this.signal !== undefined) setMaxListeners(0, this.signal);
   }
 
   count(counter: keyof ContentProgress, amount = 1): void {

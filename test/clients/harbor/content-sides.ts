@@ -1,0 +1,98 @@
+// What the tests of an import's content share, on a running Harbor and on its recorded replies.
+
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { createNodeEnv } from "@sampan/env/node";
+import { connectHarbor, connectSampan, type Finding } from "@sampan/state/harbor";
+import { contentLabel } from "./fill-content.ts";
+import type { Server } from "./servers.ts";
+
+type Address = Pick<Server, "url" | "login">;
+
+/** Harbor's replies by path and query. The API's bodies are in `json`, and content is in `base64`. */
+export type Replies = Record<string, Reply>;
+
+export interface Reply {
+  status: number;
+  type?: string;
+  json?: unknown;
+  base64?: string;
+}
+
+export const recordingFile = new URL(
+  "../../../clients/harbor/testdata/content.jsonl",
+  import.meta.url,
+);
+
+export function connectSides(from: Address, to: Address) {
+  const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
+  const harbor = connectHarbor(env, { url: from.url, credentials: from.login });
+  const sampan = connectSampan(env, { url: to.url, credentials: to.login });
+  const close = async () => {
+    harbor.close();
+    sampan.close();
+  };
+  return { harbor, sampan, close };
+}
+
+/** Creates what the import of the configuration would. */
+export async function prepareProject({ api }: Pick<Server, "api">, name: string): Promise<void> {
+  const project_id = await api.create("/projects", { project_name: name });
+  await api.create("/labels", { name: contentLabel, scope: "p", project_id });
+}
+
+export function linesOf({ findings }: { readonly findings: readonly Finding[] }): string[] {
+  return findings.map(({ type, subject }) => `${type} ${subject}`).sort();
+}
+
+/** Starts a server that stands in for Harbor. It asks for no login. */
+export async function serveReplies(replyTo: (path: string) => Promise<Reply>) {
+  const server = createServer(async (request, response) => {
+    const {
+      status,
+      type = "application/json",
+      json = null,
+      base64,
+    } = await replyTo(request.url ?? "");
+    const body =
+      base64 === undefined ? Buffer.from(JSON.stringify(json)) : Buffer.from(base64, "base64");
+    response.writeHead(status, { "content-type": type, "content-length": body.length }).end(body);
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  return {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    login: { username: "admin", password: "unused" },
+    async close() {
+      server.close().closeAllConnections();
+    },
+  };
+}
+
+interface Timed {
+  push_time: string;
+  pull_time?: string;
+}
+
+export interface ListedArtifact extends Timed {
+  id: number;
+  digest: string;
+  tags: (Timed & { name: string })[] | null;
+  labels: { name: string; scope: string }[] | null;
+  accessories: { digest: string }[] | null;
+}
+
+export const artifactDetails = "with_tag=true&with_label=true&with_accessory=true";
+
+/** Returns the fields that must be equal in both registries after an import. */
+export function importedFieldsOf(artifact: ListedArtifact) {
+  const times = ({ push_time, pull_time }: Timed) =>
+    [push_time, pull_time].map((time) => Math.max(0, Date.parse(time ?? "") || 0));
+  return {
+    digest: artifact.digest,
+    times: times(artifact),
+    tags: Object.fromEntries((artifact.tags ?? []).map((tag) => [tag.name, times(tag)])),
+    labels: (artifact.labels ?? []).map(({ name }) => name),
+    accessories: (artifact.accessories ?? []).map(({ digest }) => digest).sort(),
+  };
+}
