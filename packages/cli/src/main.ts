@@ -56,6 +56,7 @@ import { addAgent } from "./node/agent.ts";
 import { addSwarm } from "./node/swarm.ts";
 import { escapingTerminal } from "./output.ts";
 import { createRoot, exitCodeOf } from "./root-command.ts";
+import { applyVerb, exportVerb } from "./state/verbs.ts";
 import type { Terminal } from "./terminal.ts";
 import { addVersion } from "./version.ts";
 
@@ -137,6 +138,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   program.commandsGroup("Administration:");
   const upkeep = [quotaNoun, gcNoun, storeNoun, jobNoun, auditNoun, configNoun, registryNoun];
   for (const noun of upkeep) addNoun(program, terminal, noun);
+  for (const each of [exportVerb, applyVerb]) addVerb(program, terminal, each);
   addBackup(program, terminal);
   addNoun(program, terminal, replicationNoun);
   for (const noun of [preheatPolicyNoun, preheatInstanceNoun]) addNoun(program, terminal, noun);

@@ -89,13 +89,13 @@ function workingDirectory(): string {
   }
 }
 
-function readInput(): Promise<string> {
-  input ??= readStandardInput();
+function readInput(bytesMax = inputBytesMax): Promise<string> {
+  input ??= readStandardInput(bytesMax);
   return input;
 }
 
-async function readStandardInput(): Promise<string> {
-  const text = decodeText(await readAll(process.stdin, "standard input", inputBytesMax));
+async function readStandardInput(bytesMax: number): Promise<string> {
+  const text = decodeText(await readAll(process.stdin, "standard input", bytesMax));
   if (!text.ok) throw new CommandFailure(`standard input ${text.error}`, 2);
   return text.value;
 }

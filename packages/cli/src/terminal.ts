@@ -16,8 +16,8 @@ export interface Terminal {
   readonly unescaped?: Pick<Terminal, "out" | "err">;
   /** True if standard output is a terminal rather than a pipe or a file. */
   readonly outputIsTerminal?: boolean;
-  /** Reads standard input as text with LF line endings. Throws if it exceeds `inputBytesMax`. */
-  readInput(): Promise<string>;
+  /** Reads standard input as text with LF line endings. Throws if it exceeds the limit. */
+  readInput(bytesMax?: number): Promise<string>;
   /**
    * Prompts and returns the line that the user types; a secret is not echoed. Returns null if
    * standard input or standard error is not a terminal.

@@ -3,6 +3,8 @@
 export { type Api, ApiError } from "./api.ts";
 export { applyChanges, type Outcome } from "./apply.ts";
 export { type Document, documentSchema } from "./document/document.ts";
-export { Secret } from "./document/secret.ts";
+export { maskedText, Secret, secretsIn } from "./document/secret.ts";
+export type { Note } from "./entries.ts";
 export { type Change, type Plan, planChanges } from "./plan.ts";
 export { readDocument } from "./read.ts";
+export { documentBytesMax, formatDocument, type LineProblem, type ParsedDocument, parseDocument } from "./yaml.ts";

@@ -29,6 +29,7 @@ type ObjectOf<F extends Fields, Required extends keyof F> = {
   -readonly [K in Exclude<keyof F, Required>]?: ValueOf<F[K]> | undefined;
 };
 
+const noValue = "has no value; write [] for an empty list, and put quotes around text with #";
 const itemsMax = 100_000;
 
 export function isMapping(value: unknown): value is Record<string, unknown> {
@@ -42,7 +43,7 @@ export function field<T>(
   return {
     schema,
     parse(value, path, parsing) {
-      const parsed = value === null ? err("has no value") : parse(value, path, parsing);
+      const parsed = value === null ? err(noValue) : parse(value, path, parsing);
       if (parsed.ok) return parsed.value;
       parsing.problems.push({ path, message: parsed.error });
       return value as T;

@@ -1,0 +1,143 @@
+// `sampan apply` and `sampan export` against real servers.
+
+import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
+import { once } from "node:events";
+import { readFile, writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { reportMediaTypes } from "@sampan/registry/schema";
+import { pushImage, startAdminSession } from "../testing/admin-session.ts";
+import { createDirectory } from "../testing/running-server.ts";
+
+const secret = "First-secret-1";
+const unchanged = /^no changes\n$/;
+const readSource = (path: string) =>
+  readFile(new URL(`../../src/state/${path}`, import.meta.url), "utf8");
+
+/** Starts a server that passes for a registry and a scanner, and returns the sample that uses it. */
+async function startSample(context: TestContext) {
+  const capabilities = [{ consumes_mime_types: [], produces_mime_types: reportMediaTypes }];
+  const metadata = { scanner: { name: "Example", vendor: "Acme", version: "2.0" }, capabilities };
+  const server = createServer((_, response) => response.end(JSON.stringify(metadata)));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  context.after(() => server.close());
+  const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const input = (await readSource("testdata/everything.yaml")).replaceAll("127.0.0.1:1", host);
+  return { input, environment: { SECRET: secret, SLACK: `http://${host}/${secret}` } };
+}
+
+const start = (context: TestContext) =>
+  startAdminSession(context, { SAMPAN_WEBHOOK_ALLOW: "127.0.0.0/8" });
+
+test("every kind is created, exported to another server, updated and pruned", async (context) => {
+  const sample = await startSample(context);
+  const { sampan } = await start(context);
+  const empty = await sampan("export");
+  const plan = await sampan("apply -f - --dry-run --json", /"applied": 0/, sample);
+  equal(await sampan("export"), empty);
+  const output = await sampan("apply -f - --prune", /^applied \d+ changes$/m, sample);
+  await sampan("apply -f - --prune", unchanged, sample);
+  const exported = await sampan("export", /tags: "1.10"/);
+  const json = await sampan("export --json");
+  ok(![plan, output, exported, json].join().includes(secret));
+  for (const input of [exported, json]) await sampan("apply -f - --prune", unchanged, { input });
+
+  const other = await start(context);
+  const unset =
+    /line \d+: registry site-b: password: the variable REGISTRY__SITE_B__PASSWORD is not set/;
+  await other.sampan("apply -f -", unset, { input: exported, code: 2 });
+  equal(await other.sampan("export"), empty);
+  const names = exported.match(/(?<=env: )\w+/g) ?? [];
+  const environment = Object.fromEntries(names.map((name) => [name, sample.environment.SLACK]));
+  await other.sampan("apply -f -", /applied/, { input: exported, environment });
+  equal(await other.sampan("export"), exported);
+
+  // None of these updates needs a secret again.
+  const publicKey = generateKeyPairSync("ed25519").publicKey.export({
+    type: "spki",
+    format: "pem",
+  });
+  const described = /^(site-b|acme|fly|ci|tested|deploy|web|auditor|to-b)$/;
+  const values: Record<string, unknown> = {
+    role: "guest",
+    enabled: true,
+    admin: false,
+    public: false,
+    schedule: "monthly",
+    quota: "1TB",
+    severity: "low",
+    cves: [],
+    audience: "other",
+    real_name: "Robert",
+    robot_name_prefix: "robot_",
+    public_key: publicKey,
+  };
+  const input = JSON.stringify(JSON.parse(json), (key, value) =>
+    described.test(value?.name) ? { ...value, description: "edited" } : (values[key] ?? value),
+  );
+  doesNotMatch(await sampan("apply -f -", /^~ update webhook shop\/deploy$/m, { input }), /^[+-]/m);
+  await sampan("apply -f - --prune", unchanged, { input });
+
+  await sampan("apply -f - --prune --yes", /delete member/, { input: "projects: [{name: shop}]" });
+  await sampan("apply -f - --prune", unchanged, { input: "projects: [{name: shop}]" });
+  for (const each of [sampan, other.sampan]) {
+    await each("apply -f - --prune", /delete project shop/, { input: empty });
+    equal(await each("export"), empty);
+  }
+});
+
+test("secrets are set at creation, and again only on request", async (context) => {
+  const { sampan, url } = await start(context);
+  const directory = await createDirectory(context);
+  const apply = `apply -f ${join(directory, "registry.yaml")}`;
+  const text = `users: [{name: ann, email: ann@example.com, password: {file: secret}}]
+robots: [{name: ci, permissions: project:list, secret: {file: secret}}]`;
+  await writeFile(join(directory, "registry.yaml"), text);
+  const logins = (password: string) =>
+    Promise.all(
+      ["ann", "robot$ci"].map(async (name) => {
+        const headers = { authorization: `Basic ${btoa(`${name}:${password}`)}` };
+        return (await fetch(`${url}/v2/`, { headers })).status;
+      }),
+    );
+  await sampan(apply, /line 1: user ann: password: the file secret cannot be read/, { code: 2 });
+  await writeFile(join(directory, "secret"), "weak");
+  await sampan(apply, /line 2: robot ci: the secret must have/, { code: 2 });
+  await writeFile(join(directory, "secret"), `${secret}\r\n`);
+  await sampan(apply, /applied 2 changes/);
+  await writeFile(join(directory, "secret"), "Second-secret-2");
+  await sampan(apply, unchanged);
+  deepEqual(await logins(secret), [200, 200]);
+  await sampan(`${apply} --rotate-secrets`, /applied 2 changes/);
+  deepEqual(await logins("Second-secret-2"), [200, 200]);
+});
+
+test("pruning keeps images, asks before it exposes them, and ends at a refusal", async (context) => {
+  const { sampan, url } = await start(context);
+  await pushImage(url, "library/app", "v1");
+  const guarded = "projects: [{name: library, immutability: [{tags: v*}]}]";
+  await sampan("apply -f -", /applied/, { input: guarded });
+  await sampan("apply -f - --prune", unchanged, { input: "projects: []" });
+  await sampan("apply -f - --prune", /Pass --yes/, {
+    input: "projects: [{name: library}]",
+    code: 2,
+  });
+  // Only the server knows that no tag justifies this pattern.
+  const refused = { input: guarded.replace("v*", "release-.*"), code: 1 };
+  await sampan(
+    "apply -f - --prune --yes",
+    /cannot create immutability rule.*\n.*applied 0 of/,
+    refused,
+  );
+  match(await sampan("export"), /tags: v\*/);
+
+  const frozen = (flag: boolean, label: string) => ({
+    input: `{settings: {read_only: ${flag}}, labels: [{name: ${label}}]}`,
+  });
+  await sampan("apply -f -", /applied 2/, frozen(true, "a"));
+  await sampan("apply -f -", /accepts no changes/, { ...frozen(true, "b"), code: 2 });
+  await sampan("apply -f -", /applied 2/, frozen(false, "b"));
+});
