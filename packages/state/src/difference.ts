@@ -37,10 +37,11 @@ export function differenceOf(
       fields.includes(each),
     );
     const problem = { path, message: `${path.at(-1)}: ${secret.error}` };
-    if (!isListed) continue;
+
     if (secret.value === undefined && isNeeded) missing.push(problem);
-    else if (rotates && secret.value === undefined) unrotated.push(problem);
-    else if (rotates) rotated.push(name);
+    else if (!rotates || !isListed) continue;
+    else if (secret.value === undefined) unrotated.push(problem);
+    else rotated.push(name);
   }
   return {
     after: rotated.length > 0 ? wanted : plain,

@@ -7,4 +7,10 @@ export { maskedText, Secret, secretsIn } from "./document/secret.ts";
 export type { Note } from "./entries.ts";
 export { type Change, type Plan, planChanges } from "./plan.ts";
 export { readDocument } from "./read.ts";
-export { documentBytesMax, formatDocument, type LineProblem, type ParsedDocument, parseDocument } from "./yaml.ts";
+export {
+  documentBytesMax,
+  formatDocument,
+  type LineProblem,
+  type ParsedDocument,
+  parseDocument,
+} from "./yaml.ts";

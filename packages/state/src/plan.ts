@@ -271,6 +271,8 @@ function planRemovals(
   }
   for (const entry of inOrder([...families.keys()]).reverse()) {
     const { kind, subject, value } = entry;
+    // A rule that protects images stays if its replacement may be the one that has a problem.
+    if (kind.warn && draft.faulty.has(subjectOf(kind, entry.keys.slice(0, -1)))) continue;
     const user = draft.usedBy.get(subject);
     const reason = kind.keep?.(value, planningOf(draft, entry)) ?? (user && `${user} refers to it`);
     if (isManaged(entry) && !reason) {

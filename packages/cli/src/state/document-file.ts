@@ -4,7 +4,13 @@ import { createReadStream } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { err, errorMessage, ok, type Result } from "@sampan/env";
 import { decodeText, parseSecret } from "@sampan/env/parse";
-import { documentBytesMax, type LineProblem, type ParsedDocument, parseDocument, secretsIn } from "@sampan/state";
+import {
+  documentBytesMax,
+  type LineProblem,
+  type ParsedDocument,
+  parseDocument,
+  secretsIn,
+} from "@sampan/state";
 import { CommandFailure } from "../failure.ts";
 import { readAll } from "../input.ts";
 import { printable } from "../output.ts";

@@ -36,6 +36,7 @@ export const member: Kind<Member> = {
     const mayBeAbsent = settings.auth_mode === "ldap_auth";
     return value.user === undefined ? [] : [{ kind: user, key, at: ["user"], mayBeAbsent }];
   },
+  keep: (value, { facts }) => (value.user === facts.caller ? "it is your own membership" : null),
   async read(scope) {
     const groups = await scope.all(group);
     return (await list<ApiMember>(scope.api, pathOf(scope))).flatMap((each) => {

@@ -16,6 +16,7 @@ import {
 import { find } from "../api.ts";
 import type { Retention, RetentionRule } from "../document/document.ts";
 import { apiCron } from "../document/scalars.ts";
+import { maskedText } from "../document/secret.ts";
 import { immutabilityRule } from "./immutability.ts";
 import { collection, type Kind } from "./kind.ts";
 import { project, readMetadata } from "./projects.ts";
@@ -74,6 +75,18 @@ function whyUnsupported(rule: ApiRetentionRule): string | null {
   return parsed.ok ? null : parsed.error.message.replace("retention rule 1: ", "");
 }
 
+/** Each listed rule replaces at most one stored rule, and an equal one if there is any. */
+function unlistedRules(stored: readonly RetentionRule[], listed: readonly RetentionRule[]) {
+  const left = [...stored];
+  const takes = (rule: RetentionRule, textOf: (rule: RetentionRule) => unknown) => {
+    const index = left.findIndex((each) => textOf(each) === textOf(rule));
+    if (index >= 0) left.splice(index, 1);
+    return index >= 0;
+  };
+  for (const rule of listed.filter((each) => !takes(each, maskedText))) takes(rule, identityOf);
+  return left;
+}
+
 const enabledRules = (policy: Retention | undefined) =>
   (policy?.rules ?? []).filter((rule) => rule.enabled !== false);
 
@@ -88,12 +101,9 @@ export const retentionPolicy: Kind<Retention> = {
       and: undefined,
       ...selectionOf(selectorsOf(rule)),
     }));
-    const identities = listed.map(identityOf);
-    const unlisted = (before?.rules ?? []).filter((rule) => !identities.includes(identityOf(rule)));
-    const rules = prune ? listed : [...listed, ...unlisted];
+    const rules = prune ? listed : [...listed, ...unlistedRules(before?.rules ?? [], listed)];
     // The order of the rules has no effect.
-    const texts = (list: RetentionRule[] = []) =>
-      list.map((rule) => JSON.stringify([criteriaOf(rule), encode(rule)])).sort();
+    const texts = (list: RetentionRule[] = []) => list.map(maskedText).sort();
     return {
       ...wanted,
       rules: isDeepStrictEqual(texts(rules), texts(before?.rules)) ? before?.rules : rules,

@@ -42,8 +42,8 @@ export const settings: Kind<Settings> = {
   implied: () => ({}),
   merge(wanted, { before }) {
     const after = { ...wanted };
-    for (const { name, account } of secrets) {
-      if (after[account]) after[name] ??= before?.[name];
+    for (const { name, account, url } of secrets) {
+      if (after[account] && after[url]) after[name] ??= before?.[name];
       else if (after[name] === before?.[name]) delete after[name];
     }
     return after;
