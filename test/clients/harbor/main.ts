@@ -3,6 +3,7 @@
 import type { Check } from "../client.ts";
 import { runStages } from "../stages.ts";
 import { contentChecks } from "./content.ts";
+import { documentChecks } from "./document.ts";
 import { connectHarbor, type Site } from "./servers.ts";
 
 type Part = readonly [summary: string, prepare: (site: Site) => Promise<readonly Check[]>];
@@ -10,6 +11,7 @@ type Part = readonly [summary: string, prepare: (site: Site) => Promise<readonly
 const parts: Readonly<Record<string, Part>> = {
   // The parts run in this order.
   content: ["the import of artifacts, with their times and labels", contentChecks],
+  document: ["export Harbor's configuration, and apply it to Sampan", documentChecks],
 };
 
 const usage = `usage: HARBOR_URL=URL HARBOR_PASSWORD=PASSWORD npm run clients -- harbor [PART…]

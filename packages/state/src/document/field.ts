@@ -30,6 +30,7 @@ type ObjectOf<F extends Fields, Required extends keyof F> = {
 };
 
 const noValue = "has no value; write [] for an empty list, and put quotes around text with #";
+const choicesShownMax = 20;
 const itemsMax = 100_000;
 
 export function isMapping(value: unknown): value is Record<string, unknown> {
@@ -134,5 +135,7 @@ export function suggest(given: string, choices: readonly string[]): string {
     pairsOf(choice).filter((pair) => pairs.has(pair)).length /
     (Math.max(choice.length, given.length) + 1);
   const [best = ""] = choices.toSorted((a, b) => score(b) - score(a));
-  return score(best) >= 0.5 ? `did you mean ${best}?` : `expected one of ${choices.join(", ")}`;
+  if (score(best) >= 0.5) return `did you mean ${best}?`;
+  if (choices.length > choicesShownMax) return "see sampan export --schema";
+  return `expected one of ${choices.join(", ")}`;
 }

@@ -9,7 +9,7 @@ export class Secret {
   readonly source: { readonly file: string } | { readonly env: string };
   #value: string | undefined;
   /** Why there is no value. */
-  error = "the secret is unknown";
+  error = "its value is needed, but was not given";
 
   constructor(source: Secret["source"]) {
     this.source = source;
