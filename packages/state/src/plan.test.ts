@@ -45,7 +45,7 @@ test("an error names its line and its cause", async () => {
     ["projects: &a [*a]", /^1: projects: must be a mapping/],
     ["__proto__: {version: 1}", /^1: __proto__: is not a known field/],
     ["settings:\n  token_expiration: 0", /^2: .*must be between 1/],
-    ["users:\n- name: a\n  password: Hunter22", /^3: users.password: must be \{file[^H]*$/],
+    ["users:\n- name: a\n  password: Hunter22", /^3: users.password: must be \{file(?!.*Hunter)/],
     ["users:\n- {name: a, email: a@a.de}\n- {name: b, email: A@a.de}", /^3: user a also has email/],
     ["users:\n- name: admin", /^2: it is built in/],
     ["labels:\n- name: a\n- name: a", /^3: it is listed twice/],
