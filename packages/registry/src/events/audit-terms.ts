@@ -53,6 +53,18 @@ export function auditTermsOf(event: OutboxEvent): AuditTerms {
   }
 }
 
+/** Returns Harbor's name for the event's type, such as `create_artifact`. */
+export function eventTypeOf(event: OutboxEvent): string {
+  const { operation, resourceType } = auditTermsOf(event);
+  return `${operation}_${resourceType}`;
+}
+
+/** Parses a comma-separated list of such names. */
+export function parseEventTypes(value: unknown): ReadonlySet<string> {
+  const text = typeof value === "string" ? value : "";
+  return new Set(text.split(",").flatMap((name) => name.trim().toLowerCase() || []));
+}
+
 /** A name that is unique only within its project is prefixed with the project's name. */
 function managedName(event: EventBody & { readonly type: "managed" }): string {
   const { resource, name, project } = event;

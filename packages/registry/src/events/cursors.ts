@@ -4,11 +4,12 @@
 
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
 import { textSegment } from "../meta/key-segments.ts";
-import { bytes, featurePrefix } from "../meta/keys.ts";
+import { bytes, featurePrefix, keyAfter, under } from "../meta/keys.ts";
 import { decodeJson, encodeJson } from "../meta/record-bytes.ts";
 import { readHead } from "./log.ts";
 
 const cursorVersion = 1;
+const pageCursors = 1_000;
 
 function cursorKey(name: string): Key {
   return bytes(featurePrefix("consumers", 1) + textSegment(name));
@@ -17,7 +18,23 @@ function cursorKey(name: string): Key {
 /** Returns the cursor's sequence number, or null if there is no cursor with this name. */
 export async function findCursor(reader: Reader, name: string): Promise<number | null> {
   const value = await reader.get(cursorKey(name));
-  return value === null ? null : decodeJson<{ readonly seq: number }>(value, cursorVersion).seq;
+  return value === null ? null : decodeCursor(value);
+}
+
+function decodeCursor(value: Uint8Array): number {
+  return decodeJson<{ readonly seq: number }>(value, cursorVersion).seq;
+}
+
+/** Returns the last event that every consumer has passed, or infinity if there are no consumers. */
+export async function lowestCursor(reader: Reader): Promise<number> {
+  let lowest = Number.POSITIVE_INFINITY;
+  for (let range = under(featurePrefix("consumers", 1)); ; ) {
+    const entries = await reader.scan(range, { limit: pageCursors });
+    lowest = Math.min(lowest, ...entries.map(({ value }) => decodeCursor(value)));
+    const last = entries[pageCursors - 1];
+    if (last === undefined) return lowest;
+    range = { ...range, start: keyAfter(last.key) };
+  }
 }
 
 export function putCursor(transaction: Transaction, name: string, seq: number): void {

@@ -11,6 +11,9 @@ import { type EventTerm, eventTermKey, projectStartKey } from "../meta/keys.ts";
 import { RecordReader, RecordWriter } from "../meta/record-bytes.ts";
 import { auditTermsOf } from "./audit-terms.ts";
 import type { LogEvent, OutboxEvent } from "./event.ts";
+import { isExcluded } from "./exclusions.ts";
+
+export const listedTerm: EventTerm = { kind: "listed", word: "" };
 
 const startVersion = 1;
 const noBytes = Buffer.alloc(0);
@@ -23,6 +26,7 @@ export function projectOfEvent(event: OutboxEvent): ProjectName | null {
 
 /** Returns all search terms that match the event. */
 export function termsOf(event: OutboxEvent): EventTerm[] {
+  if (isExcluded(event)) return [];
   const { operation, resourceType } = auditTermsOf(event);
   const project = projectOfEvent(event);
   return [
@@ -30,6 +34,7 @@ export function termsOf(event: OutboxEvent): EventTerm[] {
     { kind: "user", word: event.actor },
     { kind: "operation", word: operation },
     { kind: "resource-type", word: resourceType },
+    ...(event.audit === "listed" ? [listedTerm] : []),
   ];
 }
 

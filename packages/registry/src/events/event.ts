@@ -158,6 +158,8 @@ export type OutboxEvent = EventBody & {
   /** Wall clock of the process that made the change, milliseconds since the epoch. */
   readonly occurredMs: number;
   readonly actor: string;
+  /** The sequencer sets it once the audit log has had exclusions (exclusions.ts). */
+  readonly audit?: "listed" | "forward-only" | "disabled";
 };
 
 /** An event as it is stored in the log. */

@@ -14,13 +14,15 @@ import { type ChainLink, decodeEntry, readEntry } from "./log.ts";
 export interface EventPurge {
   /** Only events before this wall-clock time (milliseconds since the epoch) are purged. */
   readonly beforeMs: number;
+  /** Limits the purge to these sequence numbers. */
+  readonly span?: { readonly after: number; readonly last: number };
   /** Selects which of those events to purge. */
   isMeant(event: LogEvent): boolean;
   /** Counts the events without deleting them. */
   readonly dryRun: boolean;
 }
 
-/** Events per transaction. Each event has up to five keys, and a gap adds one more. */
+/** Events per transaction. Each event has up to six keys, and a gap adds one more. */
 const pageEvents = 500;
 /** The pause between pages, which lets requests run. */
 const breathMs = 5;
@@ -33,7 +35,7 @@ export async function purgeEventsBefore(
   signal: AbortSignal,
 ): Promise<{ readonly purged: number }> {
   let purged = 0;
-  for (let after = 0; ; ) {
+  for (let after = purge.span?.after ?? 0; ; ) {
     signal.throwIfAborted();
     const page = await purgePage(store, { ...purge, after, signal });
     purged += page.purged;
@@ -58,13 +60,16 @@ async function purgePage(
   purge: EventPurge & { readonly after: number; readonly signal: AbortSignal },
 ): Promise<Page> {
   const { after, signal } = purge;
+  const last = purge.span?.last ?? Number.POSITIVE_INFINITY;
   // Collected across attempts: a retry does not see what an undetermined commit already deleted.
   const gone = new Set<number>();
   for (;;) {
     const result = await runTransaction<Page, never>(store, async (transaction) => {
       const entries = await transaction.scan(eventsRange(after), { limit: pageEvents });
       const events = entries.map(({ key, value }) => readEntry(key, value));
-      const old = events.filter(({ occurredMs }) => occurredMs < purge.beforeMs);
+      const old = events.filter(
+        ({ seq, occurredMs }) => seq <= last && occurredMs < purge.beforeMs,
+      );
       const meant = new Set(old.filter((event) => purge.isMeant(event)));
       for (const { seq } of meant) gone.add(seq);
       if (!purge.dryRun) await remove(transaction, { entries, events, meant });

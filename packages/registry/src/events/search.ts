@@ -7,7 +7,8 @@ import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
 import type { ProjectName } from "../core/project-name.ts";
 import { type EventTerm, eventKey, eventsRange, eventTermRange, readKey } from "../meta/keys.ts";
 import type { LogEvent } from "./event.ts";
-import { firstSeqsOf, termsOf } from "./event-index.ts";
+import { firstSeqsOf, listedTerm, termsOf } from "./event-index.ts";
+import { findListingStart } from "./exclusions.ts";
 import { hasGapIn } from "./gaps.ts";
 import { readEntry, readHead } from "./log.ts";
 
@@ -115,7 +116,7 @@ async function numbersAt(
   { span, term }: Lead,
   page: { readonly skip: number; readonly limit: number },
 ): Promise<Numbers> {
-  if (term === undefined) return eventNumbersAt(reader, span, page);
+  if (term === undefined) return listedNumbersAt(reader, span, page);
   const range: Range = eventTermRange(term, span);
   const { total, keys } = await reader.count(range, page);
   const numbers = keys.map((key) => {
@@ -125,6 +126,24 @@ async function numbersAt(
     return segments.falling();
   });
   return { total, numbers };
+}
+
+/** Reads the index of listed events, and then the older part of the log, which has no exclusions. */
+async function listedNumbersAt(
+  reader: Snapshot,
+  span: Span,
+  page: { readonly skip: number; readonly limit: number },
+): Promise<Numbers> {
+  const start = await findListingStart(reader);
+  if (start === null || start > span.last) return eventNumbersAt(reader, span, page);
+  const newer = await numbersAt(reader, { span, term: listedTerm }, page);
+  if (start <= span.first) return newer;
+  const rest = {
+    skip: Math.max(0, page.skip - newer.total),
+    limit: page.limit - newer.numbers.length,
+  };
+  const older = await eventNumbersAt(reader, { ...span, last: start - 1 }, rest);
+  return { total: newer.total + older.total, numbers: [...newer.numbers, ...older.numbers] };
 }
 
 /** Consecutive numbers are computed without a scan. If a purge left gaps, the keys are counted. */

@@ -13,8 +13,9 @@ import { isStoreFailure } from "../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../meta/record-bytes.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { indexEvent } from "./event-index.ts";
+import { exclusionsFrom, markEvent } from "./exclusions.ts";
 import { appendEvents, readHead } from "./log.ts";
-import { decodeEvent } from "./outbox.ts";
+import { decodeEvent, encodeEvent } from "./outbox.ts";
 import type { Floor, Watch } from "./sequencing.core.ts";
 import { bottom, decideTurn, fullScanMs, raiseFloor } from "./sequencing.core.ts";
 
@@ -43,7 +44,7 @@ export interface Sequencer {
 /** The interval at which the outbox is polled. */
 const pollMs = 250;
 const failedWaitMsMax = 30_000;
-/** Rows per transaction. Each takes up to seven keys, including its index entries. */
+/** Rows per transaction. Each takes up to eight keys, including its index entries. */
 const rowsMax = 512;
 /** Bytes of rows per transaction, well below the transaction size limit. */
 const rowBytesMax = 1024 * 1024;
@@ -191,15 +192,16 @@ async function observe(
   );
   if (turn.type === "watch") return { watch: turn.watch, taken: 0, areTaken: !rows };
   const page = withinBytes(entries);
-  appendEvents(
-    transaction,
-    head,
-    page.map((entry) => entry.value),
-  );
+  const exclusions = await exclusionsFrom(transaction, head.seq + 1);
+  const payloads: Uint8Array[] = [];
   for (const [index, { key, value }] of page.entries()) {
-    indexEvent(transaction, { ...decodeEvent(value), seq: head.seq + 1 + index });
+    const row = decodeEvent(value);
+    const event = exclusions === null ? row : markEvent(row, exclusions);
+    payloads.push(event === row ? value : encodeEvent(event));
+    indexEvent(transaction, { ...event, seq: head.seq + 1 + index });
     transaction.delete(key);
   }
+  appendEvents(transaction, head, payloads);
   if (owner !== given.owner) putOwner(transaction, given.owner);
   return { watch: null, taken: page.length, areTaken: page.length === entries.length };
 }

@@ -198,7 +198,13 @@ export const prefixBytes = 2;
 export const referenceKinds = { link: 1, blob: 2, child: 3, content: 4 } as const;
 
 /** The kinds of search term in the event index. */
-export const eventTerms = { project: 1, user: 2, operation: 3, "resource-type": 4 } as const;
+export const eventTerms = {
+  project: 1,
+  user: 2,
+  operation: 3,
+  "resource-type": 4,
+  listed: 5,
+} as const;
 
 export interface EventTerm {
   readonly kind: keyof typeof eventTerms;

@@ -13,6 +13,7 @@ import { mayInSystem, permissionsOfRole, type RobotGrant } from "../../core/rbac
 import { auditTermsOf } from "../../events/audit-terms.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { firstSeqsOf, projectOfEvent } from "../../events/event-index.ts";
+import { isExcluded } from "../../events/exclusions.ts";
 import { chainStart, readLink, verifyEvents } from "../../events/log.ts";
 import {
   comparedMax,
@@ -333,7 +334,7 @@ function follows(projects: Projects): (event: LogEvent) => boolean {
   return (event) => {
     const isOpen = isIn(open, event);
     if (isOpen && event.type === "project.deleted") open?.delete(event.project);
-    return isOpen;
+    return isOpen && !isExcluded(event);
   };
 }
 

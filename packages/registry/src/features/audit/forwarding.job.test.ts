@@ -5,6 +5,7 @@ import test from "node:test";
 import { addEvents } from "../../events/outbox.ts";
 import { createSequencer } from "../../events/sequencer.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
+import { auditEntries } from "../../management/testing/audit-entries.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { apiEvent } from "./event.api.ts";
 import { createAuditForwarder, leaseMs } from "./forwarding.job.ts";
@@ -72,6 +73,23 @@ check("entries reach the server in order, after an outage and from any process",
   await syslog[Symbol.asyncDispose]();
   match((await configure(syslog.endpoint)).text, /cannot connect to the syslog server/);
   match((await configure("udp://logs:514")).text, /must be HOST:PORT/);
+});
+
+check("with the database skipped, entries are only forwarded, unless disabled", async (api) => {
+  await using syslog = await startSyslog();
+  const configure = (body: object) => api.call("PUT /api/v2.0/configurations", { body });
+  await configure({
+    audit_log_forward_endpoint: syslog.endpoint,
+    skip_audit_log_database: true,
+    disabled_audit_log_event_types: "create_project",
+  });
+  await api.call("POST /api/v2.0/projects", { body: { project_name: "quiet" } });
+  await logLogin(api, "ann");
+  const forwarder = createAuditForwarder(api.env, { store: api.store, entryOf: apiEvent });
+  await forwarder.step(new AbortController().signal);
+  deepEqual(syslog.resources().slice(-2), ["audit_log_forward_endpoint", "ann"]);
+  equal((await auditEntries(api, "")).at(-1)?.resource_type, "configuration");
+  equal((await configure({ audit_log_forward_endpoint: "" })).status, 400);
 });
 
 test("a line has Harbor's fields, and a user name cannot break it", () => {

@@ -42,7 +42,10 @@ export function createAuditForwarder(env: Env, deps: AuditForwarderDeps): AuditF
     const nowMs = env.clock.now();
     if (!(await takeLease(store, { owner, after, nowMs, untilMs: nowMs + leaseMs }))) return "idle";
     const sender = { hostname: hostname(), pid: process.pid };
-    const text = events.map((event) => syslogLine(entryOf(event), sender)).join("");
+    const text = events
+      .filter(({ audit }) => audit !== "disabled")
+      .map((event) => syslogLine(entryOf(event), sender))
+      .join("");
     const sent = await sendToSyslog(env, { endpoint, text }, signal);
     await releaseLease(store, owner, sent.ok ? last : after);
     if (!sent.ok) {

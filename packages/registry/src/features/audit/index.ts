@@ -7,6 +7,7 @@ import { withDeps } from "../../management/route.ts";
 import { auditRoutes } from "./audit.api.ts";
 import { apiEvent } from "./event.api.ts";
 import { createEventStreams } from "./event-stream.api.ts";
+import { runExcludedSweeps } from "./excluded-events.job.ts";
 import { createAuditForwarder } from "./forwarding.job.ts";
 import { purgeAuditRoutes } from "./purge-audit.api.ts";
 import { createPurgeAuditLog } from "./purge-audit-log.job.ts";
@@ -16,7 +17,10 @@ export function createAuditFeature(env: Env, deps: { readonly store: Store }): F
   return {
     routes: [...withDeps({ streams }, auditRoutes), ...purgeAuditRoutes],
     jobKinds: [createPurgeAuditLog(deps)],
-    loops: [createAuditForwarder(env, { store: deps.store, entryOf: apiEvent })],
+    loops: [
+      createAuditForwarder(env, { store: deps.store, entryOf: apiEvent }),
+      { run: (signal) => runExcludedSweeps(env, deps.store, signal) },
+    ],
     endStreams: () => streams.end(),
   };
 }

@@ -1,7 +1,7 @@
 // The PURGE_AUDIT_LOG job: deletes events of the given types after the retention period.
 
 import type { Store } from "@sampan/kv/txn";
-import { auditTermsOf } from "../../events/audit-terms.ts";
+import { eventTypeOf, parseEventTypes } from "../../events/audit-terms.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
@@ -19,7 +19,7 @@ export function createPurgeAuditLog({ store }: { readonly store: Store }): JobKi
     kept: 50,
     async run({ env, log, report }, parameters, signal) {
       const hours = Number(parameters["audit_retention_hour"] ?? 0);
-      const names = namesIn(parameters["include_event_types"]);
+      const names = parseEventTypes(parameters["include_event_types"]);
       const dryRun = parameters["dry_run"] === true;
       log.info(`purging entries older than ${hours} hours, of types: ${[...names].join(", ")}`);
       // As in Harbor, purge nothing, so that a missing parameter cannot empty the log.
@@ -33,7 +33,7 @@ export function createPurgeAuditLog({ store }: { readonly store: Store }): JobKi
       }
       const purge = {
         beforeMs: env.clock.now() - hours * hourMs,
-        isMeant: (event: LogEvent) => isNamed(names, nameOf(event)),
+        isMeant: (event: LogEvent) => isNamed(names, eventTypeOf(event)),
         dryRun,
       };
       const { purged } = await purgeEventsBefore(env, store, purge, signal);
@@ -41,17 +41,6 @@ export function createPurgeAuditLog({ store }: { readonly store: Store }): JobKi
       report({ purged_events: purged });
     },
   };
-}
-
-function namesIn(value: unknown): ReadonlySet<string> {
-  const text = typeof value === "string" ? value : "";
-  return new Set(text.split(",").flatMap((name) => name.trim().toLowerCase() || []));
-}
-
-/** Returns Harbor's name for the event's type, such as `create_artifact`. */
-function nameOf(event: LogEvent): string {
-  const { operation, resourceType } = auditTermsOf(event);
-  return `${operation}_${resourceType}`;
 }
 
 /** Selects all event types that are not in `ownNames`. */

@@ -52,7 +52,7 @@ export async function disablePolicies(
     const deleted = await deleteGrants(store);
     if (!deleted.ok)
       throw new IoError("io", `cannot delete the OIDC tokens (${deleted.error.code})`);
-    const change = { audit_log_forward_endpoint: "" };
+    const change = { audit_log_forward_endpoint: "", skip_audit_log_database: false };
     const changed = await changeConfiguration(store, { change, ...by });
     if (!changed.ok) throw notDisabled("audit_log_forward_endpoint", changed.error.code);
   }

@@ -55,7 +55,7 @@ check("what cannot be, or is not there, is refused with its name", async ({ call
   await refuse({ auth_mode: "uaa_auth" }, /db_auth or ldap_auth or oidc_auth/);
   await refuse({ uaa_endpoint: "https://x" }, /uaa_endpoint is not supported/);
   await refuse({ oidc_client_secret: "x" }, /set oidc_endpoint first/);
-  await refuse({ skip_audit_log_database: true }, /not supported/);
+  await refuse({ skip_audit_log_database: true }, /audit_log_forward_endpoint is not set/);
   await refuse({ constructor: "x" }, /is not a known setting/);
   await refuse({ read_only: true, nonsense: 1 }, /nonsense is not a known setting/);
   await refuse([], /object/);

@@ -64,6 +64,15 @@ export const configurationItems = {
         : "must be HOST:PORT of a syslog server that accepts TCP, such as logs.example.com:514",
     trimmed: true,
   },
+  skip_audit_log_database: {
+    default: false,
+    means: "Only forward new audit log entries, and do not keep them",
+  },
+  disabled_audit_log_event_types: {
+    default: "",
+    means: "Event types to leave out of the audit log, such as pull_artifact,login_user",
+    refuse: atMost(2_048),
+  },
   scanner_skip_update_pulltime: {
     default: false,
     means: "Do not count pulls by external scanners, or update pull times for them",
@@ -101,8 +110,6 @@ export const absentItems: Readonly<Record<string, Value>> = {
   http_authproxy_verify_cert: true,
   http_authproxy_skip_search: false,
   http_authproxy_server_certificate: "",
-  skip_audit_log_database: false,
-  disabled_audit_log_event_types: "",
 };
 
 export type Secrets = Partial<Record<SecretName, string>>;
@@ -142,6 +149,9 @@ export function checkChange(change: ConfigurationChange): Result<CheckedChange, 
 
 /** Returns an error message if items contradict each other, or null. */
 export function combinationFault(configuration: Configuration): string | null {
+  if (configuration.skip_audit_log_database && configuration.audit_log_forward_endpoint === "") {
+    return "skip_audit_log_database must be off while audit_log_forward_endpoint is not set";
+  }
   if (!configuration.self_registration || configuration.auth_mode === "db_auth") return null;
   return (
     `self_registration must be off while auth_mode is ${configuration.auth_mode}, ` +
@@ -174,8 +184,5 @@ function absentFault(name: string, value: unknown): string | null {
   if (!Object.hasOwn(absentItems, name)) return "is not a known setting";
   // Go clients send the zero value for a field that was not set.
   const isOff = value === absentItems[name] || [false, "", 0].some((zero) => value === zero);
-  if (isOff) return null;
-  return name.includes("audit_log")
-    ? "is not supported: replication and webhooks need every event; purge old ones instead"
-    : "is not supported";
+  return isOff ? null : "is not supported";
 }

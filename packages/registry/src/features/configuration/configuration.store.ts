@@ -4,6 +4,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
+import { parseEventTypes } from "../../events/audit-terms.ts";
+import { exclusionItems, putExclusions } from "../../events/exclusions.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
@@ -77,6 +79,13 @@ export function changeConfiguration(
     putSetting(transaction, configurationSetting, { ...saved, ...change });
     if (names.includes("audit_log_forward_endpoint")) {
       await switchForwarding(transaction, after.audit_log_forward_endpoint);
+    }
+    if (exclusionItems.some((item) => names.includes(item))) {
+      putExclusions(transaction, {
+        disabledTypes: [...parseEventTypes(after.disabled_audit_log_event_types)],
+        isForwardOnly: after.skip_audit_log_database,
+        sinceMs: nowMs,
+      });
     }
     const name = names.join(",");
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
