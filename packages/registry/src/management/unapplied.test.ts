@@ -26,7 +26,6 @@ check("a field that has no effect is named in a warning, unless it is off", asyn
     ["PUT /api/v2.0/system/gc/schedule", gc({ workers: 4, dryrun: true }), /workers.*dryrun/],
     ["PUT /api/v2.0/configurations", { scan_all_policy: { type: "none" } }, /^$/],
     ["PUT /api/v2.0/configurations", { scan_all_policy: { type: "daily" } }, /scan_all_policy/],
-    [`GET ${team}/artifacts?with_inherited_accessory=true`, undefined, /with_inherited/],
   ];
   for (const [what, body, warning] of rows) {
     const { status, headers, text } = await call(what, { body });

@@ -139,6 +139,7 @@ export const artifactSchema = {
     extra_attrs: { type: "object", additionalProperties: true },
     annotations,
     references: { type: "array", items: artifactReferenceSchema },
+    inherited_accessories: { type: "array", items: accessorySchema },
     accessories: { type: "array", items: accessorySchema },
     /** Only with `with_signature`. Valid ones come first, and equal results are listed once. */
     signatures: { type: "array", items: artifactSignatureSchema },

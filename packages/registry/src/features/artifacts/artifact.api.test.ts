@@ -84,3 +84,22 @@ check("an artifact whose config is damaged or gone is shown without it", async (
   const { status, json } = await api.call(`GET ${artifacts}/v1`);
   assert.deepEqual([status, json.digest, json.extra_attrs], [200, digest, undefined]);
 });
+
+check("a child inherits the signatures of its index until it has its own", async (api) => {
+  const child = await pushContent(api, { config });
+  const index = await pushJson(api, mediaTypes.ociIndex, { manifests: [child] }, ["v1"]);
+  const attach = (subject: object, artifactType = "application/vnd.cncf.notary.signature") =>
+    pushContent(api, {
+      config: { mediaType: mediaTypes.ociEmpty, bytes: "{}" },
+      more: { subject, artifactType },
+    });
+  const inherited = async (query = "?with_inherited_accessory=true") =>
+    (await api.call(`GET ${artifacts}/${child.digest}${query}`)).json.inherited_accessories;
+  const signature = await attach(index);
+  await attach(index, "application/spdx+json");
+  const [{ digest, subject_artifact_digest: subject }, ...others] = await inherited();
+  assert.deepEqual([digest, subject, others], [signature.digest, index.digest, []]);
+  assert.equal(await inherited(""), undefined);
+  await attach(child);
+  assert.equal(await inherited(), undefined);
+});

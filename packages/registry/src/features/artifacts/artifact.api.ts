@@ -21,6 +21,7 @@ import { apiSignatures } from "../signing/artifact-signatures.api.ts";
 import type { Verdicts } from "../signing/verdicts.ts";
 import { accessoriesOf } from "./accessories/accessories.store.ts";
 import { apiAccessory } from "./accessories/accessory.api.ts";
+import { inheritedAccessories } from "./accessories/inherited.api.ts";
 import type { ArtifactDetailsReader } from "./artifact-details.api.ts";
 import { iconDigestOf } from "./icons/icons.core.ts";
 
@@ -34,6 +35,7 @@ export const artifactOptions = {
   with_tag: { type: "boolean", default: true },
   with_label: { type: "boolean", default: false },
   with_accessory: { type: "boolean", default: true },
+  with_inherited_accessory: { type: "boolean", default: false },
   with_immutable_status: { type: "boolean", default: false },
   with_signature: { type: "boolean", default: false },
   /** Not in Harbor. With `with_signature`, adds the signatures of indexes that list the artifact. */
@@ -46,6 +48,7 @@ export interface ArtifactOptions {
   readonly with_tag?: boolean;
   readonly with_label?: boolean;
   readonly with_accessory?: boolean;
+  readonly with_inherited_accessory?: boolean;
   readonly with_immutable_status?: boolean;
   readonly with_signature?: boolean;
   readonly with_index_signature?: boolean;
@@ -88,6 +91,9 @@ export async function artifactsJson(
         })
       : [],
   ]);
+  const inherited = options.with_inherited_accessory
+    ? await inheritedAccessories(reader, repository, digests)
+    : [];
   return sources.map((source, index) => {
     const own = labels[index] ?? [];
     const about = accessories[index] ?? [];
@@ -104,6 +110,7 @@ export async function artifactsJson(
       ...(about.length === 0
         ? {}
         : { accessories: about.map((each) => apiAccessory(repository, each)) }),
+      ...(inherited[index]?.length ? { inherited_accessories: inherited[index] } : {}),
       ...(scan === null || reportType === null
         ? {}
         : { scan_overview: { [reportType]: apiScanSummary(scan, nowMs) } }),

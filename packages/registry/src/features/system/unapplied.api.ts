@@ -41,11 +41,6 @@ const collection: Check = ({ parameters }) =>
     return !isApplied && isOn(value) && `parameter ${name} is unknown`;
   });
 
-const artifacts: Check = (_, { query }) => [
-  fieldsOf(query)["with_inherited_accessory"] === "true" &&
-    "with_inherited_accessory is not supported; read the accessories of the index",
-];
-
 const checks: Readonly<Record<string, Check>> = {
   createProject: (body) => metadataWarnings(fieldsOf(body["metadata"]), isOn(body["registry_id"])),
   updateProject: ({ metadata, project_name: name }, request) => [
@@ -63,9 +58,6 @@ const checks: Readonly<Record<string, Check>> = {
     (fieldsOf(policy)["type"] ?? "none") !== "none" &&
       "scan_all_policy: use /system/scanAll/schedule",
   ],
-  listArtifacts: artifacts,
-  getArtifact: artifacts,
-  listArtifactsOfProject: artifacts,
 };
 
 /** Adds the warnings for the operation's request to a successful reply. */
