@@ -5,6 +5,7 @@ import { accountRoutes, signInRoutes } from "./pages/account/routes.ts";
 import { artifactRoutes } from "./pages/artifact/routes.ts";
 import { browseRoutes, repositoriesTab } from "./pages/browse/routes.ts";
 import { clusterRoutes } from "./pages/cluster/routes.ts";
+import { harborRoutes } from "./pages/harbor/routes.ts";
 import { peopleRoutes, peopleTabs } from "./pages/people/routes.ts";
 import { preheatRoutes, preheatTabs } from "./pages/preheat/routes.ts";
 import { projectTabs } from "./pages/project/routes.ts";
@@ -57,6 +58,7 @@ const pages: RouteObject[] = [
   { index: true, element: <Navigate to="/projects" replace /> },
   ...browseRoutes,
   projectRoute,
+  ...harborRoutes,
   { Component: RequireUser, children: [...accountRoutes, adminRoute] },
   { path: "*", Component: NotFoundPage },
 ];

@@ -8,6 +8,7 @@ type Rule =
   /** A boolean; both values are accepted. */
   | "flag"
   | "severity"
+  | "id"
   /** One of `unratedChoices`. */
   | "unrated"
   /** A whole number of hours, up to `graceHoursMax`. */
@@ -41,6 +42,8 @@ const rules: Readonly<Record<string, Rule>> = {
   auto_sbom_generation: "flag",
   reuse_sys_cve_allowlist: "flag",
   retention_id: "retention",
+  // The ID that an imported project had in Harbor, whose portal URLs contain it.
+  harbor_project_id: "id",
 };
 
 /** The settings of proxy cache projects. They are ignored for other projects, as in Harbor. */
@@ -89,6 +92,8 @@ export function readMetadata(
     case "hours":
       if (/^\d{1,5}$/.test(value) && Number(value) <= graceHoursMax) return ok(`${Number(value)}`);
       return err(`metadata ${key} must be a whole number from 0 to ${graceHoursMax}`);
+    case "id":
+      return /^[1-9]\d{0,9}$/.test(value) ? ok(value) : err(`metadata ${key} must be an ID`);
     case "retention":
       return value === "" ? ok(null) : err("metadata retention_id cannot be set directly");
     case "limit":
