@@ -16,7 +16,7 @@ import {
 } from "../compatibility/sandbox.ts";
 
 export interface Metric extends MetricOptions {
-  readonly type: "counter" | "gauge" | "histogram";
+  readonly type: keyof NodeEnv["metrics"];
   readonly processes: Set<string>;
 }
 
@@ -36,13 +36,19 @@ export async function collectCatalog(sandbox: Sandbox): Promise<Catalog> {
     const metrics: NodeEnv["metrics"] = {
       counter: (name, options) => env.metrics.counter(name, note("counter", name, options)),
       gauge: (name, options) => env.metrics.gauge(name, note("gauge", name, options)),
+      summary: (name, options) => env.metrics.summary(name, note("summary", name, options)),
       histogram: (name, options) => env.metrics.histogram(name, note("histogram", name, options)),
     };
     return { ...env, metrics };
   };
   const data = (name: string) => join(sandbox.directory, name);
 
-  const flags = { auth: "none", supernodeListen: "off", backupTo: data("backups") };
+  const flags = {
+    auth: "none",
+    supernodeListen: "off",
+    backupTo: data("backups"),
+    harborMetrics: "true",
+  };
   const registry = await sandbox.start(registryRole(envOf("registry"), data("registry"), flags));
   const up = await sandbox.start(registryRole(createQuietEnv(), data("up"), { auth: "none" }));
   await useProxyCache(

@@ -68,6 +68,8 @@ export interface Counter {
 
 export interface Gauge {
   set(value: number, labels?: Labels): void;
+  /** Removes every series. */
+  reset(): void;
 }
 
 export interface Histogram {
@@ -87,4 +89,6 @@ export interface Metrics {
   counter(name: string, options: MetricOptions): Counter;
   gauge(name: string, options: MetricOptions): Gauge;
   histogram(name: string, options: MetricOptions): Histogram;
+  /** Reports the quantiles 0.5, 0.9 and 0.99 of the last five to ten minutes. */
+  summary(name: string, options: MetricOptions): Histogram;
 }

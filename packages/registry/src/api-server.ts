@@ -36,6 +36,8 @@ export interface ManagementOptions {
   readonly version: string;
   /** The URL at which clients reach the registry. If null, it is read from each request. */
   readonly externalUrl: string | null;
+  /** Called with the operation of each request that matches a route. */
+  readonly onRoute?: ((request: IncomingMessage, operation: string) => void) | undefined;
 }
 
 /** The maximum size of a request body, in bytes. */
@@ -73,6 +75,12 @@ export function createManagement(
   // A cross-site page can send forms and text/plain without a CORS preflight.
   app.removeContentTypeParser("text/plain");
   allowEmptyJson(app);
+  const { onRoute } = options;
+  if (onRoute !== undefined) {
+    app.addHook<object, { operation?: string }>("onRequest", async ({ raw, routeOptions }) => {
+      if (routeOptions.config.operation !== undefined) onRoute(raw, routeOptions.config.operation);
+    });
+  }
   app.addHook("onRequest", async (request, reply) =>
     isCrossSite(request.method, request.headers, context.originOf)
       ? send(reply, failed("forbidden", "cross-site requests cannot modify the registry"))
@@ -143,6 +151,7 @@ function addRoute(app: FastifyInstance, context: Context, route: Route, limits: 
   app.route({
     method: route.method,
     url: route.path,
+    config: { operation: route.operation },
     schema: {
       ...(params === undefined ? {} : { params }),
       ...(query === undefined ? {} : { querystring: query }),

@@ -34,6 +34,7 @@ import { type BackupHost, createBackupFeature } from "./features/backup/index.ts
 import { createConfigurationFeature } from "./features/configuration/index.ts";
 import { createGcFeature } from "./features/gc/index.ts";
 import { createGroupsFeature } from "./features/groups/index.ts";
+import { createHarborMetrics } from "./features/harbor-metrics/index.ts";
 import { createImmutabilityFeature } from "./features/immutability/index.ts";
 import { createImportLedgerFeature } from "./features/import-ledger/index.ts";
 import { createImportedContentFeature } from "./features/imported-content/index.ts";
@@ -135,6 +136,8 @@ export interface RegistryOptions extends AdvisoryOptions, ProxyCacheOptions, Web
   readonly hashWorkers?: number | null;
   /** If true, an index may reference manifests that its repository lacks. Default: false. */
   readonly sparseIndexes?: boolean;
+  /** Also reports metrics under Harbor's names. Default: false. */
+  readonly harborMetrics?: boolean;
 }
 
 export interface Registry extends HttpHandler {
@@ -295,10 +298,17 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     { owner: options.instance },
   );
   const routes = features.flatMap((feature) => feature.routes);
+  const harborMetrics = options.harborMetrics
+    ? createHarborMetrics(env, { store, jobs, version })
+    : null;
   // Created by `ready`. A simulation never needs it, and building the router takes most of a start.
   let created: Management | undefined;
   const management = () => {
-    created ??= createManagement(env, { store, auth, jobs, routes }, { version, externalUrl });
+    created ??= createManagement(
+      env,
+      { store, auth, jobs, routes },
+      { version, externalUrl, onRoute: harborMetrics?.onRoute },
+    );
     return created;
   };
   const portal = createPortal(env, options.portalDirectory ?? null);
@@ -308,6 +318,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     response: ServerResponse,
     expectsContinue = false,
   ): void {
+    harborMetrics?.observe(request, response);
     const path = pathOf(request);
     if (path.startsWith("/v2/") || path === "/v2") {
       edge.handle(request, response, expectsContinue);
@@ -340,6 +351,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
         auth.failedLogins,
         proxyCache.eviction,
         proxyCache.unsentReports,
+        ...(harborMetrics === null ? [] : [harborMetrics]),
         ...features.flatMap((feature) => feature.loops ?? []),
       ];
       await Promise.all(loops.map((loop) => loop.run(signal)));

@@ -54,7 +54,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
     ],
   ],
   ["HTTP proxy:", [/^proxy/]],
-  ["Process and logs:", ["workers", "drainTimeout", /^log/, "accessLog"]],
+  ["Process and logs:", ["workers", "drainTimeout", /^log/, "accessLog", "harborMetrics"]],
 ];
 
 type Entry = [name: string, setting: SettingsTable[string]];

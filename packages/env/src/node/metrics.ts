@@ -5,6 +5,7 @@ import {
   Counter as PromCounter,
   Gauge as PromGauge,
   Histogram as PromHistogram,
+  Summary as PromSummary,
   Registry,
 } from "prom-client";
 import type { Counter, Gauge, Histogram, MetricOptions, Metrics } from "../env.ts";
@@ -35,6 +36,7 @@ export function createNodeMetrics(process: ProcessMetricsOptions | null): NodeMe
     metrics: {
       counter: (name, given) => counter(registry, name, given),
       gauge: (name, given) => gauge(registry, name, given),
+      summary: (name, given) => summary(registry, name, given),
       histogram: (name, given) => histogram(registry, name, given),
     },
     contentType: registry.contentType,
@@ -54,7 +56,7 @@ function gauge(registry: Registry, name: string, options: MetricOptions): Gauge 
   const known = registry.getSingleMetric(name);
   assert(known === undefined || known instanceof PromGauge, `metric ${name} is not a gauge`);
   const metric = known ?? new PromGauge({ ...configuration(name, options), registers: [registry] });
-  return { set: (value, labels = {}) => metric.set(labels, value) };
+  return { set: (value, labels = {}) => metric.set(labels, value), reset: () => metric.reset() };
 }
 
 function histogram(registry: Registry, name: string, options: MetricOptions): Histogram {
@@ -67,6 +69,16 @@ function histogram(registry: Registry, name: string, options: MetricOptions): Hi
   const metric =
     known ??
     new PromHistogram({ ...configuration(name, options), ...buckets, registers: [registry] });
+  return { observe: (value, labels = {}) => metric.observe(labels, value) };
+}
+
+function summary(registry: Registry, name: string, options: MetricOptions): Histogram {
+  const known = registry.getSingleMetric(name);
+  assert(known === undefined || known instanceof PromSummary, `metric ${name} is not a summary`);
+  const quantiles = { percentiles: [0.5, 0.9, 0.99], maxAgeSeconds: 600, ageBuckets: 2 };
+  const metric =
+    known ??
+    new PromSummary({ ...configuration(name, options), ...quantiles, registers: [registry] });
   return { observe: (value, labels = {}) => metric.observe(labels, value) };
 }
 

@@ -11,7 +11,7 @@ export interface SimulatedMetrics extends Metrics {
   value(name: string, labels?: Labels): number | null;
 }
 
-type Kind = "counter" | "gauge" | "histogram";
+type Kind = keyof Metrics;
 
 interface Metric {
   readonly kind: Kind;
@@ -31,6 +31,13 @@ export function createSimulatedMetrics(): SimulatedMetrics {
     return made;
   };
 
+  const observer =
+    (kind: Kind): Metrics["histogram"] =>
+    (name, options) => {
+      const metric = find(kind, name, options);
+      return { observe: (_value, labels = {}) => add(metric, labels, 1) };
+    };
+
   return {
     counter: (name, options) => {
       const metric = find("counter", name, options);
@@ -43,12 +50,13 @@ export function createSimulatedMetrics(): SimulatedMetrics {
     },
     gauge: (name, options) => {
       const metric = find("gauge", name, options);
-      return { set: (value, labels = {}) => metric.values.set(keyOf(metric, labels), value) };
+      return {
+        set: (value, labels = {}) => metric.values.set(keyOf(metric, labels), value),
+        reset: () => metric.values.clear(),
+      };
     },
-    histogram: (name, options) => {
-      const metric = find("histogram", name, options);
-      return { observe: (_value, labels = {}) => add(metric, labels, 1) };
-    },
+    histogram: observer("histogram"),
+    summary: observer("summary"),
     value: (name, labels = {}) => {
       const metric = metrics.get(name);
       return metric?.values.get(keyOf(metric, labels)) ?? null;

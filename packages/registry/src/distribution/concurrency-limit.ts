@@ -6,11 +6,11 @@ import { assert, type Gauge } from "@sampan/env";
 
 export class ConcurrencyLimit {
   readonly #max: number;
-  readonly #gauge: Gauge;
+  readonly #gauge: Pick<Gauge, "set">;
   #inside = 0;
 
   /** `gauge` reports the permits in use. */
-  constructor(max: number, gauge: Gauge) {
+  constructor(max: number, gauge: Pick<Gauge, "set">) {
     this.#max = max;
     this.#gauge = gauge;
   }

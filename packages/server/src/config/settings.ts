@@ -407,6 +407,12 @@ export const settings = {
       "immediately.",
   }),
   ...logSettings,
+  harborMetrics: setting(toggle, {
+    default: "false",
+    description:
+      "Add the main harbor_* metrics to /metrics, for Harbor's dashboards and alerts. They name " +
+      "every project, including private ones.",
+  }),
   accessLog: setting(toggle, {
     default: "false",
     description:

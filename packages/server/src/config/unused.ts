@@ -34,6 +34,7 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
       config.preheatListen === null ? ["preheatToken", "preheatTokenFile"] : [],
       "preheatListen is off",
     ),
+    ...unused(config.adminListen === null ? ["harborMetrics"] : [], "adminListen is off"),
     ...unused(config.store === null ? [] : ["cacheSize"], "the metadata is in a shared store"),
     ...unused(
       config.store !== null && "endpoints" in config.store ? [] : ["storeGcLifeTime"],

@@ -18,6 +18,7 @@ export function registryOptions(
     loginRecheckMs: config.loginRecheck,
     uploadExpiryMs: config.uploadExpiry,
     graceMs: config.gcGrace,
+    harborMetrics: config.harborMetrics,
     sparseIndexes: config.sparseIndexes,
     webhookAllow: config.webhookAllow,
     advisoryFeed: config.advisoryFeed,

@@ -15,6 +15,8 @@ import { findProject } from "../projects/projects.store.ts";
 /** The Harbor version whose API this implements. Clients use it to detect features. */
 const harborVersion = "v2.15.0";
 
+export const harborVersionOf = (version: string): string => `${harborVersion}-sampan.${version}`;
+
 export interface SystemDeps {
   readonly blobs: BlobStore;
   /** Returns the root CA of the server's certificate as PEM, or null if the server lacks it. */
@@ -143,7 +145,7 @@ async function systemInfo(
   const origin = context.originOf(request.headers);
   const full: ApiSystemInfo = {
     ...open,
-    harbor_version: `${harborVersion}-sampan.${context.version}`,
+    harbor_version: harborVersionOf(context.version),
     sampan_version: context.version,
     registry_url: origin.replace(/^https?:\/\//, ""),
     external_url: origin,
