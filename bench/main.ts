@@ -72,7 +72,9 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
 
 const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json FILE] [--plot FILE]
 
-  registry       manifests, blobs, lists and memory; peers: distribution, zot
+  registry       manifests, blobs, lists and memory; peers: distribution, zot, harbor
+                 (an empty Harbor at HARBOR_URL with HARBOR_PASSWORD, which is written to; its CPU
+                 and memory are those of the processes in HARBOR_PIDS and their descendants)
                  (--only store: GET and push on the embedded store, PostgreSQL and a KV cluster)
                  (--only workers: the same on PostgreSQL, with one worker and with two)
   backup         time and memory of backups and a restore (SAMPAN_BENCH_DATA=DIR reuses the data)

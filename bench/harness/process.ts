@@ -7,6 +7,10 @@ export interface Running {
   readonly name: string;
   readonly url: string;
   readonly pid: number;
+  /** The password of admin, if the registry's workloads must send tokens. */
+  readonly password?: string;
+  /** Replaces the duration of those workloads. */
+  readonly loadSeconds?: number;
   /** User and system CPU seconds spent so far. */
   cpuSeconds(): number;
   memory(): Memory;
@@ -105,9 +109,9 @@ export function cpuSeconds(pid: number): number {
   return secondsInStat(pid, 11);
 }
 
-/** User and system CPU seconds of this process's children that have exited. */
-export function childrenCpuSeconds(): number {
-  return secondsInStat(process.pid, 13);
+/** User and system CPU seconds of a process's children that have exited. */
+export function childrenCpuSeconds(pid: number = process.pid): number {
+  return secondsInStat(pid, 13);
 }
 
 /** Adds the user time in the field `first`, counted from the state, and the system time after it. */
@@ -154,6 +158,6 @@ export async function untilQuiet(server: Running): Promise<void> {
   for (const endMs = performance.now() + quietMsMax; performance.now() < endMs; ) {
     const before = server.cpuSeconds();
     await new Promise((resolve) => setTimeout(resolve, quietMs));
-    if (server.cpuSeconds() - before < quietCpuSeconds) return;
+    if (Number.isNaN(before) || server.cpuSeconds() - before < quietCpuSeconds) return;
   }
 }

@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import type { Running } from "../harness/process.ts";
 import { wrkPaths } from "./load.ts";
 import { pushImage } from "./push.ts";
+import { accessTo, authorize } from "./tokens.ts";
 import type { Work } from "./works.ts";
 
 /** The tag counts of two repositories. distribution 2.8 always returns all tags. */
@@ -15,6 +16,8 @@ const repositoriesCount = 1_000;
 /** The names that the writer adds per second during a measurement. */
 const addedPerSecond = 3;
 
+const secondsOf = (server: Running) => server.loadSeconds ?? 4;
+
 function tagsRepository(count: number): string {
   return `library/bench-tags-${count}`;
 }
@@ -23,11 +26,13 @@ function tagsRepository(count: number): string {
 export async function prepareLists(servers: readonly Running[]): Promise<void> {
   for (const server of servers) {
     for (const count of tagsCounts) {
-      const image = await pushImage(server, tagsRepository(count), "v0000");
+      const name = tagsRepository(count);
+      const image = await pushImage(server, name, "v0000", await accessTo(server, name));
       for (let index = 1; index < count; index += 1) await image.tag(numbered("v", index));
     }
     for (let index = 0; index < repositoriesCount; index += 1) {
-      await pushImage(server, `library/${numbered("bench-", index)}`, "v1");
+      const name = `library/${numbered("bench-", index)}`;
+      await pushImage(server, name, "v1", await accessTo(server, name));
     }
     console.error(`lists: ${server.name} has its tags and repositories`);
   }
@@ -38,14 +43,15 @@ export function tagsWorks(directory: string): Work[] {
     name: `tags/list of ${entries}, 64 connections, during writes`,
     figures: { "req/s": "more", "CPU ms/req": "less" },
     targets: { "req/s": tagsTargets[entries] },
-    round: (server, round) => {
+    round: async (server, round) => {
       const repository = tagsRepository(entries);
       const paths = Array.from({ length: 100 }, (_, index) => {
         const last = numbered("v", index % 2);
         return `/v2/${repository}/tags/list?n=${entries + index}&last=${last}`;
       });
-      const add = (count: number) => pushImage(server, repository, `x${round}-${count}`);
-      return measure(server, { paths, directory, add });
+      const headers = await accessTo(server, repository);
+      const add = (count: number) => pushImage(server, repository, `x${round}-${count}`, headers);
+      return measure(server, { paths, directory, headers, add });
     },
   }));
 }
@@ -55,14 +61,19 @@ export function catalogWork(directory: string): Work {
     name: "catalog of 1,000, 64 connections, during writes",
     figures: { "req/s": "more", "CPU ms/req": "less" },
     targets: { "req/s": 20 },
-    round: (server, round) => {
+    round: async (server, round) => {
       const paths = Array.from({ length: 20 }, (_, index) => {
         const last = `library/${numbered("bench-", index % 5)}`;
         return `/v2/_catalog?n=1000&last=${last}`;
       });
-      const add = (count: number) =>
-        pushImage(server, `library/x-${hashOf(`${round} ${count}`)}`, "v1");
-      return measure(server, { paths, directory, add });
+      const nameOf = (count: number) => `library/x-${hashOf(`${round} ${count}`)}`;
+      const tokens: Record<string, string>[] = [];
+      while (tokens.length <= (secondsOf(server) + 1) * addedPerSecond) {
+        tokens.push(await accessTo(server, nameOf(tokens.length)));
+      }
+      const add = (count: number) => pushImage(server, nameOf(count), "v1", tokens[count]);
+      const headers = await authorize(server, ["registry:catalog:*"]);
+      return measure(server, { paths, directory, headers, add });
     },
   };
 }
@@ -70,6 +81,7 @@ export function catalogWork(directory: string): Work {
 interface Listing {
   readonly paths: readonly string[];
   readonly directory: string;
+  readonly headers: Record<string, string>;
   /** Adds one more name. */
   readonly add: (count: number) => Promise<unknown>;
 }
@@ -87,7 +99,11 @@ async function measure(server: Running, listing: Listing): Promise<Record<string
     }
   })();
   const before = server.cpuSeconds();
-  const options = { seconds: 4, directory: listing.directory };
+  const options = {
+    seconds: secondsOf(server),
+    headers: listing.headers,
+    directory: listing.directory,
+  };
   const { perSecond, count } = await wrkPaths(server.url, listing.paths, options);
   const cpuMs = ((server.cpuSeconds() - before) * 1000) / count;
   isOver = true;

@@ -8,6 +8,9 @@ import { promisify } from "node:util";
 import { hasProgram } from "../harness/process.ts";
 
 const run = promisify(execFile);
+const abSecondsMax = 15;
+
+type HeaderFields = Readonly<Record<string, string>>;
 
 export function loadProgramsMissing(): string | null {
   const packages = { wrk: "wrk", ab: "apache2-utils", curl: "curl" };
@@ -33,7 +36,7 @@ export interface WrkOptions {
   readonly directory: string;
   /** Defaults to 64. */
   readonly connections?: number;
-  readonly headers?: Readonly<Record<string, string>>;
+  readonly headers?: HeaderFields;
 }
 
 /** Sends GET requests with wrk at the maximum rate. */
@@ -83,27 +86,43 @@ function percentile(stdout: string, percent: number): number {
 /**
  * Sends HEAD requests over 64 keep-alive connections with ab, because wrk does not support HEAD.
  */
-export async function abHead(
-  url: string,
-  headers: Readonly<Record<string, string>>,
-  count: number,
-): Promise<Requests> {
-  const extra = Object.entries(headers).flatMap(([k, v]) => ["-H", `${k}: ${v}`]);
-  const args = ["-q", "-i", "-k", "-c", "64", "-n", String(count), ...extra, url];
+export async function abHead(url: string, headers: HeaderFields, count: number): Promise<Requests> {
+  // `-t` resets the count, so it comes first.
+  const limits = ["-t", String(abSecondsMax), "-n", String(count)];
+  const args = ["-q", "-i", "-k", "-c", "64", ...limits, ...headerFlags(headers), url];
   const { stdout } = await run("ab", args);
   if (/Non-2xx responses/.test(stdout)) throw new Error(`ab saw errors:\n${stdout}`);
-  return { perSecond: Number(/Requests per second:\s+([\d.]+)/.exec(stdout)?.[1]), count };
+  return {
+    perSecond: Number(/Requests per second:\s+([\d.]+)/.exec(stdout)?.[1]),
+    count: Number(/Complete requests:\s+(\d+)/.exec(stdout)?.[1]),
+  };
+}
+
+function headerFlags(headers: HeaderFields): string[] {
+  return Object.entries(headers).flatMap(([name, value]) => ["-H", `${name}: ${value}`]);
 }
 
 /** Returns the seconds that one download with curl takes. */
-export async function curlGet(url: string): Promise<number> {
-  const { stdout } = await run("curl", ["-sf", "-o", "/dev/null", "-w", "%{time_total}", url]);
+export async function curlGet(url: string, headers: HeaderFields = {}): Promise<number> {
+  const { stdout } = await run("curl", [
+    "-sf",
+    "-o",
+    "/dev/null",
+    "-w",
+    "%{time_total}",
+    ...headerFlags(headers),
+    url,
+  ]);
   return Number(stdout);
 }
 
-export async function curlPut(url: string, file: string): Promise<number> {
+export async function curlPut(
+  url: string,
+  file: string,
+  headers: HeaderFields = {},
+): Promise<number> {
   const type = "Content-Type: application/octet-stream";
-  const output = ["-sf", "-o", "/dev/null", "-w", "%{time_total}"];
+  const output = ["-sf", "-o", "/dev/null", "-w", "%{time_total}", ...headerFlags(headers)];
   const args = [...output, "-X", "PUT", "-H", type, "-H", "Expect:", "-T", file, url];
   const { stdout } = await run("curl", args);
   return Number(stdout);

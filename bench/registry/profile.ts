@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createSampan } from "../contenders/sampan.ts";
+import { adminPassword, createSampan } from "../contenders/sampan.ts";
 import { perfMissing, profile, removeSymbols, withSymbols } from "../harness/perf.ts";
 import type { Running } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row } from "../harness/result.ts";
@@ -18,13 +18,20 @@ export async function benchProfile(options: BenchOptions): Promise<Row[]> {
   try {
     const ours = await createSampan("none", withSymbols).start(directory);
     running.push(ours);
-    const authed = await createSampan("password", withSymbols).start(directory);
+    const authed = {
+      ...(await createSampan("password", withSymbols).start(directory)),
+      password: adminPassword,
+    };
     running.push(authed);
-    const token = await prepare(running, authed);
+    await prepare(running);
     const file = join(directory, "big");
     return [
       ...(await profileWork(ours, manifestWork("GET", directory), options)),
-      ...(await profileWork(authed, manifestWork("GET", directory, token), options)),
+      ...(await profileWork(
+        authed,
+        manifestWork("GET", directory, ", Sampan with a token"),
+        options,
+      )),
       ...(await profileWork(ours, putWork(file), options)),
       ...(await profileWork(ours, getWork(file), options)),
     ];

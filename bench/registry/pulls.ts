@@ -3,6 +3,7 @@
 import type { Running } from "../harness/process.ts";
 import { wrkPaths } from "./load.ts";
 import { digestOf, putBlob } from "./push.ts";
+import { accessTo } from "./tokens.ts";
 import type { Work } from "./works.ts";
 
 const blobBytes = 10 * 1024 * 1024;
@@ -13,8 +14,9 @@ const repository = "library/bench-pulls";
 /** Pushes one blob per concurrent client, the same blobs to every server. */
 export async function prepareManyGets(servers: readonly Running[]): Promise<void> {
   for (const server of servers) {
+    const headers = await accessTo(server, repository);
     for (let index = 0; index < blobsCount; index += 1) {
-      await putBlob(server, blobOf(index), repository);
+      await putBlob(server, blobOf(index), repository, headers);
     }
   }
 }
@@ -40,8 +42,10 @@ export function manyGetsWork(directory: string): Work {
     figures: { "MB/s": "more", "CPU s/GiB": "less" },
     targets: { "MB/s": 0.8 },
     round: async (server) => {
+      const headers = await accessTo(server, repository);
+      const seconds = server.loadSeconds ?? secondsPerRound;
       const before = server.cpuSeconds();
-      const load = { connections: 16, seconds: secondsPerRound, directory };
+      const load = { connections: 16, seconds, headers, directory };
       const { perSecond, count } = await wrkPaths(server.url, paths, load);
       const gibibytes = (count * blobBytes) / 1024 ** 3;
       return {
@@ -61,8 +65,10 @@ export function memoryWork(directory: string): Work {
     targets: { "MB, peak memory": 1 },
     limits: { "MB, peak memory": 200 },
     round: async (server) => {
+      const headers = await accessTo(server, repository);
+      const seconds = server.loadSeconds ?? secondsPerRound;
       server.startRecentPeak();
-      const load = { connections: blobsCount, seconds: secondsPerRound, directory };
+      const load = { connections: blobsCount, seconds, headers, directory };
       const { perSecond } = await wrkPaths(server.url, paths, load);
       return {
         "MB, peak memory": server.memory().recent,

@@ -4,9 +4,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { distribution } from "../contenders/distribution.ts";
-import { createSampan } from "../contenders/sampan.ts";
+import { harbor } from "../contenders/harbor.ts";
+import { adminPassword, createSampan } from "../contenders/sampan.ts";
 import { zot } from "../contenders/zot.ts";
-import type { Contender, Running } from "../harness/process.ts";
+import { type Contender, type Running, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
 import { catalogWork, prepareLists, tagsWorks } from "./lists.ts";
 import { loadProgramsMissing } from "./load.ts";
@@ -16,9 +17,11 @@ import { storeWorks, withRegistryOnEachStore } from "./stores.ts";
 import { withEachWorkerCount } from "./workers.ts";
 import { firstGetWork, getWork, manifestWork, prepare, putWork, type Work } from "./works.ts";
 
-const peersKnown: Record<string, Contender> = { distribution, zot };
+const peersKnown: Record<string, Contender> = { distribution, zot, harbor };
 /** The targets are relative to this peer. */
 const targetPeer = "distribution";
+/** Long enough that the requests still open at the end hardly lower Harbor's figures. */
+const harborLoadSeconds = 15;
 
 export async function benchRegistry(options: BenchOptions): Promise<Row[]> {
   const peers = options.peers.map((name) => {
@@ -30,6 +33,9 @@ export async function benchRegistry(options: BenchOptions): Promise<Row[]> {
     }
     return peer;
   });
+  if (peers.includes(harbor) && peers.length > 1) {
+    throw new BenchRefusal("harbor needs tokens and the other peers do not; run it separately");
+  }
   const contenders = [createSampan("none"), createSampan("password"), ...peers];
   const missing = [loadProgramsMissing(), ...contenders.map((each) => each.missing())];
   const complaints = missing.filter((text) => text !== null);
@@ -68,26 +74,37 @@ async function comparePeers(contenders: Contender[], directory: string, options:
   const running: Running[] = [];
   try {
     for (const contender of contenders) running.push(await contender.start(directory));
-    return await measure(running, directory, options);
+    const rows = await measure(running, directory, options);
+    // Harbor's CPU time and memory may be unknown.
+    return rows.filter(({ peer }) => !Number.isNaN(peer));
   } finally {
     await Promise.all(running.map((server) => server.stop()));
   }
 }
 
 async function measure(servers: Running[], directory: string, options: BenchOptions) {
-  const [ours, authed, ...peers] = servers as [Running, Running, ...Running[]];
+  // Harbor always requires a token, so beside it Sampan does too.
+  const needsTokens = servers.some(({ name }) => name === harbor.name);
+  const timed = servers.map((each) =>
+    needsTokens ? { ...each, loadSeconds: harborLoadSeconds } : each,
+  );
+  const [open, closed, ...peers] = timed as [Running, Running, ...Running[]];
+  const authed = { ...closed, password: adminPassword };
+  const ours = needsTokens ? authed : open;
   const rows: Row[] = [];
   await new Promise((resolve) => setTimeout(resolve, 5_000));
   rows.push(...idleMemory(ours, peers));
-  const token = await prepare(servers, authed);
-  const manifests = [manifestWork("GET", directory), manifestWork("HEAD", directory)];
-  const withToken = [manifestWork("GET", directory, token), manifestWork("HEAD", directory, token)];
+  await prepare([open, authed, ...peers]);
+  const manifests = (suffix = "") => [
+    manifestWork("GET", directory, suffix),
+    manifestWork("HEAD", directory, suffix),
+  ];
   const file = join(directory, "big");
   const skopeo = skopeoMissing();
   if (skopeo !== null) console.error(`the push by skopeo is left out: ${skopeo}`);
   const groups: Group[] = [
-    { works: manifests },
-    { first: authed, works: withToken },
+    { works: manifests() },
+    { first: authed, works: needsTokens ? [] : manifests(", Sampan with a token") },
     { works: [putWork(file), firstGetWork(file), getWork(file)] },
     { prepare: prepareManyGets, works: [manyGetsWork(directory), memoryWork(directory)] },
     { works: skopeo === null ? [skopeoPushWork(directory)] : [] },
@@ -115,7 +132,11 @@ async function compare(work: Work, servers: Running[], options: BenchOptions): P
   const [ours, ...peers] = servers as [Running, ...Running[]];
   const seen = new Map<string, Record<string, number>[]>(servers.map((each) => [each.name, []]));
   for (let round = 0; round < options.rounds; round += 1) {
-    for (const server of servers) seen.get(server.name)?.push(await work.round(server, round));
+    for (const server of servers) {
+      seen.get(server.name)?.push(await work.round(server, round));
+      // Harbor goes on logging pulls, which would slow the next measurement.
+      if (server.name === harbor.name) await untilQuiet(server);
+    }
     console.error(`${work.name}: round ${round + 1} of ${options.rounds}`);
   }
   const figuresOf = (server: Running, name: string) =>

@@ -14,6 +14,7 @@ import {
   writeLayout,
 } from "@sampan/oci/testing";
 import { hasProgram } from "../harness/process.ts";
+import { accessTo } from "./tokens.ts";
 import type { Work } from "./works.ts";
 
 const run = promisify(execFile);
@@ -43,9 +44,17 @@ export function skopeoPushWork(directory: string): Work {
       rmSync(layout, { recursive: true, force: true });
       await writeLayout(layout, { v1: image });
       const to = `docker://${new URL(server.url).host}/library/bench-skopeo:v${pushes}`;
+      const token = (await accessTo(server, "library/bench-skopeo"))["Authorization"]?.split(
+        " ",
+      )[1];
+      const flags = [
+        "-q",
+        "--dest-tls-verify=false",
+        ...(token ? ["--dest-registry-token", token] : []),
+      ];
       const before = server.cpuSeconds();
       const started = performance.now();
-      await run("skopeo", ["copy", "-q", "--dest-tls-verify=false", `oci:${layout}:v1`, to]);
+      await run("skopeo", ["copy", ...flags, `oci:${layout}:v1`, to]);
       const seconds = (performance.now() - started) / 1000;
       const megabytes = (layersCount * layerBytes) / 1e6;
       return {

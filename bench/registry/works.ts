@@ -3,11 +3,11 @@
 
 import { createHash } from "node:crypto";
 import { closeSync, createReadStream, openSync, writeSync } from "node:fs";
-import { adminPassword } from "../contenders/sampan.ts";
 import type { Running } from "../harness/process.ts";
 import type { Better } from "../harness/result.ts";
 import { abHead, curlGet, curlPut, wrkGet } from "./load.ts";
 import { manifestType, pushImage, startUpload } from "./push.ts";
+import { accessTo } from "./tokens.ts";
 
 const bigBytes = 1024 ** 3;
 const repository = "library/bench";
@@ -23,22 +23,18 @@ export interface Work {
   round(server: Running, round: number): Promise<Record<string, number>>;
 }
 
-export function manifestWork(method: "GET" | "HEAD", directory: string, token?: string): Work {
-  const headers: Record<string, string> = { Accept: manifestType };
-  if (token !== undefined) headers["Authorization"] = `Bearer ${token}`;
-  const suffix = token === undefined ? "" : ", Sampan with a token";
+export function manifestWork(method: "GET" | "HEAD", directory: string, suffix = ""): Work {
   return {
     name: `manifest ${method} by tag, 64 connections${suffix}`,
     figures: { "req/s": "more", "CPU ms/req": "less" },
     targets: { "req/s": 5 },
     round: async (server) => {
-      // Only Sampan gets the token. The peers run without authentication.
-      const sent = server.name === "sampan-auth" ? headers : { Accept: manifestType };
+      const sent = { Accept: manifestType, ...(await accessTo(server, repository)) };
       const url = `${server.url}/v2/${repository}/manifests/v1`;
       const before = server.cpuSeconds();
       const { perSecond, count } =
         method === "GET"
-          ? await wrkGet(url, { headers: sent, seconds: 4, directory })
+          ? await wrkGet(url, { headers: sent, seconds: server.loadSeconds ?? 4, directory })
           : await abHead(url, sent, 12_000);
       const cpuMs = ((server.cpuSeconds() - before) * 1000) / count;
       return { "req/s": perSecond, "CPU ms/req": cpuMs };
@@ -52,10 +48,11 @@ export function putWork(file: string): Work {
     figures: { "MB/s": "more", "CPU s/GiB": "less" },
     targets: { "MB/s": 2.5 },
     round: async (server, round) => {
+      const headers = await accessTo(server, repository);
       const digest = await writeBig(file, `${round} ${server.name}`);
-      const location = await startUpload(server, digest, repository);
+      const location = await startUpload(server, digest, repository, headers);
       const before = server.cpuSeconds();
-      const seconds = await curlPut(location, file);
+      const seconds = await curlPut(location, file, headers);
       return { "MB/s": bigBytes / 1e6 / seconds, "CPU s/GiB": server.cpuSeconds() - before };
     },
   };
@@ -67,10 +64,11 @@ export function firstGetWork(file: string): Work {
     name: "blob GET 1 GiB, the first after its push",
     figures: { "MB/s": "more", "CPU s/GiB": "less" },
     round: async (server, round) => {
+      const headers = await accessTo(server, repository);
       const digest = await writeBig(file, `first ${round} ${server.name}`);
-      await curlPut(await startUpload(server, digest, repository), file);
+      await curlPut(await startUpload(server, digest, repository, headers), file, headers);
       const before = server.cpuSeconds();
-      const seconds = await curlGet(`${server.url}/v2/${repository}/blobs/${digest}`);
+      const seconds = await curlGet(`${server.url}/v2/${repository}/blobs/${digest}`, headers);
       return { "MB/s": bigBytes / 1e6 / seconds, "CPU s/GiB": server.cpuSeconds() - before };
     },
   };
@@ -83,20 +81,22 @@ export function getWork(file: string): Work {
     figures: { "MB/s": "more", "CPU s/GiB": "less" },
     targets: { "MB/s": 0.8 },
     round: async (server) => {
+      const headers = await accessTo(server, repository);
       const known = digests.get(server.name);
       const digest = known ?? (await pushBig(server, file));
       digests.set(server.name, digest);
       const before = server.cpuSeconds();
-      const seconds = await curlGet(`${server.url}/v2/${repository}/blobs/${digest}`);
+      const seconds = await curlGet(`${server.url}/v2/${repository}/blobs/${digest}`, headers);
       return { "MB/s": bigBytes / 1e6 / seconds, "CPU s/GiB": server.cpuSeconds() - before };
     },
   };
 }
 
 async function pushBig(server: Running, file: string): Promise<string> {
+  const headers = await accessTo(server, repository);
   const digest = await writeBig(file, `get ${server.name}`);
-  await curlPut(await startUpload(server, digest, repository), file);
-  await curlGet(`${server.url}/v2/${repository}/blobs/${digest}`);
+  await curlPut(await startUpload(server, digest, repository, headers), file, headers);
+  await curlGet(`${server.url}/v2/${repository}/blobs/${digest}`, headers);
   return digest;
 }
 
@@ -115,21 +115,9 @@ async function writeBig(file: string, mark: string): Promise<string> {
   return `sha256:${hash.digest("hex")}`;
 }
 
-/**
- * Pushes one small image to each server, and returns a token for the Sampan with authentication.
- */
-export async function prepare(servers: readonly Running[], authed: Running): Promise<string> {
-  const basic = `Basic ${Buffer.from(`admin:${adminPassword}`).toString("base64")}`;
+/** Pushes one small image to each server. */
+export async function prepare(servers: readonly Running[]): Promise<void> {
   for (const server of servers) {
-    const headers: Record<string, string> = server === authed ? { Authorization: basic } : {};
-    await pushImage(server, repository, "v1", headers);
+    await pushImage(server, repository, "v1", await accessTo(server, repository));
   }
-  const scope = `repository:${repository}:pull`;
-  const url = `${authed.url}/service/token?service=harbor-registry&scope=${scope}`;
-  const response = await fetch(url, { headers: { Authorization: basic } });
-  const body: unknown = await response.json();
-  if (typeof body !== "object" || body === null || !("token" in body)) {
-    throw new Error(`no token: ${response.status}`);
-  }
-  return String(body.token);
 }
