@@ -4,6 +4,9 @@ import type { Check } from "../client.ts";
 import { runStages } from "../stages.ts";
 import { contentChecks } from "./content.ts";
 import { documentChecks } from "./document.ts";
+import { agentChecks } from "./agents.ts";
+import { optionChecks } from "./options.ts";
+import { replicationChecks } from "./replication.ts";
 import { connectHarbor, type Site } from "./servers.ts";
 
 type Part = readonly [summary: string, prepare: (site: Site) => Promise<readonly Check[]>];
@@ -12,6 +15,9 @@ const parts: Readonly<Record<string, Part>> = {
   // The parts run in this order.
   content: ["the import of artifacts, with their times and labels", contentChecks],
   document: ["export Harbor's configuration, and apply it to Sampan", documentChecks],
+  replication: ["replication and proxy caches in both directions", replicationChecks],
+  agents: ["skopeo pulls a private image from Harbor through agents", agentChecks],
+  options: ["inherited accessories and audit settings, on both", optionChecks],
 };
 
 const usage = `usage: HARBOR_URL=URL HARBOR_PASSWORD=PASSWORD npm run clients -- harbor [PART…]

@@ -19,6 +19,7 @@ export interface Site extends Workspace {
 
 /** A Harbor or a Sampan, with clients that act as its administrator. */
 export interface Server {
+  readonly name: string;
   readonly url: string;
   readonly host: string;
   readonly login: Login;
@@ -56,6 +57,7 @@ export async function connectHarbor(url: string, password: string): Promise<Harb
     return { authorization: `Bearer ${cached.token}` };
   });
   return {
+    name: "Harbor",
     url,
     host: new URL(url).host,
     login,

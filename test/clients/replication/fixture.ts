@@ -16,6 +16,8 @@ import { eventually } from "../trust/wait.ts";
 import type { Image } from "./registry-client.ts";
 import { type Server, type Site, startDistribution, startSite } from "./sites.ts";
 
+type Reachable = Pick<Server, "name" | "registry">;
+
 export interface Fixture {
   readonly bench: Bench;
   readonly east: Site;
@@ -75,19 +77,23 @@ export async function startFixture(bench: Bench): Promise<Fixture> {
   };
 }
 
-export async function createProject(name: string, ...sites: Site[]): Promise<void> {
+export async function createProject(name: string, ...sites: Pick<Site, "api">[]): Promise<void> {
   for (const site of sites) await site.api.send("POST", "/projects", { project_name: name });
 }
 
 /** Pushes the index with the tag `v1`, and then its accessories. */
-export async function pushRelease(site: Site, repository: string, release: Release): Promise<void> {
+export async function pushRelease(
+  site: Reachable,
+  repository: string,
+  release: Release,
+): Promise<void> {
   await site.registry.push(repository, release.index, "v1");
   await site.registry.push(repository, release.sbom);
   await site.registry.push(repository, release.signature, `${digestTag(release.index)}.sig`);
 }
 
 export async function expectRelease(
-  server: Server | Site,
+  server: Reachable,
   repository: string,
   { index, sbom, signature }: Release,
 ): Promise<void> {
@@ -108,14 +114,18 @@ export async function expectRelease(
 }
 
 /** Waits for the tag only. The content must then be complete at once. */
-export async function waitForImage(server: Server, name: string, image: Image): Promise<void> {
+export async function waitForImage(server: Reachable, name: string, image: Image): Promise<void> {
   const [repository = "", tag = ""] = name.split(":");
   await waitForDigest(server, name, image.manifest.digest);
   await server.registry.expectImage(repository, tag, image);
 }
 
 /** `name` is `REPOSITORY:TAG`. With a digest of null, waits until the tag is gone. */
-export function waitForDigest(server: Server, name: string, digest: string | null): Promise<void> {
+export function waitForDigest(
+  server: Reachable,
+  name: string,
+  digest: string | null,
+): Promise<void> {
   const [repository = "", tag = ""] = name.split(":");
   return eventually(async () => {
     const found = await server.registry.resolve(repository, tag);
