@@ -11,3 +11,5 @@ export interface Finding {
   /** The cause, and the remedy if there is one. */
   readonly message: string;
 }
+
+export type Report = (type: Finding["type"], subject: string, message: string) => void;

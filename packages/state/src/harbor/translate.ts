@@ -1,0 +1,95 @@
+// Replaces the values that only Harbor has, where Sampan has an equivalent or can do without them.
+// Any other value stays, so that the plan refuses its whole object instead of changing its meaning.
+
+import { projectCatalogue, registryTypes, systemCatalogue } from "@sampan/registry/checks";
+import { webhookEventTypes } from "@sampan/registry/schema";
+import type { Document, Project, Registry, Robot, Settings } from "../document/document.ts";
+import type { Report } from "./finding.ts";
+
+/** The address at which Harbor's installer and its chart register the bundled Trivy. */
+const bundledTrivyHost = /^(trivy-adapter|[\w-]+-trivy|localhost|127\.0\.0\.1)$/;
+
+/** `robots` names those that can be imported, as `ci` or `shop+ci`. */
+export function translate(harbor: Document, robots: ReadonlySet<string>, report: Report): Document {
+  const { users: _, ...document } = withoutBundledTrivy(harbor, report);
+  const robotsOf = (given: readonly Robot[] | undefined, prefix: string) =>
+    (given ?? [])
+      .filter(({ name }) => robots.has(prefix + name))
+      .map((robot) => translateRobot(robot, prefix, report));
+  return {
+    ...document,
+    settings: translateSettings(document.settings ?? {}, report),
+    registries: document.registries?.map((each) => translateRegistry(each, report)),
+    robots: robotsOf(document.robots, ""),
+    projects: document.projects?.map((project) => ({
+      ...project,
+      robots: robotsOf(project.robots, `${project.name}+`),
+      webhooks: translateWebhooks(project, report),
+    })),
+  };
+}
+
+function withoutBundledTrivy(document: Document, report: Report): Document {
+  const trivy = document.scanners?.find(
+    ({ name, url }) => name === "Trivy" && bundledTrivyHost.test(URL.parse(url)?.hostname ?? ""),
+  );
+  if (trivy === undefined) return document;
+  report("changed", "scanner Trivy", "it stops with Harbor, so the built-in scanner replaces it");
+  const replace = (name: string | undefined) => (name === trivy.name ? "Sampan" : name);
+  return {
+    ...document,
+    scanners: document.scanners?.filter((scanner) => scanner !== trivy),
+    default_scanner: replace(document.default_scanner),
+    projects: document.projects?.map((each) => ({ ...each, scanner: replace(each.scanner) })),
+  };
+}
+
+function translateSettings(given: Settings, report: Report): Settings {
+  const settings = { ...given };
+  const drop = (name: keyof Settings, type: "changed" | "missing", message: string) => {
+    delete settings[name];
+    report(type, `setting ${name}`, message);
+  };
+  const { auth_mode: mode = "db_auth" } = given;
+  if (given.read_only) drop("read_only", "changed", "it is on in Harbor, and stays off in Sampan");
+  if (mode === "uaa_auth" || mode === "http_auth")
+    drop("auth_mode", "missing", `Sampan has no ${mode}; connect the provider with OIDC`);
+  if (given.self_registration && mode !== "db_auth")
+    drop("self_registration", "changed", `it is off, because Harbor ignores it with ${mode}`);
+  if (given.quota_per_project_enable === false)
+    drop("quota_per_project_enable", "changed", "it is always on; check: sampan quota list");
+  return settings;
+}
+
+function translateRegistry(registry: Registry, report: Report): Registry {
+  const { type, ...generic } = registry;
+  if (type === undefined || registryTypes.some((known) => known === type)) return registry;
+  const message = `Sampan has no type ${type}, so it is a docker-registry, which may need another login`;
+  report("changed", `registry ${registry.name}`, message);
+  return generic;
+}
+
+function translateRobot(robot: Robot, prefix: string, report: Report) {
+  const known = (given: readonly string[] | undefined, catalogue: Iterable<string>) =>
+    keepKnown(given ?? [], catalogue, `robot ${prefix}${robot.name}`, report);
+  if (prefix !== "") return { ...robot, permissions: known(robot.permissions, projectCatalogue) };
+  const projects = Object.entries(robot.projects ?? {})
+    .map(([name, given]) => [name, known(given, projectCatalogue)] as const)
+    .filter(([, permissions]) => permissions.length > 0);
+  const permissions = known(robot.permissions, systemCatalogue);
+  return { ...robot, permissions, projects: Object.fromEntries(projects) };
+}
+
+function translateWebhooks({ name, webhooks }: Project, report: Report): Project["webhooks"] {
+  return webhooks?.map((webhook) => ({
+    ...webhook,
+    events: keepKnown(webhook.events, webhookEventTypes, `webhook ${name}/${webhook.name}`, report),
+  }));
+}
+
+function keepKnown(given: readonly string[], catalogue: Iterable<string>, subject: string, report: Report): string[] {
+  const known = new Set(catalogue);
+  const unknown = given.filter((each) => !known.has(each));
+  if (unknown.length > 0) report("changed", subject, `Sampan does not have these, so they are left out: ${unknown.join(", ")}`);
+  return given.filter((each) => known.has(each));
+}
