@@ -57,6 +57,7 @@ import { addSwarm } from "./node/swarm.ts";
 import { escapingTerminal } from "./output.ts";
 import { createRoot, exitCodeOf } from "./root-command.ts";
 import { applyVerb, exportVerb } from "./state/verbs.ts";
+import { importNoun } from "./state/import.ts";
 import type { Terminal } from "./terminal.ts";
 import { addVersion } from "./version.ts";
 
@@ -140,6 +141,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   for (const noun of upkeep) addNoun(program, terminal, noun);
   for (const each of [exportVerb, applyVerb]) addVerb(program, terminal, each);
   addBackup(program, terminal);
+  addNoun(program, terminal, importNoun);
   addNoun(program, terminal, replicationNoun);
   for (const noun of [preheatPolicyNoun, preheatInstanceNoun]) addNoun(program, terminal, noun);
   addNoun(program, terminal, scannerNoun);

@@ -1,20 +1,19 @@
 // Keeps Harbor's configuration away from what Sampan has of its own. A document refers to everything
 // by name, and in Sampan that name may belong to another person, project or server.
 
-import type { Document, Member, Project, Registry, ReplicationPolicy, Robot } from "../document/document.ts";
+import type { Document, Member, Project, Registry, ReplicationPolicy, Robot, Settings } from "../document/document.ts";
+import { secrets } from "../kinds/settings.ts";
 import type { Report } from "./finding.ts";
+import type { Claims } from "./projects.ts";
 
-export interface Destination {
+export interface Destination extends Claims {
   /** Sampan's configuration. */
   readonly current: Document;
-  /** The projects that the import may write to. */
-  readonly projects: ReadonlySet<string>;
-  /** Sampan's other projects. */
-  readonly otherProjects: readonly string[];
   /** Maps the imported users' names in Harbor to those in Sampan. */
   readonly users: ReadonlyMap<string, string>;
   /** The addresses of Harbor and Sampan. */
   readonly urls: readonly string[];
+  isImported(subject: string): boolean;
 }
 
 interface Scope extends Destination {
@@ -30,6 +29,7 @@ export function confine(harbor: Document, destination: Destination, report: Repo
     .map((project) => confineProject(scope, project));
   return {
     ...harbor,
+    settings: withUsableProviders(scope),
     schedules: confineSchedules(scope),
     registries: harbor.registries?.map((registry) => withUsableLogin(scope, registry)),
     default_scanner: mayUse(scope, "default scanner", "scanners", harbor.default_scanner) ? harbor.default_scanner : undefined,
@@ -47,16 +47,20 @@ function named<Item extends { name: string }>(items: readonly Item[] | undefined
 
 const hostOf = (url = "") => URL.parse(url)?.host ?? url;
 
+const endpointKinds = { registries: "registry", scanners: "scanner", preheat_instances: "preheat instance" };
+
 /** Returns false if the endpoint of this name is another server in Sampan. */
 function mayUse(
-  { harbor, current, report }: Scope,
+  { harbor, current, isImported, report }: Scope,
   subject: string,
-  section: "registries" | "scanners" | "preheat_instances",
+  section: keyof typeof endpointKinds,
   name: string | undefined,
 ): boolean {
+  const endpoint = `${endpointKinds[section]} ${name}`;
+  if (isImported(endpoint)) return true;
   const [theirs, ours] = [harbor, current].map((each) => named<Registry>(each[section], name)?.url);
   if (theirs === undefined || ours === undefined || hostOf(theirs) === hostOf(ours)) return true;
-  report("conflict", subject, `it is left out, because Sampan's endpoint ${name} has another URL`);
+  report("conflict", subject, `it is left out, because Sampan's ${endpoint} has another URL`);
   return false;
 }
 
@@ -65,6 +69,18 @@ function withUsableLogin({ current }: Scope, registry: Registry): Registry {
   const { username: _, password, ...anonymous } = registry;
   const isKnown = password?.value !== undefined || named(current.registries, registry.name)?.password !== undefined;
   return isKnown ? registry : anonymous;
+}
+
+/** Likewise, one unknown secret must not keep out all settings. */
+function withUsableProviders({ harbor, current }: Scope): Settings {
+  const settings = { ...harbor.settings };
+  for (const { name, account, url } of secrets) {
+    if (settings[name] === undefined || settings[name].value !== undefined) continue;
+    if ([account, url].every((item) => current.settings?.[item] === settings[item])) continue;
+    delete settings[name];
+    delete settings[account];
+  }
+  return settings;
 }
 
 function confineProject(scope: Scope, project: Project): Project {
@@ -79,7 +95,7 @@ function confineProject(scope: Scope, project: Project): Project {
   };
 }
 
-function confineMember({ harbor, current, users, report }: Scope, project: string, member: Member): Member[] {
+function confineMember({ harbor, current, users, isImported, report }: Scope, project: string, member: Member): Member[] {
   const subject = `member ${project}/${member.user ?? member.group}`;
   if (member.user !== undefined) {
     const user = users.get(member.user);
@@ -88,6 +104,7 @@ function confineMember({ harbor, current, users, report }: Scope, project: strin
   }
   const group = harbor.groups?.find(({ name, dn }) => [name, dn].includes(member.group));
   const setting = group?.dn ? "ldap_url" : "oidc_endpoint";
+  if (isImported(group?.dn ? "settings ldap_*" : "settings oidc_*")) return [member];
   const provider = current.settings?.[setting];
   if (provider === undefined || provider === harbor.settings?.[setting]) return [member];
   report("conflict", subject, `it is left out, because Sampan has another ${setting}`);

@@ -1,4 +1,4 @@
-// One line of an import's report.
+// The lines of an import's report.
 
 export interface Finding {
   /**
@@ -13,3 +13,30 @@ export interface Finding {
 }
 
 export type Report = (type: Finding["type"], subject: string, message: string) => void;
+
+const order: readonly Finding["type"][] = ["missing", "conflict", "secret", "changed"];
+
+/** Collects findings without repetitions. */
+export class Findings {
+  readonly #all = new Map<string, Finding>();
+  readonly #explained = new Set<string>();
+
+  readonly report: Report = (type, subject, message) => {
+    this.#all.set(JSON.stringify([type, subject, message]), { type, subject, message });
+    if (type !== "changed") this.#explained.add(subject);
+  };
+
+  add(findings: readonly Finding[]): void {
+    for (const { type, subject, message } of findings) this.report(type, subject, message);
+  }
+
+  /** A comparison finds a failure again, but without its cause. */
+  addUnexplained(findings: readonly Finding[]): void {
+    this.add(findings.filter(({ subject }) => !this.#explained.has(subject)));
+  }
+
+  /** The most serious come first. */
+  sorted(): Finding[] {
+    return [...this.#all.values()].sort((a, b) => order.indexOf(a.type) - order.indexOf(b.type));
+  }
+}

@@ -15,14 +15,15 @@ interface Page {
   readonly entries: readonly { readonly key: string; readonly value: string }[];
 }
 
-const path = "/system/import-ledger";
+export const ledgerPath = "/system/import-ledger";
 
-/** In a dry run, writes last only as long as the returned object. */
-export async function openLedger(sampan: Api, { dryRun }: { dryRun: boolean }): Promise<Ledger> {
+/** Each `source` has its own keys. In a dry run, writes last only as long as the returned object. */
+export async function openLedger(sampan: Api, source: string, { dryRun }: { dryRun: boolean }): Promise<Ledger> {
   const known = new Map<string, string>();
-  for (let after: string | undefined = ""; after !== undefined; ) {
-    const page: Page = await get(sampan, `${path}?after=${encodeURIComponent(after)}`);
-    for (const { key, value } of page.entries) known.set(key, value);
+  for (let after: string | undefined = source; after?.startsWith(source); ) {
+    const page: Page = await get(sampan, `${ledgerPath}?after=${encodeURIComponent(after)}`);
+    for (const { key, value } of page.entries) {
+ if (key.startsWith(source)) known.set(key.slice(source.length), value);}
     after = page.entries.at(-1)?.key;
   }
   return {
@@ -34,7 +35,8 @@ export async function openLedger(sampan: Api, { dryRun }: { dryRun: boolean }): 
         .filter(({ key, value }) => (known.get(key) ?? null) !== value);
       for (let at = 0; at < changed.length; at += ledgerEntriesMax) {
         const entries = changed.slice(at, at + ledgerEntriesMax);
-        if (!dryRun) await call(sampan, "PUT", path, { entries });
+        const stored = entries.map(({ key, value }) => ({ key: source + key, value }));
+if (!dryRun) await call(sampan, "PUT", ledgerPath, { entries: stored });
         for (const { key, value } of entries) {
           if (value === null) known.delete(key);
           else known.set(key, value);

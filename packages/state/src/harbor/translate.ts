@@ -23,6 +23,7 @@ export function translate(harbor: Document, robots: ReadonlySet<string>, report:
     robots: robotsOf(document.robots, ""),
     projects: document.projects?.map((project) => ({
       ...project,
+      quota: (document.settings?.quota_per_project_enable !== false && project.quota) || "unlimited",
       robots: robotsOf(project.robots, `${project.name}+`),
       webhooks: translateWebhooks(project, report),
     })),
@@ -57,7 +58,7 @@ function translateSettings(given: Settings, report: Report): Settings {
   if (given.self_registration && mode !== "db_auth")
     drop("self_registration", "changed", `it is off, because Harbor ignores it with ${mode}`);
   if (given.quota_per_project_enable === false)
-    drop("quota_per_project_enable", "changed", "it is always on; check: sampan quota list");
+    drop("quota_per_project_enable", "changed", "it is always on, so the projects get no limit instead");
   return settings;
 }
 

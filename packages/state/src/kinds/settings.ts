@@ -10,7 +10,7 @@ import type { Kind, Scope } from "./kind.ts";
 const path = "/configurations";
 
 /** The server does not show whether it has a secret, so the account's name stands for it. */
-const secrets = [
+export const secrets = [
   { name: "ldap_search_password", account: "ldap_search_dn", url: "ldap_url" },
   { name: "oidc_client_secret", account: "oidc_client_id", url: "oidc_endpoint" },
 ] as const;

@@ -139,7 +139,7 @@ export function serverUrl(terminal: Terminal, given: string | undefined): string
 }
 
 /** An address without a scheme means https, or http for a loopback address. */
-function withScheme(text: string): string {
+export function withScheme(text: string): string {
   // A URL parser would read a lone port as an IPv4 address, and a mistyped scheme as the host.
   if (text.includes("://") || /^(\d+$|https?[:/])/i.test(text)) return text;
   const isLoopback = /^(localhost|127\.[\d.]+|\[::1\])(:|\/|$)/i.test(text);

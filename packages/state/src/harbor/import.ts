@@ -1,0 +1,239 @@
+// The steps of an import, in order. Each compares before it writes, so a run that follows an
+// interruption and a run that catches up are the same as the first.
+
+import type { ApiQuota } from "@sampan/registry/schema";
+import { list } from "../api.ts";
+import type { Document } from "../document/document.ts";
+import { immutabilityRule } from "../kinds/immutability.ts";
+import { preheatPolicy } from "../kinds/preheat.ts";
+import { project, projectMetadata } from "../kinds/projects.ts";
+import { replicationPolicy } from "../kinds/replication.ts";
+import { retentionPolicy } from "../kinds/retention.ts";
+import { projectRobot, robot } from "../kinds/robots.ts";
+import { settings } from "../kinds/settings.ts";
+import { webhook } from "../kinds/webhooks.ts";
+import { type Reading, readDocument } from "../read.ts";
+import { type HarborDatabase, importRobots, importUsers } from "./accounts/index.ts";
+import { confine } from "./confine.ts";
+import { type ContentProgress, type ContentSides, compareContent, copyContent, surveyContent } from "./content/index.ts";
+import { type Finding, Findings, type Report } from "./finding.ts";
+import { holdBack } from "./hold-back.ts";
+import { openLedger } from "./ledger.ts";
+import { applyMerge, isImported, planMerge } from "./merge.ts";
+import { type Claims, claimProjects, confirmProjects, type ProjectSides } from "./projects.ts";
+import { checkSides, readSource, type Source } from "./source.ts";
+import { type UnitChange, unitsOf } from "./units.ts";
+
+export interface ImportOptions {
+  readonly database: HarborDatabase | null;
+  readonly dryRun: boolean;
+  /** Switches on what `holdBack` leaves off. */
+  readonly finish: boolean;
+  readonly overwrite: boolean;
+  /** Projects that Sampan already has, and that may receive Harbor's of the same name. */
+  readonly merge: readonly string[];
+  readonly concurrency?: number | undefined;
+  onProgress(step: string, content?: ContentProgress): void;
+}
+
+export interface ImportReport {
+  /** True if this run or an earlier one had `finish`. */
+  readonly finished: boolean;
+  readonly projects: number;
+  readonly users: number;
+  /** `absent` counts what Sampan lacks at the end. In a dry run, `bytes` is an upper bound. */
+  readonly content: Omit<ContentProgress, "repositoriesTotal">;
+  /** The changes of the configuration that were made, or that a dry run would make. */
+  readonly changes: readonly Pick<UnitChange, "action" | "subject" | "fields">[];
+  /** The subjects that `finish` would change. */
+  readonly waiting: readonly string[];
+  readonly findings: readonly Finding[];
+}
+
+interface Run extends ProjectSides {
+  readonly sides: ContentSides;
+  readonly options: ImportOptions;
+  readonly source: Source;
+  readonly claims: Claims;
+  readonly findings: Findings;
+  readonly changes: UnitChange[];
+  current: Reading;
+  users: ReadonlyMap<string, string>;
+  isFinished: boolean;
+}
+
+/**
+ * These follow the content. They would block or react to its pushes, or have patterns that Sampan
+ * checks against the existing names.
+ */
+const lateKinds = [projectMetadata, immutabilityRule, retentionPolicy, webhook, preheatPolicy, replicationPolicy].map(({ name }) => name);
+const finishedKey = "finished";
+/** Only the last merge reports, because it covers everything and retries what was refused. */
+const ignore: Report = () => undefined;
+
+/** Throws if a registry stays unreachable. Everything else that goes wrong is a finding. */
+export async function importHarbor(sides: ContentSides, options: ImportOptions): Promise<ImportReport> {
+  const run = await prepare(sides, options);
+  const { findings, source } = run;
+  const { projects, content } = await (options.dryRun ? rehearse(run) : carryOut(run));
+  findings.report("changed", "audit log and job history", "they stay in Harbor");
+  findings.report("changed", "scan reports", "they stay in Harbor; make new ones with: sampan scan all");
+  if (options.finish && !source.isReadOnly) {
+    findings.report("changed", "Harbor", "it is not read-only, so it may have newer pushes, and its rules still run");
+  }
+  const changes = run.changes.map(({ action, subject, fields }) => ({ action, subject, fields }));
+  const { repositories, artifacts, tags, absent, copied, bytes } = content;
+  return {
+    finished: run.isFinished,
+    projects: projects.length,
+    users: run.users.size,
+    content: { repositories, artifacts, tags, absent, copied, bytes },
+    changes,
+    waiting: run.isFinished ? [] : waitingOf(run),
+    findings: findings.sorted(),
+  };
+}
+
+async function prepare(sides: ContentSides, options: ImportOptions): Promise<Run> {
+  const [harbor, sampan] = [sides.harbor.api, sides.sampan.api];
+  options.onProgress("reading the configuration");
+  await checkSides(harbor, sampan);
+  const findings = new Findings();
+  const source = await readSource(harbor, options.database, findings.report);
+  for (const name of options.merge) {
+    if (!source.harborIds.has(name)) findings.report("missing", `project ${name}`, "--merge names it, but Harbor has no such project");
+  }
+  const ledger = await openLedger(sampan, source.accounts.source, options);
+  const current = await readDocument(sampan);
+  const projectSides = { sampan, ledger, harborIds: source.harborIds };
+  const claims = await claimProjects(projectSides, current, options.merge, findings.report);
+  const isFinished = ledger.get(finishedKey) !== undefined;
+  return { ...projectSides, sides, options, source, claims, findings, changes: [], current, users: new Map(), isFinished };
+}
+
+async function carryOut(run: Run) {
+  const { sides, options, findings } = run;
+  options.onProgress("importing the accounts");
+  // LDAP users are looked up with these settings.
+  await merge(run, ignore, ({ kind }) => kind === settings.name);
+  await addUsers(run);
+  run.current = await readDocument(run.sampan);
+  options.onProgress("importing the projects");
+  await merge(run, ignore, ({ kind }) => !lateKinds.includes(kind));
+  const projects = await confirmProjects(run, createdProjects(run));
+
+  const copy = await copyContent(sides, contentOptions(run, "copying", projects));
+  findings.add(copy.findings);
+  const compared = await compareContent(sides, contentOptions(run, "comparing", projects));
+  findings.addUnexplained(compared.findings);
+
+  options.onProgress("importing the rules");
+  if (options.finish) await run.ledger.write({ [finishedKey]: "true" });
+  run.isFinished ||= options.finish;
+  run.current = await readDocument(run.sampan);
+  await merge(run, findings.report, (change) => !isProjectCreation(change));
+  await addRobotSecrets(run);
+  await compareConfiguration(run, projects);
+  return { projects, content: { ...compared, copied: copy.copied, bytes: copy.bytes } };
+}
+
+async function rehearse(run: Run) {
+  run.isFinished ||= run.options.finish;
+  await addUsers(run);
+  // The plan must find the users that a real run would have created by now.
+  const users = [...run.users.values()].map((name) => ({ name }));
+  run.current = { ...run.current, document: { ...run.current.document, users } };
+  for (const change of await plan(run, run.findings.report)) run.changes.push(change);
+  await addRobotSecrets(run);
+  const existing = run.current.document.projects?.map(({ name }) => name) ?? [];
+  const projects = [...existing, ...createdProjects(run)].filter((name) => run.claims.projects.has(name) && run.harborIds.has(name));
+  const content = await surveyContent(run.sides, contentOptions(run, "measuring", projects));
+  run.findings.add(content.findings);
+  return { projects, content };
+}
+
+function desiredOf(run: Run, report: Report): Document {
+  const { source, claims, users, ledger } = run;
+  return confine(source.document, {
+    ...claims,
+    users,
+    current: run.current.document,
+    urls: [...source.urls, run.sampan.url],
+    isImported: (subject) => isImported(ledger, { subject }),
+  }, report);
+}
+
+function plan(run: Run, report: Report): Promise<UnitChange[]> {
+  const desired = desiredOf(run, report);
+  const options = { overwrite: run.options.overwrite, report };
+  return planMerge(run.ledger, run.current, run.isFinished ? desired : holdBack(desired), options);
+}
+
+async function merge(run: Run, report: Report, isDue: (change: UnitChange) => boolean): Promise<void> {
+  const due = (await plan(run, report)).filter(isDue);
+  const { applied, refused } = await applyMerge(run.sampan, run.ledger, due);
+  for (const change of applied) run.changes.push(change);
+  for (const { change, error } of refused) {
+    // A project is not tried again, because it would then lack its content.
+    const tell = isProjectCreation(change) ? run.findings.report : report;
+    tell("missing", change.subject, `cannot ${change.action} it: ${error}`);
+  }
+}
+
+function isProjectCreation({ kind, action }: UnitChange): boolean {
+  return kind === project.name && action === "create";
+}
+
+function createdProjects({ changes }: Run): Set<string> {
+  return new Set(changes.filter(isProjectCreation).map(({ name }) => name));
+}
+
+async function addUsers(run: Run): Promise<void> {
+  const { names, findings } = await importUsers(run.sampan, run.source.accounts, run.options);
+  run.users = names;
+  run.findings.add(findings);
+}
+
+async function addRobotSecrets(run: Run): Promise<void> {
+  const existing = new Set(unitsOf(run.current.document).map(({ subject }) => subject));
+  const changed = new Set(run.changes.map(({ subject }) => subject));
+  const names = new Set<string>();
+  for (const unit of unitsOf(desiredOf(run, ignore))) {
+    const { kind, subject } = unit;
+    if (kind !== robot.name && kind !== projectRobot.name) continue;
+    if (!existing.has(subject) && !changed.has(subject)) continue;
+    const message = "Sampan has its own, which keeps its secret; delete it and import again";
+    if (changed.has(subject) || isImported(run.ledger, unit)) names.add(subject.slice(kind.length + 1).replace("/", "+"));
+    else run.findings.addUnexplained([{ type: "conflict", subject, message }]);
+  }
+  run.findings.add(await importRobots(run.sampan, run.source.accounts, names, run.options));
+}
+
+function contentOptions({ options }: Run, step: string, projects: readonly string[]) {
+  const { concurrency, onProgress } = options;
+  return {
+    projects,
+    ...(concurrency && { concurrency }),
+    onProgress: (progress: ContentProgress) => onProgress(step, progress),
+  };
+}
+
+/** Reads the configuration back, in case Sampan has stored something else than it was sent. */
+async function compareConfiguration(run: Run, projects: readonly string[]): Promise<void> {
+  run.current = await readDocument(run.sampan);
+  const differences = new Findings();
+  for (const { subject } of await plan(run, differences.report)) {
+    differences.report("missing", subject, "it still differs from Harbor's; import again");
+  }
+  run.findings.addUnexplained(differences.sorted());
+  for (const { ref, hard, used } of await list<ApiQuota>(run.sampan, "/quotas")) {
+    if (!projects.includes(ref.name) || hard.storage <= 0 || used.storage <= hard.storage) continue;
+    run.findings.report("changed", `quota ${ref.name}`, "the project is over its quota, so pushes fail");
+  }
+}
+
+function waitingOf(run: Run): string[] {
+  const desired = desiredOf(run, ignore);
+  const held = new Map(unitsOf(holdBack(desired)).map((unit) => [unit.subject, unit.fingerprint]));
+  return unitsOf(desired).filter((unit) => held.get(unit.subject) !== unit.fingerprint).map(({ subject }) => subject);
+}

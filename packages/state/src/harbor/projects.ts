@@ -1,0 +1,89 @@
+// Decides which of Sampan's projects an import may write to. The ledger pairs the ids of both sides,
+// because a project that was deleted and created again may belong to other people.
+
+import type { ApiProject } from "@sampan/registry/schema";
+import { type Api, call, list } from "../api.ts";
+import type { Project } from "../document/document.ts";
+import type { Reading } from "../read.ts";
+import type { Report } from "./finding.ts";
+import type { Ledger } from "./ledger.ts";
+import { adopt, forgetProject } from "./merge.ts";
+import { fingerprintOf, hashOf, unitsOf } from "./units.ts";
+
+export interface Claims {
+  /** The projects that the import may write to. */
+  readonly projects: ReadonlySet<string>;
+  /** Sampan's other projects. */
+  readonly otherProjects: readonly string[];
+}
+
+export interface ProjectSides {
+  readonly sampan: Api;
+  readonly ledger: Ledger;
+  /** The id of each of Harbor's projects. */
+  readonly harborIds: ReadonlyMap<string, number>;
+}
+
+const keyOf = (name: string) => `project/${hashOf(name)}`;
+/** The import is about to create the project. */
+const pending = "pending";
+
+/** `merged` names the projects of Sampan that the operator has opened to the import. */
+export async function claimProjects(
+  { sampan, ledger, harborIds }: ProjectSides,
+  { document, facts }: Reading,
+  merged: readonly string[],
+  report: Report,
+): Promise<Claims> {
+  const existing = await list<ApiProject>(sampan, "/projects");
+  const claims = new Map([...harborIds.keys()].map((name) => [name, pending]));
+  const otherProjects: string[] = [];
+  const library = document.projects?.find(isDefaultProject);
+  for (const { name, project_id: id, owner_name: owner, repo_count: repositories } of existing) {
+    const stored = ledger.get(keyOf(name));
+    const harborId = harborIds.get(name);
+    const pair = `${harborId ?? stored?.split(":")[0]}:${id}`;
+    const isUnused = name === library?.name && !repositories;
+    claims.set(name, pair);
+    if (stored === pair || (stored === pending && owner === facts.caller && !repositories)) continue;
+    if (harborId !== undefined && (isUnused || merged.includes(name))) {
+      await forgetProject(ledger, name);
+      if (isUnused) await adopt(ledger, unitsOf({ projects: [library] }));
+      continue;
+    }
+    claims.delete(name);
+    if (!isUnused) otherProjects.push(name);
+    if (harborId === undefined) continue;
+    const message = `Sampan has another project of this name, so nothing of Harbor's is imported; to combine them, add --merge ${name}`;
+    report("conflict", `project ${name}`, message);
+  }
+  for (const [name, claim] of claims) {
+    if (claim === pending && ledger.get(keyOf(name)) !== undefined) await forgetProject(ledger, name);
+  }
+  await ledger.write(Object.fromEntries([...claims].map(([name, claim]) => [keyOf(name), claim])));
+  return { projects: new Set(claims.keys()), otherProjects };
+}
+
+function isDefaultProject({ members = [], quota = "unlimited", ...project }: Project): boolean {
+  const isUnchanged = fingerprintOf(project) === fingerprintOf({ name: "library", public: true });
+  return isUnchanged && quota === "unlimited" && members.every(({ user }) => user === "admin");
+}
+
+/** Records the projects that have been `created`, and returns all that can receive content. */
+export async function confirmProjects({ sampan, ledger, harborIds }: ProjectSides, created: ReadonlySet<string>): Promise<string[]> {
+  const ready: string[] = [];
+  for (const { name, project_id: id, metadata } of await list<ApiProject>(sampan, "/projects")) {
+    const harborId = String(harborIds.get(name));
+    const pair = `${harborId}:${id}`;
+    if (created.has(name)) await ledger.write({ [keyOf(name)]: pair });
+    if (ledger.get(keyOf(name)) !== pair) continue;
+    ready.push(name);
+    // The URLs of Harbor's portal contain this id, and Sampan redirects them.
+    if ((metadata as Record<string, string>)["harbor_project_id"] !== harborId) {
+      await call(sampan, "PUT", `/projects/${name}`, { metadata: { harbor_project_id: harborId } });
+    }
+  }
+  const refused = ledger.keys("project/").filter((key) => ledger.get(key) === pending);
+  await ledger.write(Object.fromEntries(refused.map((key) => [key, null])));
+  return ready;
+}

@@ -1,0 +1,86 @@
+// Splits the configuration into the units that an import merges: a whole object, or a group of
+// settings that make sense only together.
+
+import { createHash, scryptSync } from "node:crypto";
+import { type Document, documentField } from "../document/document.ts";
+import { isMapping } from "../document/field.ts";
+import { maskedText, Secret, secretsIn } from "../document/secret.ts";
+import { entriesOf } from "../entries.ts";
+import { isInProject } from "../inventory.ts";
+import { kinds } from "../kinds/index.ts";
+import type { Change } from "../plan.ts";
+
+export interface Unit {
+  readonly subject: string;
+  readonly project?: string | undefined;
+}
+
+export type UnitChange = Unit & Change;
+
+/** The fingerprint of a unit that does not exist. */
+export const absent = "";
+
+const groups: readonly (readonly [RegExp, string])[] = [
+  [/^ldap_/, "ldap_*"],
+  [/^oidc_/, "oidc_*"],
+  [/^(auth_mode|self_registration)$/, "auth_mode"],
+  [/^skip_audit_log_database$/, "audit_log_forward_endpoint"],
+  [/^(prevent_vul|severity)/, "prevent_vul"],
+  [/^proxy_cache_filter/, "proxy_cache_filter_*"],
+];
+
+const groupOf = (field: string) => groups.find(([pattern]) => pattern.test(field))?.[1] ?? field;
+const groupsOf = (fields: readonly string[]) => [...new Set(fields.map(groupOf))];
+
+function pick(value: unknown, group: string): object {
+  return Object.fromEntries(Object.entries(value ?? {}).filter(([name]) => groupOf(name) === group));
+}
+
+export function splitChange(change: Change): UnitChange[] {
+  const subject = `${change.kind} ${change.name}`.trimEnd();
+  if (!kinds.find(({ name }) => name === change.kind)?.hasSeparateFields) return [{ ...change, subject }];
+  return groupsOf(change.fields).map((group) => ({
+    ...change,
+    subject: `${subject} ${group}`,
+    fields: change.fields.filter((name) => groupOf(name) === group),
+    before: pick(change.before, group),
+    after: pick(change.after, group),
+  }));
+}
+
+export function unitsOf(document: Document): (Unit & { kind: string; fingerprint: string })[] {
+  const compact = documentField.parse(document, [], { problems: [], omitsDefaults: true });
+  return entriesOf(compact).flatMap(({ kind, keys, subject, value }) => {
+    const common = { kind: kind.name, project: isInProject(kind) ? keys[0] : undefined };
+    if (!kind.hasSeparateFields) return { ...common, subject, fingerprint: fingerprintOf(value) };
+    return groupsOf(Object.keys(value ?? {})).map((group) => ({
+      ...common,
+      subject: `${subject} ${group}`,
+      fingerprint: fingerprintOf(pick(value, group)),
+    }));
+  });
+}
+
+export function hashOf(text: string): string {
+  return createHash("sha256").update(text).digest("base64url").slice(0, 22);
+}
+
+/** Ignores secrets, because Sampan does not return them. */
+export function fingerprintOf(value: unknown): string {
+  const text = maskedText(withoutSecrets(value)) ?? "{}";
+  return text === "{}" ? absent : hashOf(text);
+}
+
+function withoutSecrets(value: unknown): unknown {
+  if (value instanceof Secret) return undefined;
+  if (Array.isArray(value)) return value.map(withoutSecrets);
+  if (!isMapping(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, withoutSecrets(each)]));
+}
+
+/** Shows whether a secret has changed. It is too short to single out a guess of a strong one. */
+export function secretsChecksumOf({ subject, after }: UnitChange): string | undefined {
+  const values = secretsIn(after).flatMap(({ secret }) => secret.value ?? []);
+  if (values.length === 0) return undefined;
+  return scryptSync(JSON.stringify(values), subject, 3, { cost: 2 ** 12 }).toString("hex");
+}
