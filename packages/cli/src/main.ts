@@ -56,8 +56,8 @@ import { addAgent } from "./node/agent.ts";
 import { addSwarm } from "./node/swarm.ts";
 import { escapingTerminal } from "./output.ts";
 import { createRoot, exitCodeOf } from "./root-command.ts";
-import { applyVerb, exportVerb } from "./state/verbs.ts";
 import { importNoun } from "./state/import.ts";
+import { applyVerb, exportVerb } from "./state/verbs.ts";
 import type { Terminal } from "./terminal.ts";
 import { addVersion } from "./version.ts";
 

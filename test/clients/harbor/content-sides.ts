@@ -96,3 +96,26 @@ export function importedFieldsOf(artifact: ListedArtifact) {
     accessories: (artifact.accessories ?? []).map(({ digest }) => digest).sort(),
   };
 }
+
+/** Returns the replies that `use` gets from Harbor, as the lines of a recording. */
+export async function recordReplies(
+  harbor: Server,
+  use: (recorder: Address) => Promise<unknown>,
+): Promise<string> {
+  const replies: Replies = {};
+  const recorder = await serveReplies(async (path) => {
+    if (path === "/c/login") return { status: 404 };
+    const response = await harbor.registry.request("GET", path);
+    const { status, headers } = response;
+    const body = Buffer.from(await response.arrayBuffer());
+    replies[path] ??= /\/(?:blobs|manifests)\//.test(path)
+      ? { status, type: headers.get("content-type") ?? "", base64: body.toString("base64") }
+      : { status, json: JSON.parse(body.toString() || "null") };
+    return replies[path];
+  });
+  await use(recorder).finally(recorder.close);
+  return Object.entries(replies)
+    .map((entry) => `${JSON.stringify(entry)}\n`)
+    .sort()
+    .join("");
+}

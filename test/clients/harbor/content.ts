@@ -14,9 +14,8 @@ import {
   type ListedArtifact,
   linesOf,
   prepareProject,
-  type Replies,
   recordingFile,
-  serveReplies,
+  recordReplies,
 } from "./content-sides.ts";
 import {
   type FilledArtifact,
@@ -90,17 +89,7 @@ export async function contentChecks(site: Site): Promise<Check[]> {
       "selects the same artifacts in a dry run of each retention rule": () =>
         expectSameRetention(site, project),
     }),
-    async "has nothing that cannot be pulled from Sampan"() {
-      for (const { repository: name, manifest, blobs } of filled) {
-        for (const each of [manifest, ...blobs]) {
-          const kind = each === manifest ? "manifests" : "blobs";
-          const response = await expectOk(
-            sampan.registry.request("GET", `/v2/${name}/${kind}/${each.digest}`),
-          );
-          ok(Buffer.from(await response.arrayBuffer()).equals(each.bytes), response.url);
-        }
-      }
-    },
+    "has nothing that cannot be pulled from Sampan": () => expectPulls(sampan, filled),
     async "is caught up with, except for a tag that was pushed to Sampan"() {
       const [moved, local] = [image(), image()];
       const detached = buildArtifact(
@@ -157,6 +146,18 @@ export async function contentChecks(site: Site): Promise<Check[]> {
   return Object.entries(checks).map(([name, run]) => ({ name, run }));
 }
 
+export async function expectPulls(sampan: Server, filled: readonly FilledArtifact[]) {
+  for (const { repository: name, manifest, blobs } of filled) {
+    for (const each of [manifest, ...blobs]) {
+      const kind = each === manifest ? "manifests" : "blobs";
+      const response = await expectOk(
+        sampan.registry.request("GET", `/v2/${name}/${kind}/${each.digest}`),
+      );
+      ok(Buffer.from(await response.arrayBuffer()).equals(each.bytes), response.url);
+    }
+  }
+}
+
 async function describe({ api }: Server, filled: readonly FilledArtifact[]): Promise<unknown[]> {
   const described: unknown[] = [];
   for (const repository of new Set(filled.map((each) => each.repository))) {
@@ -195,7 +196,6 @@ async function expectSameRetention(site: Site, project: string): Promise<void> {
   }
 }
 
-/** Returns the digest and the verdict of each row in the logs of a dry run with one rule. */
 async function dryRun(
   { api }: Server,
   project: string,
@@ -221,6 +221,14 @@ async function dryRun(
   };
   const id = metadata.retention_id ?? (await api.create("/retentions", policy));
   await api.send("PUT", `/retentions/${id}`, policy);
+  return retentionVerdicts(api, id);
+}
+
+/** Makes a dry run of the policy, and returns the digest and the verdict of each row in its logs. */
+export async function retentionVerdicts(
+  api: Server["api"],
+  id: number | string,
+): Promise<string[]> {
   const executions = `/retentions/${id}/executions`;
   const execution = await api.create(executions, { dry_run: true });
   for (let polls = 0; ; polls += 1) {
@@ -231,7 +239,9 @@ async function dryRun(
     await setTimeout(500);
   }
   const rows: string[] = [];
-  for (const task of await api.read<{ id: number }[]>(`${executions}/${execution}/tasks`)) {
+  for (const task of await api.read<{ id: number }[]>(
+    `${executions}/${execution}/tasks?page_size=100`,
+  )) {
     const log = await (await api.send("GET", `${executions}/${execution}/tasks/${task.id}`)).text();
     for (const [, digest, verdict] of log.matchAll(/(sha256:\w+) .* ([A-Z]+) +[|│]$/gm))
       rows.push(`${digest} ${verdict}`);
@@ -245,24 +255,14 @@ async function record({ harbor }: Site, sampan: Server): Promise<void> {
   await harbor.api.create("/projects", { project_name: project });
   await fillContent(harbor, { projects: [project], artifacts: 12, layerBytes: 1 });
   await prepareProject(sampan, project);
-  const replies: Replies = {};
-  const recorder = await serveReplies(async (path) => {
-    if (path === "/c/login") return { status: 404 };
-    const response = await harbor.registry.request("GET", path);
-    const { status, headers } = response;
-    const body = Buffer.from(await response.arrayBuffer());
-    replies[path] ??= /\/(?:blobs|manifests)\//.test(path)
-      ? { status, type: headers.get("content-type") ?? "", base64: body.toString("base64") }
-      : { status, json: JSON.parse(body.toString()) };
-    return replies[path];
+  const lines = await recordReplies(harbor, async (recorder) => {
+    const sides = connectSides(recorder, sampan);
+    try {
+      // The recorder's reads count as pulls, so the lists are recorded first.
+      for (const pass of [surveyContent, copyContent]) await pass(sides, { projects: [project] });
+    } finally {
+      await sides.close();
+    }
   });
-  const sides = connectSides(recorder, sampan);
-  try {
-    // The recorder's reads count as pulls, so the lists are recorded first.
-    for (const pass of [surveyContent, copyContent]) await pass(sides, { projects: [project] });
-  } finally {
-    await Promise.all([sides.close(), recorder.close()]);
-  }
-  const lines = Object.entries(replies).map((entry) => `${JSON.stringify(entry)}\n`);
-  await writeFile(recordingFile, lines.sort().join("").replaceAll(project, "shop"));
+  await writeFile(recordingFile, lines.replaceAll(project, "shop"));
 }

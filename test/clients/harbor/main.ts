@@ -7,12 +7,14 @@ import { documentChecks } from "./document.ts";
 import { agentChecks } from "./agents.ts";
 import { optionChecks } from "./options.ts";
 import { replicationChecks } from "./replication.ts";
+import { importChecks } from "./import.ts";
 import { connectHarbor, type Site } from "./servers.ts";
 
 type Part = readonly [summary: string, prepare: (site: Site) => Promise<readonly Check[]>];
 
 const parts: Readonly<Record<string, Part>> = {
   // The parts run in this order.
+  import: ["sampan import harbor, from a dry run to the cut-over", importChecks],
   content: ["the import of artifacts, with their times and labels", contentChecks],
   document: ["export Harbor's configuration, and apply it to Sampan", documentChecks],
   replication: ["replication and proxy caches in both directions", replicationChecks],
@@ -31,6 +33,7 @@ ${Object.entries(parts)
 
   HARBOR_URL              Harbor's address; without it, the suite is skipped
   HARBOR_PASSWORD         the password of admin
+  HARBOR_ARTIFACTS        the number of artifacts for the part import (default: 2000)
   HARBOR_DATABASE         the URL of Harbor's PostgreSQL database, to import passwords and secrets
   HARBOR_SECRET_KEY_FILE  the file with Harbor's secret key, for the same purpose`;
 

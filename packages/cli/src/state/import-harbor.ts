@@ -4,7 +4,13 @@ import { type Env, errorCode, errorMessage } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { decodeText } from "@sampan/env/parse";
 import { ApiError } from "@sampan/state";
-import { connectHarbor, connectSampan, importHarbor, readHarborDatabase, translateInstaller } from "@sampan/state/harbor";
+import {
+  connectHarbor,
+  connectSampan,
+  importHarbor,
+  readHarborDatabase,
+  translateInstaller,
+} from "@sampan/state/harbor";
 import { withScheme } from "../admin/client/server-client.ts";
 import type { Call } from "../admin/client/verb.ts";
 import { createProgressLine } from "../backup/progress.ts";
@@ -42,14 +48,23 @@ export async function runImport(call: Call<ImportFlags>, url: string | undefined
   }
   const concurrency = parseConcurrency(options.concurrency);
   const harbor = await readHarborOptions(call, url);
-  if (server.user === null) throw new CommandFailure(`log in to the Sampan at ${server.url} first: sampan login`, 2);
+  if (server.user === null)
+    throw new CommandFailure(`log in to the Sampan at ${server.url} first: sampan login`, 2);
   const env = createNodeEnv({ service: "cli", log: { level: "warn", format: "pretty" } });
   const database = await readDatabase(env, call);
   const credentials = { username: server.user, password: server.password() };
-  const sides = { harbor: connectHarbor(env, harbor), sampan: connectSampan(env, { url: server.url, credentials }) };
+  const sides = {
+    harbor: connectHarbor(env, harbor),
+    sampan: connectSampan(env, { url: server.url, credentials }),
+  };
   const line = createProgressLine(terminal, env.clock);
-  const report = await importHarbor(sides, {
-    database, dryRun, finish, overwrite, merge, concurrency,
+  const report = await importHarbor(env, sides, {
+    database,
+    dryRun,
+    finish,
+    overwrite,
+    merge,
+    concurrency,
     onProgress: (step, content) => line.show(progressText(step, content)),
   })
     .catch(explain)
@@ -61,14 +76,19 @@ export async function runImport(call: Call<ImportFlags>, url: string | undefined
   else printReport(terminal, report, { dryRun, route: `${harbor.url} into ${server.url}` });
   const open = report.findings.filter(({ type }) => type === "missing" || type === "conflict");
   if (open.length > 0) {
-    throw new CommandFailure(`the import ${dryRun ? "would be" : "is"} incomplete: ${open.length} missing or in conflict`);
+    throw new CommandFailure(
+      `the import ${dryRun ? "would be" : "is"} incomplete: ${open.length} missing or in conflict`,
+    );
   }
 }
 
 function explain(error: unknown): never {
   if (error instanceof ApiError) throw new CommandFailure(`cannot import: ${error.message}`);
   if (!outages.includes(errorCode(error) ?? "")) throw error;
-  throw new CommandFailure(`${errorMessage(error)}\nrun the same command again to continue the import`, 3);
+  throw new CommandFailure(
+    `${errorMessage(error)}\nrun the same command again to continue the import`,
+    3,
+  );
 }
 
 function parseConcurrency(text: string | undefined): number | undefined {
@@ -82,14 +102,18 @@ async function readHarborOptions({ terminal, options }: Call<ImportFlags>, text 
   const url = URL.parse(withScheme(text.trim()));
   // The text is not repeated, because it may contain a password.
   if (url === null || !/^https?:$/.test(url.protocol) || url.username + url.password !== "") {
-    throw new CommandFailure("expected Harbor's URL without a login, such as https://harbor.example.com", 2);
+    throw new CommandFailure(
+      "expected Harbor's URL without a login, such as https://harbor.example.com",
+      2,
+    );
   }
   const { username = "admin", passwordFile: path, caFile, insecure = false } = options;
   const origin = "HARBOR_PASSWORD";
   const password =
     (await readSecret({ noun: "password", text: terminal.environment[origin], origin, path })) ??
     (await terminal.ask(`Harbor password for ${username}: `, "secret"));
-  if (!password) throw new CommandFailure(`no password for Harbor's ${username}; use --password-file`, 2);
+  if (!password)
+    throw new CommandFailure(`no password for Harbor's ${username}; use --password-file`, 2);
   const trust = caFile === undefined ? {} : { ca: await readPem("--ca-file", caFile) };
   return { url: url.origin, credentials: { username, password }, insecure, ...trust };
 }
@@ -97,7 +121,8 @@ async function readHarborOptions({ terminal, options }: Call<ImportFlags>, text 
 async function readDatabase(env: Env, { terminal, options }: Call<ImportFlags>) {
   const { database: url, secretKeyFile } = options;
   if (url === undefined && secretKeyFile === undefined) return null;
-  if (url === undefined || secretKeyFile === undefined) throw new CommandFailure("--database and --secret-key-file must be used together", 2);
+  if (url === undefined || secretKeyFile === undefined)
+    throw new CommandFailure("--database and --secret-key-file must be used together", 2);
   const secretKey = await readFlagFile("--secret-key-file", secretKeyFile);
   return readHarborDatabase(env, { url, secretKey, variables: terminal.environment });
 }

@@ -29,7 +29,9 @@ function section(heading: string, lines: readonly string[]): string {
 export function findingsText(findings: readonly Finding[]): string {
   const linesOf = (type: string) =>
     findings.filter((each) => each.type === type).map((each) => `${each.subject}: ${each.message}`);
-  return Object.entries(headings).map(([type, heading]) => section(heading, linesOf(type))).join("");
+  return Object.entries(headings)
+    .map(([type, heading]) => section(heading, linesOf(type)))
+    .join("");
 }
 
 export function printReport(
@@ -39,7 +41,10 @@ export function printReport(
 ): void {
   const replaced = changes
     .filter(({ action }) => action !== "create")
-    .map(({ action, subject, fields }) => `${action} ${subject}${fields.length > 0 ? ` (${fields.join(", ")})` : ""}`);
+    .map(
+      ({ action, subject, fields }) =>
+        `${action} ${subject}${fields.length > 0 ? ` (${fields.join(", ")})` : ""}`,
+    );
   terminal.out(section("Changes to what Sampan had", replaced));
   terminal.out(section("Off until --finish", report.waiting));
   terminal.out(asCalledHere(findingsText(report.findings), terminal));

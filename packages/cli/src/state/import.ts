@@ -6,20 +6,36 @@ import type { ImportFlags } from "./import-harbor.ts";
 const harborVerb = verb<ImportFlags>({
   name: "harbor",
   words: { "[URL]": "Harbor's address" },
-  description: "Copy a Harbor's configuration, accounts and images. Harbor is only read. Run it again to resume or to catch up.",
+  description:
+    "Copy a Harbor's configuration, accounts and images. Harbor is only read. Run it again to resume or to catch up.",
   options: [
     { flags: "--username <NAME>", means: "an administrator of Harbor (default: admin)" },
     { flags: "--password-file <FILE>", means: "that user's password [HARBOR_PASSWORD]" },
-    { flags: "--database <URL>", means: "Harbor's PostgreSQL, so that passwords and secrets keep working; put its password in PGPASSWORD" },
+    {
+      flags: "--database <URL>",
+      means:
+        "Harbor's PostgreSQL, so that passwords and secrets keep working; put its password in PGPASSWORD",
+    },
     { flags: "--secret-key-file <FILE>", means: "Harbor's secretkey file, for --database" },
     { flags: "--dry-run", means: "only print the report and the size" },
-    { flags: "--finish", means: "also switch on quotas, and the rules that delete, replicate or notify" },
-    { flags: "--merge <PROJECT>", means: "import into this project although Sampan already has it (repeatable)", parse: append, repeatable: true },
+    {
+      flags: "--finish",
+      means: "also switch on quotas, and the rules that delete, replicate or notify",
+    },
+    {
+      flags: "--merge <PROJECT>",
+      means: "import into this project although Sampan already has it (repeatable)",
+      parse: append,
+      repeatable: true,
+    },
     { flags: "--overwrite", means: "replace conflicting settings, rules and robots with Harbor's" },
     { flags: "--concurrency <N>", means: "artifacts to copy at once (default: 16)" },
     { flags: "--ca-file <FILE>", means: "the CA of Harbor's certificate, as PEM" },
     { flags: "--insecure", means: "do not verify Harbor's certificate" },
-    { flags: "--harbor-yml <FILE>", means: "instead of an import, print this harbor.yml as a Sampan configuration file" },
+    {
+      flags: "--harbor-yml <FILE>",
+      means: "instead of an import, print this harbor.yml as a Sampan configuration file",
+    },
   ],
   notes: `The options under "Server" are those of Sampan, the destination.
 

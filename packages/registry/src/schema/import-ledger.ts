@@ -24,3 +24,15 @@ export const importLedgerSchema = {
   },
 } as const;
 export type ApiImportLedger = XStatic<typeof importLedgerSchema>;
+
+export const importBacklogSchema = {
+  type: "object",
+  required: ["before", "pending"],
+  properties: {
+    /** A timestamp of the store. Without one in the request, it is the present. */
+    before: { type: "string", pattern: "^[1-9]\\d{0,18}$" },
+    /** True if an event from before it has not reached the event log. */
+    pending: { type: "boolean" },
+  },
+} as const;
+export type ApiImportBacklog = XStatic<typeof importBacklogSchema>;

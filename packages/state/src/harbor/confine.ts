@@ -1,7 +1,15 @@
 // Keeps Harbor's configuration away from what Sampan has of its own. A document refers to everything
 // by name, and in Sampan that name may belong to another person, project or server.
 
-import type { Document, Member, Project, Registry, ReplicationPolicy, Robot, Settings } from "../document/document.ts";
+import type {
+  Document,
+  Member,
+  Project,
+  Registry,
+  ReplicationPolicy,
+  Robot,
+  Settings,
+} from "../document/document.ts";
 import { secrets } from "../kinds/settings.ts";
 import type { Report } from "./finding.ts";
 import type { Claims } from "./projects.ts";
@@ -32,22 +40,33 @@ export function confine(harbor: Document, destination: Destination, report: Repo
     settings: withUsableProviders(scope),
     schedules: confineSchedules(scope),
     registries: harbor.registries?.map((registry) => withUsableLogin(scope, registry)),
-    default_scanner: mayUse(scope, "default scanner", "scanners", harbor.default_scanner) ? harbor.default_scanner : undefined,
+    default_scanner: mayUse(scope, "default scanner", "scanners", harbor.default_scanner)
+      ? harbor.default_scanner
+      : undefined,
     projects: [...projects, ...deletedProjects(scope)],
     robots: harbor.robots?.map((robot) => confineRobot(scope, robot)),
     replication: harbor.replication
-      ?.filter(({ name, to, from }) => mayUse(scope, `replication policy ${name}`, "registries", to ?? from))
+      ?.filter(({ name, to, from }) =>
+        mayUse(scope, `replication policy ${name}`, "registries", to ?? from),
+      )
       .map((policy) => confinePolicy(scope, policy)),
   };
 }
 
-function named<Item extends { name: string }>(items: readonly Item[] | undefined, name: string | undefined) {
+function named<Item extends { name: string }>(
+  items: readonly Item[] | undefined,
+  name: string | undefined,
+) {
   return items?.find((item) => item.name === name);
 }
 
 const hostOf = (url = "") => URL.parse(url)?.host ?? url;
 
-const endpointKinds = { registries: "registry", scanners: "scanner", preheat_instances: "preheat instance" };
+const endpointKinds = {
+  registries: "registry",
+  scanners: "scanner",
+  preheat_instances: "preheat instance",
+};
 
 /** Returns false if the endpoint of this name is another server in Sampan. */
 function mayUse(
@@ -67,7 +86,9 @@ function mayUse(
 /** An endpoint whose password is unknown is created without a login, so that its policies arrive. */
 function withUsableLogin({ current }: Scope, registry: Registry): Registry {
   const { username: _, password, ...anonymous } = registry;
-  const isKnown = password?.value !== undefined || named(current.registries, registry.name)?.password !== undefined;
+  const isKnown =
+    password?.value !== undefined ||
+    named(current.registries, registry.name)?.password !== undefined;
   return isKnown ? registry : anonymous;
 }
 
@@ -95,7 +116,11 @@ function confineProject(scope: Scope, project: Project): Project {
   };
 }
 
-function confineMember({ harbor, current, users, isImported, report }: Scope, project: string, member: Member): Member[] {
+function confineMember(
+  { harbor, current, users, isImported, report }: Scope,
+  project: string,
+  member: Member,
+): Member[] {
   const subject = `member ${project}/${member.user ?? member.group}`;
   if (member.user !== undefined) {
     const user = users.get(member.user);
@@ -114,9 +139,15 @@ function confineMember({ harbor, current, users, isImported, report }: Scope, pr
 /** An import never deletes content, but it does withdraw the access that it has granted. */
 function deletedProjects({ harbor, current, projects, report }: Scope): Project[] {
   const inHarbor = new Set(harbor.projects?.map(({ name }) => name));
-  const deleted = (current.projects ?? []).filter(({ name }) => projects.has(name) && !inHarbor.has(name));
+  const deleted = (current.projects ?? []).filter(
+    ({ name }) => projects.has(name) && !inHarbor.has(name),
+  );
   for (const { name } of deleted) {
-    report("changed", `project ${name}`, "Harbor has deleted it; Sampan keeps it, private and without the imported members and robots");
+    report(
+      "changed",
+      `project ${name}`,
+      "Harbor has deleted it; Sampan keeps it, private and without the imported members and robots",
+    );
   }
   return deleted.map((project) => ({ ...project, public: false, members: [], robots: [] }));
 }
@@ -125,7 +156,11 @@ function confineRobot({ projects, otherProjects, report }: Scope, robot: Robot):
   const subject = `robot ${robot.name}`;
   const grants = Object.entries(robot.projects ?? {}).filter(([project]) => {
     if (project === "*" && otherProjects.length > 0) {
-      report("changed", subject, `it covers every project, so also Sampan's own, such as ${otherProjects[0]}`);
+      report(
+        "changed",
+        subject,
+        `it covers every project, so also Sampan's own, such as ${otherProjects[0]}`,
+      );
     }
     if (project === "*" || projects.has(project)) return true;
     report("missing", subject, `it has no permissions in ${project}, which was not imported`);
@@ -134,10 +169,20 @@ function confineRobot({ projects, otherProjects, report }: Scope, robot: Robot):
   return { ...robot, projects: Object.fromEntries(grants) };
 }
 
-function confineSchedules({ harbor, current, otherProjects, report }: Scope): Document["schedules"] {
+function confineSchedules({
+  harbor,
+  current,
+  otherProjects,
+  report,
+}: Scope): Document["schedules"] {
   const gc = harbor.schedules?.gc;
-  if (!gc?.delete_untagged || otherProjects.length === 0 || current.schedules?.gc?.delete_untagged) return harbor.schedules;
-  report("changed", "GC schedule", `it keeps untagged artifacts, because it also covers Sampan's own projects, such as ${otherProjects[0]}`);
+  if (!gc?.delete_untagged || otherProjects.length === 0 || current.schedules?.gc?.delete_untagged)
+    return harbor.schedules;
+  report(
+    "changed",
+    "GC schedule",
+    `it keeps untagged artifacts, because it also covers Sampan's own projects, such as ${otherProjects[0]}`,
+  );
   return { ...harbor.schedules, gc: { ...gc, delete_untagged: false } };
 }
 
@@ -151,17 +196,26 @@ function confinePolicy(scope: Scope, policy: ReplicationPolicy): ReplicationPoli
     scope.report("changed", subject, `it stays off even with --finish, because ${hazard}`);
     return { ...policy, enabled: false };
   }
-  if (policy.on_push) scope.report("changed", subject, "when it is switched on, it also copies the matching artifacts that the destination lacks");
+  if (policy.on_push)
+    scope.report(
+      "changed",
+      subject,
+      "when it is switched on, it also copies the matching artifacts that the destination lacks",
+    );
   return policy;
 }
 
-function hazardOf({ harbor, otherProjects, urls }: Scope, policy: ReplicationPolicy): string | null {
+function hazardOf(
+  { harbor, otherProjects, urls }: Scope,
+  policy: ReplicationPolicy,
+): string | null {
   const host = hostOf(named(harbor.registries, policy.to ?? policy.from)?.url);
   if (urls.map(hostOf).includes(host)) return "its endpoint is this Harbor or this Sampan";
   const path = (policy.from !== undefined && policy.namespace) || (policy.repositories ?? "**");
   const [start = "", wildcard] = path.split(/([*?[{\\])/);
-  const other = otherProjects.find((name) =>
-    `${start}/`.startsWith(`${name}/`) || (wildcard !== undefined && name.startsWith(start)),
+  const other = otherProjects.find(
+    (name) =>
+      `${start}/`.startsWith(`${name}/`) || (wildcard !== undefined && name.startsWith(start)),
   );
   return other === undefined ? null : `it may cover Sampan's own project ${other}`;
 }

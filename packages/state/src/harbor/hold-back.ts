@@ -5,7 +5,11 @@ import type { Document, Project } from "../document/document.ts";
 
 export function holdBack(document: Document): Document {
   // The second setting is valid only with the first.
-  const { audit_log_forward_endpoint: _, skip_audit_log_database: __, ...settings } = document.settings ?? {};
+  const {
+    audit_log_forward_endpoint: _,
+    skip_audit_log_database: __,
+    ...settings
+  }: Record<string, unknown> = document.settings ?? {};
   return {
     ...document,
     settings,

@@ -1,6 +1,7 @@
 // The steps of an import, in order. Each compares before it writes, so a run that follows an
 // interruption and a run that catches up are the same as the first.
 
+import type { Env } from "@sampan/env";
 import type { ApiQuota } from "@sampan/registry/schema";
 import { list } from "../api.ts";
 import type { Document } from "../document/document.ts";
@@ -15,10 +16,16 @@ import { webhook } from "../kinds/webhooks.ts";
 import { type Reading, readDocument } from "../read.ts";
 import { type HarborDatabase, importRobots, importUsers } from "./accounts/index.ts";
 import { confine } from "./confine.ts";
-import { type ContentProgress, type ContentSides, compareContent, copyContent, surveyContent } from "./content/index.ts";
+import {
+  type ContentProgress,
+  type ContentSides,
+  compareContent,
+  copyContent,
+  surveyContent,
+} from "./content/index.ts";
 import { type Finding, Findings, type Report } from "./finding.ts";
 import { holdBack } from "./hold-back.ts";
-import { openLedger } from "./ledger.ts";
+import { openLedger, untilEventsLogged } from "./ledger.ts";
 import { applyMerge, isImported, planMerge } from "./merge.ts";
 import { type Claims, claimProjects, confirmProjects, type ProjectSides } from "./projects.ts";
 import { checkSides, readSource, type Source } from "./source.ts";
@@ -66,20 +73,39 @@ interface Run extends ProjectSides {
  * These follow the content. They would block or react to its pushes, or have patterns that Sampan
  * checks against the existing names.
  */
-const lateKinds = [projectMetadata, immutabilityRule, retentionPolicy, webhook, preheatPolicy, replicationPolicy].map(({ name }) => name);
+const lateKinds = [
+  projectMetadata,
+  immutabilityRule,
+  retentionPolicy,
+  webhook,
+  preheatPolicy,
+  replicationPolicy,
+].map(({ name }) => name);
 const finishedKey = "finished";
 /** Only the last merge reports, because it covers everything and retries what was refused. */
 const ignore: Report = () => undefined;
 
 /** Throws if a registry stays unreachable. Everything else that goes wrong is a finding. */
-export async function importHarbor(sides: ContentSides, options: ImportOptions): Promise<ImportReport> {
+export async function importHarbor(
+  env: Env,
+  sides: ContentSides,
+  options: ImportOptions,
+): Promise<ImportReport> {
   const run = await prepare(sides, options);
   const { findings, source } = run;
-  const { projects, content } = await (options.dryRun ? rehearse(run) : carryOut(run));
+  const { projects, content } = await (options.dryRun ? rehearse(run) : carryOut(env, run));
   findings.report("changed", "audit log and job history", "they stay in Harbor");
-  findings.report("changed", "scan reports", "they stay in Harbor; make new ones with: sampan scan all");
+  findings.report(
+    "changed",
+    "scan reports",
+    "they stay in Harbor; make new ones with: sampan scan all",
+  );
   if (options.finish && !source.isReadOnly) {
-    findings.report("changed", "Harbor", "it is not read-only, so it may have newer pushes, and its rules still run");
+    findings.report(
+      "changed",
+      "Harbor",
+      "it is not read-only, so it may have newer pushes, and its rules still run",
+    );
   }
   const changes = run.changes.map(({ action, subject, fields }) => ({ action, subject, fields }));
   const { repositories, artifacts, tags, absent, copied, bytes } = content;
@@ -101,17 +127,33 @@ async function prepare(sides: ContentSides, options: ImportOptions): Promise<Run
   const findings = new Findings();
   const source = await readSource(harbor, options.database, findings.report);
   for (const name of options.merge) {
-    if (!source.harborIds.has(name)) findings.report("missing", `project ${name}`, "--merge names it, but Harbor has no such project");
+    if (!source.harborIds.has(name))
+      findings.report(
+        "missing",
+        `project ${name}`,
+        "--merge names it, but Harbor has no such project",
+      );
   }
   const ledger = await openLedger(sampan, source.accounts.source, options);
   const current = await readDocument(sampan);
   const projectSides = { sampan, ledger, harborIds: source.harborIds };
   const claims = await claimProjects(projectSides, current, options.merge, findings.report);
   const isFinished = ledger.get(finishedKey) !== undefined;
-  return { ...projectSides, sides, options, source, claims, findings, changes: [], current, users: new Map(), isFinished };
+  return {
+    ...projectSides,
+    sides,
+    options,
+    source,
+    claims,
+    findings,
+    changes: [],
+    current,
+    users: new Map(),
+    isFinished,
+  };
 }
 
-async function carryOut(run: Run) {
+async function carryOut(env: Env, run: Run) {
   const { sides, options, findings } = run;
   options.onProgress("importing the accounts");
   // LDAP users are looked up with these settings.
@@ -130,6 +172,7 @@ async function carryOut(run: Run) {
   options.onProgress("importing the rules");
   if (options.finish) await run.ledger.write({ [finishedKey]: "true" });
   run.isFinished ||= options.finish;
+  if (run.isFinished) await untilEventsLogged(env.clock, run.sampan);
   run.current = await readDocument(run.sampan);
   await merge(run, findings.report, (change) => !isProjectCreation(change));
   await addRobotSecrets(run);
@@ -146,7 +189,9 @@ async function rehearse(run: Run) {
   for (const change of await plan(run, run.findings.report)) run.changes.push(change);
   await addRobotSecrets(run);
   const existing = run.current.document.projects?.map(({ name }) => name) ?? [];
-  const projects = [...existing, ...createdProjects(run)].filter((name) => run.claims.projects.has(name) && run.harborIds.has(name));
+  const projects = [...existing, ...createdProjects(run)].filter(
+    (name) => run.claims.projects.has(name) && run.harborIds.has(name),
+  );
   const content = await surveyContent(run.sides, contentOptions(run, "measuring", projects));
   run.findings.add(content.findings);
   return { projects, content };
@@ -154,13 +199,17 @@ async function rehearse(run: Run) {
 
 function desiredOf(run: Run, report: Report): Document {
   const { source, claims, users, ledger } = run;
-  return confine(source.document, {
-    ...claims,
-    users,
-    current: run.current.document,
-    urls: [...source.urls, run.sampan.url],
-    isImported: (subject) => isImported(ledger, { subject }),
-  }, report);
+  return confine(
+    source.document,
+    {
+      ...claims,
+      users,
+      current: run.current.document,
+      urls: [...source.urls, run.sampan.url],
+      isImported: (subject) => isImported(ledger, { subject }),
+    },
+    report,
+  );
 }
 
 function plan(run: Run, report: Report): Promise<UnitChange[]> {
@@ -169,7 +218,11 @@ function plan(run: Run, report: Report): Promise<UnitChange[]> {
   return planMerge(run.ledger, run.current, run.isFinished ? desired : holdBack(desired), options);
 }
 
-async function merge(run: Run, report: Report, isDue: (change: UnitChange) => boolean): Promise<void> {
+async function merge(
+  run: Run,
+  report: Report,
+  isDue: (change: UnitChange) => boolean,
+): Promise<void> {
   const due = (await plan(run, report)).filter(isDue);
   const { applied, refused } = await applyMerge(run.sampan, run.ledger, due);
   for (const change of applied) run.changes.push(change);
@@ -203,7 +256,8 @@ async function addRobotSecrets(run: Run): Promise<void> {
     if (kind !== robot.name && kind !== projectRobot.name) continue;
     if (!existing.has(subject) && !changed.has(subject)) continue;
     const message = "Sampan has its own, which keeps its secret; delete it and import again";
-    if (changed.has(subject) || isImported(run.ledger, unit)) names.add(subject.slice(kind.length + 1).replace("/", "+"));
+    if (changed.has(subject) || isImported(run.ledger, unit))
+      names.add(subject.slice(kind.length + 1).replace("/", "+"));
     else run.findings.addUnexplained([{ type: "conflict", subject, message }]);
   }
   run.findings.add(await importRobots(run.sampan, run.source.accounts, names, run.options));
@@ -228,12 +282,18 @@ async function compareConfiguration(run: Run, projects: readonly string[]): Prom
   run.findings.addUnexplained(differences.sorted());
   for (const { ref, hard, used } of await list<ApiQuota>(run.sampan, "/quotas")) {
     if (!projects.includes(ref.name) || hard.storage <= 0 || used.storage <= hard.storage) continue;
-    run.findings.report("changed", `quota ${ref.name}`, "the project is over its quota, so pushes fail");
+    run.findings.report(
+      "changed",
+      `quota ${ref.name}`,
+      "the project is over its quota, so pushes fail",
+    );
   }
 }
 
 function waitingOf(run: Run): string[] {
   const desired = desiredOf(run, ignore);
   const held = new Map(unitsOf(holdBack(desired)).map((unit) => [unit.subject, unit.fingerprint]));
-  return unitsOf(desired).filter((unit) => held.get(unit.subject) !== unit.fingerprint).map(({ subject }) => subject);
+  return unitsOf(desired)
+    .filter((unit) => held.get(unit.subject) !== unit.fingerprint)
+    .map(({ subject }) => subject);
 }

@@ -1,7 +1,8 @@
 // What earlier imports have written. Sampan stores it, so any machine can resume an import, and a
 // restored backup has the ledger that matches its data.
 
-import { ledgerEntriesMax } from "@sampan/registry/schema";
+import { type Clock, IoError } from "@sampan/env";
+import { type ApiImportBacklog, ledgerEntriesMax } from "@sampan/registry/schema";
 import { type Api, call, get } from "../api.ts";
 
 export interface Ledger {
@@ -16,14 +17,21 @@ interface Page {
 }
 
 export const ledgerPath = "/system/import-ledger";
+const backlogPollMs = 100;
+const backlogWaitMsMax = 300_000;
 
 /** Each `source` has its own keys. In a dry run, writes last only as long as the returned object. */
-export async function openLedger(sampan: Api, source: string, { dryRun }: { dryRun: boolean }): Promise<Ledger> {
+export async function openLedger(
+  sampan: Api,
+  source: string,
+  { dryRun }: { dryRun: boolean },
+): Promise<Ledger> {
   const known = new Map<string, string>();
   for (let after: string | undefined = source; after?.startsWith(source); ) {
     const page: Page = await get(sampan, `${ledgerPath}?after=${encodeURIComponent(after)}`);
     for (const { key, value } of page.entries) {
- if (key.startsWith(source)) known.set(key.slice(source.length), value);}
+      if (key.startsWith(source)) known.set(key.slice(source.length), value);
+    }
     after = page.entries.at(-1)?.key;
   }
   return {
@@ -36,7 +44,7 @@ export async function openLedger(sampan: Api, source: string, { dryRun }: { dryR
       for (let at = 0; at < changed.length; at += ledgerEntriesMax) {
         const entries = changed.slice(at, at + ledgerEntriesMax);
         const stored = entries.map(({ key, value }) => ({ key: source + key, value }));
-if (!dryRun) await call(sampan, "PUT", ledgerPath, { entries: stored });
+        if (!dryRun) await call(sampan, "PUT", ledgerPath, { entries: stored });
         for (const { key, value } of entries) {
           if (value === null) known.delete(key);
           else known.set(key, value);
@@ -44,4 +52,15 @@ if (!dryRun) await call(sampan, "PUT", ledgerPath, { entries: stored });
       }
     },
   };
+}
+
+/** A rule that is switched on gets every event that reaches the log later, even an older push. */
+export async function untilEventsLogged(clock: Clock, sampan: Api): Promise<void> {
+  const path = `${ledgerPath}/backlog`;
+  const { before } = await get<ApiImportBacklog>(sampan, path);
+  for (let waitedMs = 0; waitedMs < backlogWaitMsMax; waitedMs += backlogPollMs) {
+    if (!(await get<ApiImportBacklog>(sampan, `${path}?before=${before}`)).pending) return;
+    await clock.sleep(backlogPollMs);
+  }
+  throw new IoError("stalled", "cannot switch the rules on: Sampan's event log is behind");
 }

@@ -4,14 +4,23 @@
 import type { Api } from "../api.ts";
 import { applyChanges } from "../apply.ts";
 import type { Document } from "../document/document.ts";
-import { defaultScanner, projectScanner } from "../kinds/scanners.ts";
 import { project, quota } from "../kinds/projects.ts";
 import { projectRobot } from "../kinds/robots.ts";
+import { defaultScanner, projectScanner } from "../kinds/scanners.ts";
 import { planChanges } from "../plan.ts";
 import type { Reading } from "../read.ts";
 import type { Report } from "./finding.ts";
 import type { Ledger } from "./ledger.ts";
-import { absent, fingerprintOf, hashOf, secretsChecksumOf, splitChange, type Unit, type UnitChange, unitsOf } from "./units.ts";
+import {
+  absent,
+  fingerprintOf,
+  hashOf,
+  secretsChecksumOf,
+  splitChange,
+  type Unit,
+  type UnitChange,
+  unitsOf,
+} from "./units.ts";
 
 /** A unit's entry in the ledger. */
 interface Written {
@@ -34,7 +43,11 @@ function writtenOf(ledger: Ledger, unit: Unit): Written | null {
 }
 
 function record(ledger: Ledger, rows: readonly (readonly [Unit, Written | null])[]): Promise<void> {
-  return ledger.write(Object.fromEntries(rows.map(([unit, written]) => [keyOf(unit), written && JSON.stringify(written)])));
+  return ledger.write(
+    Object.fromEntries(
+      rows.map(([unit, written]) => [keyOf(unit), written && JSON.stringify(written)]),
+    ),
+  );
 }
 
 export function isImported(ledger: Ledger, unit: Unit): boolean {
@@ -43,7 +56,10 @@ export function isImported(ledger: Ledger, unit: Unit): boolean {
 
 /** Lets the import change these units as if it had written them. */
 export function adopt(ledger: Ledger, units: ReturnType<typeof unitsOf>): Promise<void> {
-  return record(ledger, units.map((unit) => [unit, { ...writtenOf(ledger, unit), states: [unit.fingerprint] }]));
+  return record(
+    ledger,
+    units.map((unit) => [unit, { ...writtenOf(ledger, unit), states: [unit.fingerprint] }]),
+  );
 }
 
 export function forgetProject(ledger: Ledger, name: string): Promise<void> {
@@ -60,7 +76,8 @@ export async function planMerge(
   await adoptEqualUnits(ledger, current, desired);
   const plan = planChanges(current, desired, { prune: true, rotateSecrets: true, facts });
   const skipped = plan.notes.filter(({ message }) => message.startsWith("skipped"));
-  for (const { subject, message } of [...plan.problems, ...skipped]) options.report("missing", subject, message);
+  for (const { subject, message } of [...plan.problems, ...skipped])
+    options.report("missing", subject, message);
   return plan.changes
     .filter(({ kind, action }) => kind !== project.name || action !== "delete")
     .flatMap(splitChange)
@@ -74,26 +91,42 @@ export async function planMerge(
 function adoptEqualUnits(ledger: Ledger, current: Document, desired: Document): Promise<void> {
   const wanted = new Map(unitsOf(desired).map((unit) => [unit.subject, unit.fingerprint]));
   const equal = unitsOf(current).filter((unit) => wanted.get(unit.subject) === unit.fingerprint);
-  return adopt(ledger, equal.filter((unit) =>
-    writtenOf(ledger, unit) !== null || (unit.project !== undefined && unit.kind !== projectRobot.name)));
+  return adopt(
+    ledger,
+    equal.filter(
+      (unit) =>
+        writtenOf(ledger, unit) !== null ||
+        (unit.project !== undefined && unit.kind !== projectRobot.name),
+    ),
+  );
 }
 
-function mayApply(change: UnitChange, written: Written | null, current: Document, { overwrite, report }: MergeOptions): boolean {
+function mayApply(
+  change: UnitChange,
+  written: Written | null,
+  current: Document,
+  { overwrite, report }: MergeOptions,
+): boolean {
   const [before, after] = [fingerprintOf(change.before), fingerprintOf(change.after)];
   if (before === after) return written !== null && written.secrets !== secretsChecksumOf(change);
   const states = written?.states ?? [absent];
   if (states.includes(before)) return true;
   if (states.includes(absent) && defaultsOf(change, current).includes(change.before)) return true;
   // Sampan has something of its own, and Harbor has nothing there.
-  if (written === null && (after === absent || defaultsOf(change, current).includes(change.after))) return false;
+  if (written === null && (after === absent || defaultsOf(change, current).includes(change.after)))
+    return false;
   if (overwrite) return true;
 
-  const fields = change.action === "update" && change.fields.length > 0 ? ` (${change.fields.join(", ")})` : "";
+  const fields =
+    change.action === "update" && change.fields.length > 0 ? ` (${change.fields.join(", ")})` : "";
   const verb = (fingerprint: string) => (fingerprint === absent ? "removed" : "changed");
   const edit = `it was ${verb(before)} in Sampan`;
   if (states.includes(after)) report("changed", change.subject, `${edit}${fields}, and stays so`);
   else {
-    const cause = written === null ? "Sampan has its own" : `${edit}, so it is not ${verb(after)} to match Harbor`;
+    const cause =
+      written === null
+        ? "Sampan has its own"
+        : `${edit}, so it is not ${verb(after)} to match Harbor`;
     report("conflict", change.subject, `${cause}${fields}; --overwrite takes Harbor's version`);
   }
   return false;
@@ -109,10 +142,13 @@ function defaultsOf({ kind }: UnitChange, current: Document): unknown[] {
 /** Records both possible states first, so that the next run recognizes either after a kill. */
 export async function applyMerge(sampan: Api, ledger: Ledger, changes: readonly UnitChange[]) {
   const earlier = changes.map((change) => writtenOf(ledger, change));
-  await record(ledger, changes.map((change, at) => [
-    change,
-    { ...earlier[at], states: [change.before, change.after].map(fingerprintOf) },
-  ]));
+  await record(
+    ledger,
+    changes.map((change, at) => [
+      change,
+      { ...earlier[at], states: [change.before, change.after].map(fingerprintOf) },
+    ]),
+  );
   const outcomes = await applyChanges(sampan, changes, { keepGoing: true });
   const refused: { change: UnitChange; error: string }[] = [];
   const rows = changes.map((change, at): [Unit, Written | null] => {
@@ -122,7 +158,10 @@ export async function applyMerge(sampan: Api, ledger: Ledger, changes: readonly 
       return [change, earlier[at] ?? null];
     }
     const state = fingerprintOf(change.after);
-    return [change, state === absent ? null : { states: [state], secrets: secretsChecksumOf(change) }];
+    return [
+      change,
+      state === absent ? null : { states: [state], secrets: secretsChecksumOf(change) },
+    ];
   });
   await record(ledger, rows);
   return { applied: changes.filter((_, at) => outcomes[at]?.error === null), refused };

@@ -45,7 +45,8 @@ export async function claimProjects(
     const pair = `${harborId ?? stored?.split(":")[0]}:${id}`;
     const isUnused = name === library?.name && !repositories;
     claims.set(name, pair);
-    if (stored === pair || (stored === pending && owner === facts.caller && !repositories)) continue;
+    if (stored === pair || (stored === pending && owner === facts.caller && !repositories))
+      continue;
     if (harborId !== undefined && (isUnused || merged.includes(name))) {
       await forgetProject(ledger, name);
       if (isUnused) await adopt(ledger, unitsOf({ projects: [library] }));
@@ -58,7 +59,8 @@ export async function claimProjects(
     report("conflict", `project ${name}`, message);
   }
   for (const [name, claim] of claims) {
-    if (claim === pending && ledger.get(keyOf(name)) !== undefined) await forgetProject(ledger, name);
+    if (claim === pending && ledger.get(keyOf(name)) !== undefined)
+      await forgetProject(ledger, name);
   }
   await ledger.write(Object.fromEntries([...claims].map(([name, claim]) => [keyOf(name), claim])));
   return { projects: new Set(claims.keys()), otherProjects };
@@ -70,7 +72,10 @@ function isDefaultProject({ members = [], quota = "unlimited", ...project }: Pro
 }
 
 /** Records the projects that have been `created`, and returns all that can receive content. */
-export async function confirmProjects({ sampan, ledger, harborIds }: ProjectSides, created: ReadonlySet<string>): Promise<string[]> {
+export async function confirmProjects(
+  { sampan, ledger, harborIds }: ProjectSides,
+  created: ReadonlySet<string>,
+): Promise<string[]> {
   const ready: string[] = [];
   for (const { name, project_id: id, metadata } of await list<ApiProject>(sampan, "/projects")) {
     const harborId = String(harborIds.get(name));

@@ -23,7 +23,8 @@ export function translate(harbor: Document, robots: ReadonlySet<string>, report:
     robots: robotsOf(document.robots, ""),
     projects: document.projects?.map((project) => ({
       ...project,
-      quota: (document.settings?.quota_per_project_enable !== false && project.quota) || "unlimited",
+      quota:
+        (document.settings?.quota_per_project_enable !== false && project.quota) || "unlimited",
       robots: robotsOf(project.robots, `${project.name}+`),
       webhooks: translateWebhooks(project, report),
     })),
@@ -58,7 +59,11 @@ function translateSettings(given: Settings, report: Report): Settings {
   if (given.self_registration && mode !== "db_auth")
     drop("self_registration", "changed", `it is off, because Harbor ignores it with ${mode}`);
   if (given.quota_per_project_enable === false)
-    drop("quota_per_project_enable", "changed", "it is always on, so the projects get no limit instead");
+    drop(
+      "quota_per_project_enable",
+      "changed",
+      "it is always on, so the projects get no limit instead",
+    );
   return settings;
 }
 
@@ -88,9 +93,19 @@ function translateWebhooks({ name, webhooks }: Project, report: Report): Project
   }));
 }
 
-function keepKnown(given: readonly string[], catalogue: Iterable<string>, subject: string, report: Report): string[] {
+function keepKnown(
+  given: readonly string[],
+  catalogue: Iterable<string>,
+  subject: string,
+  report: Report,
+): string[] {
   const known = new Set(catalogue);
   const unknown = given.filter((each) => !known.has(each));
-  if (unknown.length > 0) report("changed", subject, `Sampan does not have these, so they are left out: ${unknown.join(", ")}`);
+  if (unknown.length > 0)
+    report(
+      "changed",
+      subject,
+      `Sampan does not have these, so they are left out: ${unknown.join(", ")}`,
+    );
   return given.filter((each) => known.has(each));
 }

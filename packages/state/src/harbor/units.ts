@@ -33,12 +33,15 @@ const groupOf = (field: string) => groups.find(([pattern]) => pattern.test(field
 const groupsOf = (fields: readonly string[]) => [...new Set(fields.map(groupOf))];
 
 function pick(value: unknown, group: string): object {
-  return Object.fromEntries(Object.entries(value ?? {}).filter(([name]) => groupOf(name) === group));
+  return Object.fromEntries(
+    Object.entries(value ?? {}).filter(([name]) => groupOf(name) === group),
+  );
 }
 
 export function splitChange(change: Change): UnitChange[] {
   const subject = `${change.kind} ${change.name}`.trimEnd();
-  if (!kinds.find(({ name }) => name === change.kind)?.hasSeparateFields) return [{ ...change, subject }];
+  if (!kinds.find(({ name }) => name === change.kind)?.hasSeparateFields)
+    return [{ ...change, subject }];
   return groupsOf(change.fields).map((group) => ({
     ...change,
     subject: `${subject} ${group}`,
@@ -75,7 +78,9 @@ function withoutSecrets(value: unknown): unknown {
   if (value instanceof Secret) return undefined;
   if (Array.isArray(value)) return value.map(withoutSecrets);
   if (!isMapping(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, withoutSecrets(each)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, each]) => [name, withoutSecrets(each)]),
+  );
 }
 
 /** Shows whether a secret has changed. It is too short to single out a guess of a strong one. */

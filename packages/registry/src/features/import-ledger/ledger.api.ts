@@ -1,9 +1,14 @@
 // The routes of the import ledger.
 
+import type { Timestamp } from "@sampan/kv/txn";
 import { commitFailed } from "../../management/failure.ts";
 import { type ApiRequest, type Route, read, reply } from "../../management/route.ts";
-import { type ApiImportLedger, importLedgerSchema } from "../../schema/index.ts";
-import { listEntries, writeEntries } from "./ledger.store.ts";
+import {
+  type ApiImportLedger,
+  importBacklogSchema,
+  importLedgerSchema,
+} from "../../schema/index.ts";
+import { hasUnloggedEvents, listEntries, writeEntries } from "./ledger.store.ts";
 
 const path = "/api/v2.0/system/import-ledger";
 
@@ -32,5 +37,21 @@ export const ledgerRoutes: readonly Route[] = [
       const written = await writeEntries(store, body.entries);
       return written.ok ? reply(200, null) : commitFailed(written.error);
     },
+  },
+  {
+    operation: "sampanGetImportBacklog",
+    method: "GET",
+    path: `${path}/backlog`,
+    access: { system: "configuration:read" },
+    schema: {
+      query: { type: "object", properties: { before: importBacklogSchema.properties.before } },
+      reply: importBacklogSchema,
+    },
+    handle: (context, { query }: ApiRequest<unknown, { readonly before?: string }>) =>
+      read(context, async (snapshot) => {
+        const before = BigInt(query.before ?? snapshot.startTs) as Timestamp;
+        const pending = await hasUnloggedEvents(snapshot, before);
+        return reply(200, { before: String(before), pending });
+      }),
   },
 ];

@@ -1,9 +1,9 @@
 // The entries of the import ledger. Key: `1 key:text`.
 
 import { ok, type Result } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Reader, Store, Timestamp } from "@sampan/kv/txn";
 import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, underAfter } from "../../meta/keys.ts";
+import { bytes, featurePrefix, outboxRange, underAfter } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { type ApiImportLedger, ledgerEntriesMax } from "../../schema/index.ts";
@@ -30,4 +30,9 @@ export function writeEntries(
     }
     return ok(null);
   });
+}
+
+export async function hasUnloggedEvents(reader: Reader, before: Timestamp): Promise<boolean> {
+  const range = { start: outboxRange(0n as Timestamp).start, end: outboxRange(before).start };
+  return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
 }

@@ -1,0 +1,50 @@
+// What the tests of `sampan import harbor` share, on a running Harbor and on its recorded replies.
+
+import { equal } from "node:assert/strict";
+import type { ImportReport } from "@sampan/state/harbor";
+import { tryRun } from "../command.ts";
+import { sampanProgram } from "../registry/registry-under-test.ts";
+import type { Server } from "./servers.ts";
+
+type Address = Pick<Server, "url" | "login">;
+
+export const importRecording = new URL(
+  "../../../clients/harbor/testdata/import.jsonl",
+  import.meta.url,
+);
+/** Stands for the host of the endpoint stub in the recording. */
+export const recordedStubHost = "stub.invalid";
+
+export function importCommand(from: Address, to: Address, common: readonly string[] = []) {
+  const args = [
+    sampanProgram(),
+    "import",
+    "harbor",
+    from.url,
+    "--username",
+    from.login.username,
+    ...common,
+  ];
+  const environment = {
+    SAMPAN_URL: to.url,
+    SAMPAN_PASSWORD: to.login.password,
+    HARBOR_PASSWORD: from.login.password,
+  };
+  const run = (...flags: string[]) =>
+    tryRun(process.execPath, [...args, ...flags], { environment });
+  async function report(...flags: string[]): Promise<ImportReport> {
+    const { code, stdout, stderr } = await run("--json", ...flags);
+    if (stdout === "") throw new Error(`the import exited with ${code}: ${stderr}`);
+    const parsed: ImportReport = JSON.parse(stdout);
+    equal(code, failuresOf(parsed).length > 0 ? 1 : 0);
+    return parsed;
+  }
+  return { args, environment, run, report };
+}
+
+export function failuresOf({ findings }: ImportReport): string[] {
+  return findings
+    .filter(({ type }) => type === "missing" || type === "conflict")
+    .map(({ type, subject }) => `${type} ${subject}`)
+    .sort();
+}

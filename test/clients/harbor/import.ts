@@ -1,0 +1,181 @@
+// Moves a running Harbor that has every kind of object into Sampan, with the command that users run.
+
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { once } from "node:events";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { randomImage, seededRandom } from "@sampan/oci/testing";
+import { readDocument } from "@sampan/state";
+import type { ImportReport } from "@sampan/state/harbor";
+import type { Check } from "../client.ts";
+import { expectRefusal, run, startDaemon } from "../command.ts";
+import type { Login } from "../replication/registry-client.ts";
+import { eventually } from "../trust/wait.ts";
+import { expectPulls, retentionVerdicts } from "./content.ts";
+import { recordReplies } from "./content-sides.ts";
+import { fillConfiguration } from "./fill-configuration.ts";
+import { fillContent } from "./fill-content.ts";
+import { importCommand, importRecording, recordedStubHost } from "./import-command.ts";
+import { apiOf, type Server, type Site, startSampan } from "./servers.ts";
+
+export async function importChecks(site: Site): Promise<Check[]> {
+  if (process.env["HARBOR_RECORD"]) return [{ name: "is recorded", run: () => recordImport(site) }];
+  const { harbor } = site;
+  const artifacts = Number(process.env["HARBOR_ARTIFACTS"] || 2000);
+  ok(artifacts >= 100, "HARBOR_ARTIFACTS must be at least 100");
+  const { prefix, projects, users, robots, disabledRobot, secrets, stub } =
+    await fillConfiguration(site);
+  const { team, open } = projects;
+  const filled = await fillContent(harbor, { projects: [team, open], artifacts });
+  const repository = filled[0]?.repository ?? "";
+  const sampan = await startSampan(site);
+  const { database, secretKeyFile } = harbor;
+  const databaseFlags =
+    database && secretKeyFile ? ["--database", database, "--secret-key-file", secretKeyFile] : [];
+  const hasDatabase = databaseFlags.length > 0;
+  const command = importCommand(harbor, sampan, databaseFlags);
+  const random = seededRandom(4);
+  const image = () => randomImage(random, { layers: 1, layerBytes: 100 });
+
+  // Other parts of the suite leave objects in Harbor whose endpoints are gone.
+  const harmless = hasDatabase ? ["changed"] : ["changed", "secret"];
+  const expectComplete = ({ findings }: ImportReport) =>
+    deepEqual(
+      findings.filter(({ type, subject }) => subject.includes(prefix) && !harmless.includes(type)),
+      [],
+    );
+  const inspect = ({ username, password }: Login) => [
+    ...["inspect", "--raw", "--tls-verify=false", "--creds", `${username}:${password}`],
+    `docker://${sampan.host}/${repository}:v0`,
+  ];
+  const expectDenied = (login: Login) =>
+    expectRefusal("skopeo", inspect(login), { says: /unauthorized|denied|invalid username/i });
+  const untilCopying = ({ api }: Server) =>
+    eventually(async () =>
+      ok((await api.read<unknown[]>(`/projects/${team}/repositories`)).length),
+    );
+
+  const checks: Record<string, () => Promise<void>> = {
+    async "refuses a login that is not an administrator's"() {
+      const { code, stderr } = await importCommand(
+        { ...harbor, login: users[0] as Login },
+        sampan,
+      ).run();
+      equal(code, 1);
+      match(stderr, /system administrator/);
+    },
+    async "is measured by a dry run, which writes nothing"() {
+      const before = await sampan.sampan("export");
+      const report = await command.report("--dry-run");
+      expectComplete(report);
+      ok(report.content.absent >= filled.length && report.content.bytes > 0);
+      equal(await sampan.sampan("export"), before);
+    },
+    async [`is imported with ${filled.length} artifacts, after a kill of the command`]() {
+      const logFile = join(site.folder, "killed-import.log");
+      const killed = startDaemon(process.execPath, command.args, { ...command, logFile });
+      site.atEnd(killed.stop);
+      await untilCopying(sampan);
+      ok(killed.process.kill("SIGKILL"));
+      await once(killed.process, "exit");
+      const report = await command.report();
+      expectComplete(report);
+      const { copied, artifacts: total } = report.content;
+      ok(copied > 0 && copied < total, `${copied} of ${total} were copied after the kill`);
+      ok(report.waiting.includes(`retention policy ${team}`));
+    },
+    async "has nothing to add in another run"() {
+      const { changes, content } = await command.report();
+      deepEqual([changes, content.copied], [[], 0]);
+    },
+    ...(hasDatabase && {
+      async "selects the same artifacts in a dry run of retention"() {
+        const [expected = [], found] = await Promise.all(
+          [harbor, sampan].map((each) => verdictsOf(each, team)),
+        );
+        ok(["DEL", "RETAIN"].every((verdict) => expected.some((row) => row.endsWith(verdict))));
+        deepEqual(found, expected);
+      },
+      async "has passwords and robot secrets that work with skopeo"() {
+        for (const login of [...users, ...robots]) {
+          await run("skopeo", inspect(login));
+          await expectDenied({ ...login, password: `${login.password}x` });
+        }
+        await expectDenied(disabledRobot);
+      },
+    }),
+    "has no digest that cannot be pulled": () => expectPulls(sampan, filled),
+    async "is cut over while read-only, with its last pushes and revocations"() {
+      const [leaver, ci] = [users[2], robots[0]] as [Login, Login];
+      await revoke(harbor, team, leaver, ci);
+      const last = image();
+      await harbor.registry.push(repository, last, "last");
+      const setReadOnly = (read_only: boolean) =>
+        harbor.api.send("PUT", "/configurations", { read_only });
+      await setReadOnly(true);
+      expectComplete(await command.report("--finish").finally(() => setReadOnly(false)));
+      await sampan.registry.expectImage(repository, "last", last);
+      for (const login of [leaver, ci]) await expectDenied(login);
+      deepEqual(await configurationOf(sampan, prefix), await configurationOf(harbor, prefix));
+    },
+    async "has webhooks that get new pushes, and none of the imported ones"() {
+      const seen = stub.requests.length;
+      await sampan.registry.push(repository, image(), "after");
+      await eventually(async () =>
+        ok(stub.requests.slice(seen).some((each) => each.authorization === secrets.webhook)),
+      );
+      const policies = `/projects/${team}/webhook/policies`;
+      const [policy] = await sampan.api.read<{ id: number }[]>(`${policies}?q=name=deploy`);
+      await eventually(async () =>
+        equal((await sampan.api.read<unknown[]>(`${policies}/${policy?.id}/executions`)).length, 1),
+      );
+    },
+    async "is imported into a Sampan that is killed meanwhile"() {
+      const other = await startSampan(site, "killed");
+      const again = importCommand(harbor, other, databaseFlags);
+      await Promise.all([again.run(), untilCopying(other).then(other.kill).then(other.start)]);
+      expectComplete(await again.report());
+      await expectPulls(other, filled);
+    },
+  };
+  return Object.entries(checks).map(([name, check]) => ({ name, run: check }));
+}
+
+async function verdictsOf({ api }: Server, project: string): Promise<string[]> {
+  const { metadata } = await api.read<{ metadata: { retention_id: string } }>(
+    `/projects/${project}`,
+  );
+  return retentionVerdicts(api, metadata.retention_id);
+}
+
+/** Removes the user from the project, and deletes the project's robot. */
+async function revoke({ api }: Server, project: string, user: Login, robot: Login): Promise<void> {
+  const members = `/projects/${project}/members`;
+  const [member] = await api.read<{ id: number; project_id: number }[]>(
+    `${members}?entityname=${user.username}`,
+  );
+  await api.send("DELETE", `${members}/${member?.id}`);
+  const robots = await api.read<{ id: number; name: string }[]>(
+    `/robots?q=Level=project,ProjectID=${member?.project_id}`,
+  );
+  await api.send("DELETE", `/robots/${robots.find(({ name }) => name === robot.username)?.id}`);
+}
+
+async function configurationOf(server: Server, prefix: string): Promise<unknown> {
+  const { projects, robots, replication, labels, users, schedules } = (
+    await readDocument(apiOf(server))
+  ).document;
+  const lists = [projects, robots, replication, labels, users];
+  return [schedules, ...lists.map((list) => list?.filter(({ name }) => name.startsWith(prefix)))];
+}
+
+/** Records the replies that import.test.ts replays. Harbor must be empty. */
+async function recordImport(site: Site): Promise<void> {
+  const { projects, stub } = await fillConfiguration(site, "acme");
+  await fillContent(site.harbor, { projects: [projects.team], artifacts: 2, layerBytes: 1 });
+  const sampan = await startSampan(site);
+  const lines = await recordReplies(site.harbor, (recorder) =>
+    importCommand(recorder, sampan).report(),
+  );
+  await writeFile(importRecording, lines.replaceAll(new URL(stub.url).host, recordedStubHost));
+}
