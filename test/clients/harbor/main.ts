@@ -2,6 +2,7 @@
 
 import type { Check } from "../client.ts";
 import { runStages } from "../stages.ts";
+import { accountChecks } from "./accounts.ts";
 import { contentChecks } from "./content.ts";
 import { documentChecks } from "./document.ts";
 import { agentChecks } from "./agents.ts";
@@ -14,6 +15,7 @@ type Part = readonly [summary: string, prepare: (site: Site) => Promise<readonly
 
 const parts: Readonly<Record<string, Part>> = {
   // The parts run in this order.
+  accounts: ["import local, LDAP and OIDC accounts; needs a Harbor without users", accountChecks],
   import: ["sampan import harbor, from a dry run to the cut-over", importChecks],
   content: ["the import of artifacts, with their times and labels", contentChecks],
   document: ["export Harbor's configuration, and apply it to Sampan", documentChecks],

@@ -35,7 +35,8 @@ const importAnn = (api: Api, fields: object, by = admin) =>
   send(api, "PUT /imports/users", { ...ann, ...fields }, by);
 
 const statusOf = async (api: Api, fields: object, authorization = admin) =>
-  (await api.call("PUT /api/v2.0/imports/users", { body: { ...ann, ...fields }, authorization })).status;
+  (await api.call("PUT /api/v2.0/imports/users", { body: { ...ann, ...fields }, authorization }))
+    .status;
 
 const logsIn = async ({ auth }: Api, name: string, secret: string) =>
   (await auth.identify({ authorization: basic(name, secret), clientAddress: null })).ok;
@@ -63,7 +64,10 @@ check("a login replaces an imported hash, and its session and token stay valid",
   equal((await readAnn(api)).passwordHash, passwordHash);
   ok(await logsIn(api, "ann", password));
 
-  const session = { authorization: null, headers: { cookie: headers.getSetCookie()[0]?.split(";")[0] ?? "" } };
+  const session = {
+    authorization: null,
+    headers: { cookie: headers.getSetCookie()[0]?.split(";")[0] ?? "" },
+  };
   const caller = { authorization: `Bearer ${issued.value.token}`, clientAddress: null, origin: "" };
   const access = async () => [
     (await api.call("GET /api/v2.0/users/current", session)).status,
@@ -76,7 +80,10 @@ check("a login replaces an imported hash, and its session and token stay valid",
   // A login that began before the change does not bring the old password back.
   const deps = { store: api.store, passwords: createPasswords(api.env, scrypt) };
   await rehashIfImported(api.env, deps, { identity, secret: password, hash: hashOf(password) });
-  deepEqual([await logsIn(api, "ann", password), await logsIn(api, "ann", "Second-2")], [false, true]);
+  deepEqual(
+    [await logsIn(api, "ann", password), await logsIn(api, "ann", "Second-2")],
+    [false, true],
+  );
 });
 
 check("another import keeps what was changed here, and takes the other changes", async (api) => {
@@ -103,7 +110,11 @@ check("an import takes over no account, and does not lock out its caller", async
   equal((await importAnn(api, fields)).email_refused, true);
   for (const dry_run of [true, false]) {
     for (const username of ["admin", "bob", "Bob", "bob@example.com", "ann"]) {
-      equal(await statusOf(api, { username, origin: "other/4", password_hash, dry_run }), 409, username);
+      equal(
+        await statusOf(api, { username, origin: "other/4", password_hash, dry_run }),
+        409,
+        username,
+      );
     }
   }
   const worse = { password_hash: hashOf("x"), sysadmin_flag: false, disabled: true };
@@ -114,7 +125,13 @@ check("an import takes over no account, and does not lock out its caller", async
 
 check("only real changes are stored and audited", async (api) => {
   const password_hash = hashOf("First-11");
-  for (const [from, to] of [["i=10", "i=1000001"], ["i=10", "i=0"], ["sha256", "md5"], [/$/, "$was=a"], [/.*/, ""]] as const) {
+  for (const [from, to] of [
+    ["i=10", "i=1000001"],
+    ["i=10", "i=0"],
+    ["sha256", "md5"],
+    [/$/, "$was=a"],
+    [/.*/, ""],
+  ] as const) {
     equal(await statusOf(api, { password_hash: password_hash.replace(from, to) }), 400, to);
   }
   equal(await statusOf(api, { username: "a:b" }), 400);
@@ -128,33 +145,46 @@ check("only real changes are stored and audited", async (api) => {
   await importAnn(api, { password_hash });
   await importAnn(api, { password_hash });
   const entries = await auditEntries(api, "resource=ann");
-  deepEqual(entries.map(({ username }) => username), ["admin", "admin", "admin"]);
+  deepEqual(
+    entries.map(({ username }) => username),
+    ["admin", "admin", "admin"],
+  );
   ok(!JSON.stringify([entries, api.lines]).includes(password_hash.slice(-22)));
 });
 
-check("a robot gets its old secret and expiry, unless its secret was refreshed here", async (api) => {
-  const access = [{ resource: "repository", action: "pull" }];
-  const permissions = [{ kind: "project", namespace: "team", access }];
-  const body = { name: "ci", level: "project", duration: 2, permissions };
-  const { id, name } = await send(api, "POST /robots", body);
-  const created_at = Math.floor(api.env.clock.now() / 1000) - 86_400;
-  const put = (secret?: string) =>
-    send(api, "PUT /imports/robots", { name: "team+ci", created_at, secret_hash: secret && hashOf(secret) });
-  equal((await put()).needs_secret, true);
-  for (const [secret, scheme] of [[generated, "sha256"], ["Passw0rd".repeat(4), "scrypt"]] as const) {
-    await put(secret);
+check(
+  "a robot gets its old secret and expiry, unless its secret was refreshed here",
+  async (api) => {
+    const access = [{ resource: "repository", action: "pull" }];
+    const permissions = [{ kind: "project", namespace: "team", access }];
+    const body = { name: "ci", level: "project", duration: 2, permissions };
+    const { id, name } = await send(api, "POST /robots", body);
+    const created_at = Math.floor(api.env.clock.now() / 1000) - 86_400;
+    const put = (secret?: string) =>
+      send(api, "PUT /imports/robots", {
+        name: "team+ci",
+        created_at,
+        secret_hash: secret && hashOf(secret),
+      });
+    equal((await put()).needs_secret, true);
+    for (const [secret, scheme] of [
+      [generated, "sha256"],
+      ["Passw0rd".repeat(4), "scrypt"],
+    ] as const) {
+      await put(secret);
+      ok(await logsIn(api, name, secret));
+      const robot = await withSnapshot(api.store, (reader) => findRobot(reader, id));
+      equal(robot?.secretHash.split("$")[1], scheme);
+      api.pass(2 * 3_600_000);
+      ok((await logsIn(api, name, secret)) && !(await logsIn(api, name, "wrong")));
+    }
+    const { secret } = await send(api, `PATCH /robots/${id}`, {});
+    deepEqual((await put("Third-333")).kept, ["secret"]);
     ok(await logsIn(api, name, secret));
-    const robot = await withSnapshot(api.store, (reader) => findRobot(reader, id));
-    equal(robot?.secretHash.split("$")[1], scheme);
-    api.pass(2 * 3_600_000);
-    ok((await logsIn(api, name, secret)) && !(await logsIn(api, name, "wrong")));
-  }
-  const { secret } = await send(api, `PATCH /robots/${id}`, {});
-  deepEqual((await put("Third-333")).kept, ["secret"]);
-  ok(await logsIn(api, name, secret));
-  api.pass(20 * 3_600_000);
-  equal(await logsIn(api, name, secret), false);
-});
+    api.pass(20 * 3_600_000);
+    equal(await logsIn(api, name, secret), false);
+  },
+);
 
 check("an OIDC user's refresh token is first used when the CLI secret is", async (api) => {
   const { env, store } = api;
@@ -164,7 +194,11 @@ check("an OIDC user's refresh token is first used when the CLI secret is", async
   const keepAlive = async () => {
     api.pass(25 * 3_600_000);
     provider.requests.length = 0;
-    await keepGrantsAlive(env, { store, provider: async () => client }, new AbortController().signal);
+    await keepGrantsAlive(
+      env,
+      { store, provider: async () => client },
+      new AbortController().signal,
+    );
     return provider.requests.includes("/token");
   };
   try {
@@ -187,7 +221,9 @@ check("an OIDC user's refresh token is first used when the CLI secret is", async
     const real = await openJson<Secrets>(store, grantPurpose(id), grant?.sealed ?? "");
     await deleteGrants(store);
     const put = (refresh_token: unknown) =>
-      importAnn(api, { oidc: { ...id, cli_secret: generated, tokens: { refresh_token, id_token: "x" } } });
+      importAnn(api, {
+        oidc: { ...id, cli_secret: generated, tokens: { refresh_token, id_token: "x" } },
+      });
 
     await put("outdated");
     await put(real?.refreshToken);

@@ -22,8 +22,8 @@ import {
   type ExternalId,
   findTaken,
   findUser,
-  findUserById,
   findUserByEmail,
+  findUserById,
   hasLookAlike,
   insertUser,
   leavesAdministrator,
@@ -110,7 +110,8 @@ function findOrCreate(
     const external = id === undefined ? {} : { external: { ...id, admin: false, confirmedMs: 0 } };
     const user = { ...blank, name, passwordHash, imported, ...external };
     if (!given.dry_run) return insertUser(transaction, attempt, { ...user, actor, nowMs });
-    if (named !== null || (await findUserByEmail(transaction, name)) !== null) return err({ code: "user-exists" });
+    if (named !== null || (await findUserByEmail(transaction, name)) !== null)
+      return err({ code: "user-exists" });
     if (await hasLookAlike(transaction, user)) return err({ code: "name-too-similar" });
     return ok({ ...user, id: 0, createdMs: nowMs, updatedMs: nowMs });
   });

@@ -9,6 +9,8 @@ import { createNodeEnv } from "@sampan/env/node";
 import { SignJWT } from "jose";
 import Provider, { type Adapter, type AdapterPayload } from "oidc-provider";
 
+export { createVisitor } from "./visitor.ts";
+
 export const clientId = "sampan";
 export const clientSecret = "a client-secret+with/punctuation";
 
@@ -62,8 +64,8 @@ function createAdapter(model: string): Adapter {
   };
 }
 
-/** `registry` is the origin of the registry that the provider redirects to. */
-export async function startProvider(registry: string): Promise<TestProvider> {
+/** `registries` are the origins that the provider redirects to. */
+export async function startProvider(...registries: string[]): Promise<TestProvider> {
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url ?? "", issuer);
     self.requests.push(pathname);
@@ -89,8 +91,8 @@ export async function startProvider(registry: string): Promise<TestProvider> {
         {
           client_id: clientId,
           client_secret: clientSecret,
-          redirect_uris: [`${registry}/c/oidc/callback`],
-          post_logout_redirect_uris: [`${registry}/sign-in`],
+          redirect_uris: registries.map((origin) => `${origin}/c/oidc/callback`),
+          post_logout_redirect_uris: registries.map((origin) => `${origin}/sign-in`),
           grant_types: ["authorization_code", "refresh_token"],
           id_token_signed_response_alg: "ES256",
         },
