@@ -36,6 +36,7 @@ export { parsePolicyRequest as parseReplicationPolicy } from "../features/replic
 export { parseRules as parseRetentionRules } from "../features/retention/rules.api.ts";
 export { parseTarget as parseScannerTarget } from "../features/scanners/registration.core.ts";
 export { parseSignerRequest, signerRequestOf } from "../features/signing/signers-request.api.ts";
+export { skeletonsOf } from "../features/users/look-alike.core.ts";
 export { profileProblem, userNameProblem } from "../features/users/user-profile.core.ts";
 export { parsePolicy as parseWebhookPolicy } from "../features/webhooks/policy-request.api.ts";
 export { parseRule as parseWorkloadRule } from "../features/workload-identity/rule-request.api.ts";

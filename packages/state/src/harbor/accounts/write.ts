@@ -1,5 +1,6 @@
 // Sends Harbor's accounts to Sampan, which merges each with what it has, and reports the results.
 
+import { skeletonsOf } from "@sampan/registry/checks";
 import type { ApiImportedAccount, ApiUser, ApiUserImport } from "@sampan/registry/schema";
 import { type Api, ApiError, call, get, items } from "../../api.ts";
 import type { Finding } from "../finding.ts";
@@ -19,6 +20,7 @@ interface Options {
 const refusals = [400, 404, 409, 412, 413, 422];
 /** Harbor stores only an LDAP user's name, which is the same person only if these settings agree. */
 const directorySettings = ["ldap_url", "ldap_base_dn", "ldap_uid"];
+const leftOut = "Harbor's user and its memberships are left out";
 
 async function put(
   sampan: Api,
@@ -62,6 +64,8 @@ export async function importUsers(
     ? undefined
     : await findOther(sampan, accounts, directorySettings);
   let directoryProblem = otherSetting && `Sampan's ${otherSetting} differs from Harbor's`;
+  // A dry run stores no user, so Sampan cannot compare the new names with each other.
+  const planned = new Set<string>();
 
   for (const user of accounts.users) {
     const subject = `user ${user.username}`;
@@ -71,14 +75,21 @@ export async function importUsers(
       findings.push({ type: "missing", subject, message: directoryProblem });
       continue;
     }
+    const skeletons = options.dryRun && !user.ldap && !known ? skeletonsOf(user.username) : [];
+    if (skeletons.some((skeleton) => planned.has(skeleton))) {
+      const message = `username looks like that of another user; ${leftOut}`;
+      findings.push({ type: "conflict", subject, message });
+      continue;
+    }
     const username = known?.username ?? user.username;
     const result = await put(sampan, "users", { ...user, username }, options);
     if (result instanceof ApiError) {
       // Each further search could take as long as the directory's timeout.
       if (result.status === 412) directoryProblem = result.reason;
-      const message = `${result.reason}; Harbor's user and its memberships are left out`;
+      const message = `${result.reason}; ${leftOut}`;
       findings.push({ type: result.status === 409 ? "conflict" : "missing", subject, message });
     } else {
+      for (const skeleton of skeletons) planned.add(skeleton);
       names.set(user.username, result.name);
       findings.push(...userFindings(user, result, accounts));
     }

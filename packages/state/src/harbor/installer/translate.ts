@@ -1,6 +1,7 @@
 // Maps the values of harbor.yml to Sampan's settings. The result holds no secret, and shares no
 // directory, database or bucket prefix with Harbor, which must stay intact for the way back.
 
+import { isIPv6 } from "node:net";
 import { posix } from "node:path";
 import { parseBoolean, parseDuration } from "@sampan/env/parse";
 import { stringify } from "yaml";
@@ -49,7 +50,7 @@ const remarks: readonly (readonly [RegExp, Finding["type"], string])[] = [
 
 const matching = (pattern: RegExp) => (text: string) => (pattern.test(text) ? text : undefined);
 const path = matching(/^\/\P{C}*$/u);
-const host = matching(/^[\w.:[\]-]+$/);
+const host = (text: string) => (isIPv6(text) ? `[${text}]` : matching(/^[\w.-]+$/)(text));
 const port = (text: string) =>
   /^[1-9]\d*$/.test(text) && Number(text) < 65_536 ? text : undefined;
 
@@ -117,7 +118,7 @@ function network({ take, report }: Installer): Settings {
   const [scheme, listenPort] = wantsTls ? ["https", httpsPort ?? "443"] : ["http", httpPort];
   const byName = take(
     "hostname",
-    (name) => host(name) && origin(`${scheme}://${name}:${listenPort}`),
+    (name) => host(name) && origin(`${scheme}://${host(name)}:${listenPort}`),
   );
   const externalUrl = take("external_url", origin) ?? byName;
   if (wantsTls && !hasTls) {
@@ -144,7 +145,7 @@ function store({ take, report }: Installer): Settings {
   const at = "external_database.harbor";
   const server = take(`${at}.host`, host);
   if (server === undefined) return {};
-  const address = `${server.replace(/^[^[]*:.*:.*/, "[$&]")}:${take(`${at}.port`, port) ?? 5432}`;
+  const address = `${server}:${take(`${at}.port`, port) ?? 5432}`;
   const user = encodeURIComponent(take(`${at}.username`, matching(/^\P{C}+$/u)) ?? "postgres");
   const name = take(`${at}.db_name`, String) === "sampan" ? "sampan_metadata" : "sampan";
   const mode = take(
