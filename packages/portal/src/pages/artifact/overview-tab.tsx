@@ -32,7 +32,8 @@ export function OverviewTab({ artifact }: ArtifactProps): ReactNode {
   const tags = artifact.tags ? <TagBadges tags={artifact.tags} max={10} /> : t("untagged");
   const signature = <SignedState artifact={artifact} />;
   const pushed = <Time value={artifact.push_time} />;
-  const pulled = artifact.pull_time ? <Time value={artifact.pull_time} /> : common("never");
+  const isPulled = Date.parse(artifact.pull_time ?? "") > 0;
+  const pulled = isPulled ? <Time value={artifact.pull_time} /> : common("never");
   const details: Fact[] = [
     [t("digest"), digest],
     [t("tags"), tags],

@@ -6,7 +6,7 @@ import { mediaTypes } from "@sampan/oci/model";
 import type { ListedManifest } from "../../content/manifests/manifests.ts";
 import { listTimedTags, type TimedTag } from "../../content/tags/tags.ts";
 import { numberOf } from "../../management/number.ts";
-import { isoTime } from "../../management/time.ts";
+import { isoTime, timeOrZero } from "../../management/time.ts";
 import type { ApiArtifact, ApiTag } from "../../schema/index.ts";
 import { apiBase } from "../../schema/index.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
@@ -103,7 +103,7 @@ export async function artifactsJson(
     const pulledMs = pulls[index] ?? null;
     const artifact: ApiArtifact = {
       ...apiArtifact(source),
-      ...(pulledMs === null ? {} : { pull_time: isoTime(pulledMs) }),
+      pull_time: timeOrZero(pulledMs),
       // Harbor returns null for an artifact without tags.
       tags: tags[index]?.length ? tags[index] : null,
       ...(own.length === 0 ? {} : { labels: own.map(apiLabel) }),
@@ -192,7 +192,7 @@ export function tagIn(
       artifact_id: artifactId,
       name: tag,
       push_time: last.time,
-      ...(pulledMs === null ? {} : { pull_time: isoTime(pulledMs) }),
+      pull_time: timeOrZero(pulledMs),
       immutable: immutable?.has(tag) ?? false,
     };
   };

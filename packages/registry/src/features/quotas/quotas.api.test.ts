@@ -116,3 +116,11 @@ check("only administrators see and set quotas", async (api) => {
     assert.equal((await ask(api, what, { authorization: admin, ...body })).status, 200);
   }
 });
+
+check("the list shows the usage of a project without a limit at once", async (api) => {
+  const used = async () => (await ask(api, `GET ${quotas}?name=team`)).json[0].used.storage;
+  await pushImage(api.store, repository("team/app"), image, ["latest"]);
+  assert.equal(await used(), imageBytes);
+  await api.call(`DELETE ${projects}/team/repositories/app`);
+  assert.equal(await used(), 0);
+});

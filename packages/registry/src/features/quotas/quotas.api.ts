@@ -22,6 +22,9 @@ import { readQuota, readQuotas, type ShownQuota, setQuota } from "./quotas.store
 
 const base = "/api/v2.0/quotas";
 
+/** Further rows of a page show the last background count of a project without a limit. */
+const recountedMax = 25;
+
 const params = {
   type: "object",
   required: ["id"],
@@ -100,7 +103,11 @@ async function list(context: Context, request: ApiRequest<unknown, ListQuery>): 
       const quota = quotas[index];
       return quota === undefined ? [] : [{ project, quota }];
     });
-    const body = pageOf(rows.sort(sort), query).map(apiQuota);
+    const page = [...pageOf(rows.sort(sort), query)];
+    for (const [index, { project }] of page.slice(0, recountedMax).entries()) {
+      page[index] = { project, quota: await readQuota(reader, project.name) };
+    }
+    const body = page.sort(sort).map(apiQuota);
     return pagedReply(url, query, { total: rows.length, body });
   });
 }

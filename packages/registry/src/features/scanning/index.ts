@@ -71,7 +71,7 @@ export function createScanning(
         ...scanAllRoutes,
       ],
       jobKinds: [
-        createScanJob({ ...matching, builtIn, selectScanner, advisories }),
+        createScanJob({ ...matching, ...queue, builtIn, advisories }),
         createScanAllJob(queue),
       ],
       consumers: [createScanOnPush(queue)],

@@ -32,6 +32,7 @@ import {
   workerPoolSchema,
   workerSchema,
 } from "../../schema/index.ts";
+import { preheatJob, scheduleJob } from "../preheat/records.store.ts";
 
 const all = "all";
 const base = "/api/v2.0/jobservice";
@@ -300,7 +301,7 @@ async function schedules(
   const body = pageOf(found, query).map(
     ({ id, vendor, cron, updateMs }): ApiSchedule => ({
       id,
-      vendor_type: vendor.type,
+      vendor_type: vendor.type === scheduleJob ? preheatJob : vendor.type,
       vendor_id: vendor.id === 0 ? -1 : vendor.id,
       cron,
       update_time: isoTime(updateMs),

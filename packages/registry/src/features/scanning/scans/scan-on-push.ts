@@ -1,14 +1,18 @@
 // Scans what is pushed or copied into a project that has `auto_scan`. An image that already has a
-// result is not scanned again when it gets another tag.
+// result is not scanned again when it gets another tag. In any project, an index of scanned images
+// gets an overview.
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import type { EventConsumer } from "../../../events/consumer.ts";
+import { outlineKey } from "../../../meta/keys.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { indexesOf } from "../../vulnerability-policy/exemptions.store.ts";
-import type { ImageRecord } from "../records/scan-records.store.ts";
-import { type QueueDeps, queueScan } from "./scan-queue.ts";
+import { findScanRecords, type ImageRecord } from "../records/scan-records.store.ts";
+import { type QueueDeps, queueScan, summarizeIndex } from "./scan-queue.ts";
 import { isUnfinished } from "./scan-status.ts";
 
 /** The summaries of further indexes that list a pushed image are updated by their next scan. */
@@ -25,7 +29,12 @@ export function createScanOnPush(deps: QueueDeps): EventConsumer {
         const { repository, digest } = event;
         const isEnabled = enabled.get(repository) ?? (await scansOnPush(transaction, repository));
         enabled.set(repository, isEnabled);
-        if (!isEnabled) continue;
+        if (!isEnabled) {
+          const index = { repository, digest };
+          if (await hasScannedChild(transaction, index))
+            await summarizeIndex(deps, transaction, index);
+          continue;
+        }
         // A refusal needs no report: the artifact is no image, or was deleted since.
         const request = { repository, digest, trigger: "EVENT", operator: event.actor } as const;
         await queueScan(deps, transaction, request, isScanned);
@@ -46,4 +55,18 @@ async function scansOnPush(reader: Reader, repository: RepositoryName): Promise<
   const name = projectOf(repository);
   const project = name === null ? null : await findProject(reader, name);
   return project?.metadata["auto_scan"] === "true";
+}
+
+async function hasScannedChild(
+  reader: Reader,
+  { repository, digest }: ManifestOf,
+): Promise<boolean> {
+  const outline = await reader.get(outlineKey(digest));
+  const children = outline === null ? [] : decodeOutline(outline).children;
+  if (children.length === 0) return false;
+  const records = await findScanRecords(
+    reader,
+    children.map((it) => ({ repository, digest: it })),
+  );
+  return records.some((record) => record !== null);
 }

@@ -119,6 +119,19 @@ export async function queueScan(
   return ok({ images, isNew: true });
 }
 
+/** Gives an index an overview if each of its images already has a scan. It scans nothing. */
+export async function summarizeIndex(
+  deps: QueueDeps,
+  transaction: Transaction,
+  index: ManifestOf,
+): Promise<void> {
+  const images = await findTargets(deps, transaction, index);
+  if (!images.ok) return;
+  const records = await readImageRecords(transaction, index.repository, images.value);
+  if (records.includes(null)) return;
+  await queueScan(deps, transaction, { ...index, trigger: "EVENT", operator: "" }, () => true);
+}
+
 async function findTargets(
   { content, selectScanner }: QueueDeps,
   reader: Reader,

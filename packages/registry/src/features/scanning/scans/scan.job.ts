@@ -18,15 +18,12 @@ import { matchedRevisionKey, scanKey } from "../records/scan-keys.store.ts";
 import { findScanRecord, type ImageRecord, putScanRecord } from "../records/scan-records.store.ts";
 import { findAncestors, mergeIndexSummaries } from "../reports/index-summaries.ts";
 import { isInProgress, summarize } from "../scan.core.ts";
-import type { SelectScanner } from "../scan-services.ts";
 import { type BuiltInDeps, type Scanned, scanWithBuiltIn } from "./built-in-scan.ts";
 import { emitScanFinished } from "./finished-event.store.ts";
-import { imageScan } from "./scan-queue.ts";
+import { imageScan, type QueueDeps, summarizeIndex } from "./scan-queue.ts";
 import { resumeWaiting, waitForAdvisories } from "./waiting-scan.ts";
 
-export interface ScanJobDeps extends BuiltInDeps {
-  readonly selectScanner: SelectScanner;
-}
+export type ScanJobDeps = BuiltInDeps & QueueDeps;
 
 const messageCharsMax = 1_000;
 
@@ -52,6 +49,14 @@ export function createScanJob(deps: ScanJobDeps): JobKind {
       // The manifest itself may be an index, or an earlier run may have been killed at this point.
       const ancestors = await withSnapshot(deps.store, (it) => findAncestors(it, manifest));
       await mergeIndexSummaries(deps.store, deps.reports, [manifest, ...ancestors]);
+      for (const index of ancestors) {
+        await runTransaction<null, never>(deps.store, async (transaction) => {
+          const record = await findScanRecord(transaction, index);
+          const isCovered = record?.type === "index" && record.children.includes(manifest.digest);
+          if (!isCovered) await summarizeIndex(deps, transaction, index);
+          return ok(null);
+        });
+      }
     },
   };
 }

@@ -76,6 +76,19 @@ check("a scan gives a summary, a report and a log, for images and indexes", asyn
   assert.deepEqual([base, lodash, ws].map(world.reads), [1, 1, 1]);
 });
 
+check("an index has an overview once all of its images are scanned", async (world) => {
+  await world.publish("npm", npmAdvisories);
+  const [first, second] = [await world.image([lodash]), await world.image([ws])];
+  const earlier = await world.index([first, second]);
+  await world.scan(first);
+  assert.equal(await world.overview(earlier), undefined);
+  await world.scan(second);
+  for (const index of [earlier, await world.index([second, first])]) {
+    await waitFor(world.env, async () => (await world.overview(index))?.summary?.fixable === 2);
+    assert.equal((await world.report(index))?.vulnerabilities.length, 2);
+  }
+});
+
 check("what cannot be checked is refused, fails or is not covered, never clean", async (world) => {
   const chartConfig = { mediaType: "application/vnd.cncf.helm.config.v1+json", bytes: "{}" };
   const chart = await pushContent(world, { config: chartConfig, layers: [lodash] });
