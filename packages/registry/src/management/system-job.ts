@@ -30,7 +30,7 @@ import { comparatorOf, matches, parseFilter } from "./filter.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "./paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "./route.ts";
 import { read, reply } from "./route.ts";
-import { isoTime } from "./time.ts";
+import { isoTime, timeOrZero } from "./time.ts";
 
 export interface SystemJob {
   /** The name of the job type, which is also its vendor type. */
@@ -109,7 +109,7 @@ function apiSchedule(schedule: Schedule): ApiJobExecution {
     job_name: "",
     job_kind: cron,
     job_parameters: JSON.stringify(parameters),
-    job_status: "Pending",
+    job_status: "Running",
     deleted: false,
     schedule: { type: scheduleTypeOf(type), cron, next_scheduled_time: isoTime(nextMs) },
     creation_time: isoTime(createdMs),
@@ -237,7 +237,10 @@ function apiExecution(execution: Execution): ApiJobExecution {
     job_parameters: JSON.stringify(attributes),
     job_status: status,
     deleted: false,
-    schedule: { type: trigger === "SCHEDULE" ? "Schedule" : "Manual" },
+    schedule: {
+      type: trigger === "SCHEDULE" ? "Schedule" : "Manual",
+      next_scheduled_time: timeOrZero(null),
+    },
     creation_time: isoTime(startMs),
     update_time: isoTime(updateMs),
   };

@@ -1,7 +1,7 @@
 // Repositories, the artifacts in them, and their tags.
 
 import type { XStatic } from "typebox/schema";
-import { time } from "./api.ts";
+import { listOrNull, time } from "./api.ts";
 import { labelSchema } from "./label.ts";
 import { sbomOverviewSchema } from "./sbom.ts";
 import { scanOverviewSchema } from "./scan.ts";
@@ -38,7 +38,7 @@ export const tagSchema = {
     artifact_id: { type: "integer" },
     name: { type: "string" },
     push_time: time,
-    /** Updated some seconds after a pull by this tag. Absent if there was none. */
+    /** Updated some seconds after a pull by this tag. In the year 1 if there was none. */
     pull_time: time,
     immutable: { type: "boolean" },
   },
@@ -109,7 +109,7 @@ export const artifactReferenceSchema = {
       },
     },
     annotations,
-    urls: { type: "array", items: { type: "string" } },
+    urls: listOrNull({ type: "string" }),
   },
 } as const;
 export type ApiArtifactReference = XStatic<typeof artifactReferenceSchema>;
@@ -131,16 +131,16 @@ export const artifactSchema = {
     artifact_type: { type: "string" },
     size: { type: "integer" },
     push_time: time,
-    /** Updated some seconds after a pull. Absent if there was none. */
+    /** Updated some seconds after a pull. In the year 1 if there was none. */
     pull_time: time,
-    tags: { anyOf: [{ type: "array", items: tagSchema }, { type: "null" }] },
-    labels: { type: "array", items: labelSchema },
+    tags: listOrNull(tagSchema),
+    labels: listOrNull(labelSchema),
     /** Fields from the config. For an image: architecture, os, created, author and config. */
     extra_attrs: { type: "object", additionalProperties: true },
     annotations,
-    references: { type: "array", items: artifactReferenceSchema },
+    references: listOrNull(artifactReferenceSchema),
+    accessories: listOrNull(accessorySchema),
     inherited_accessories: { type: "array", items: accessorySchema },
-    accessories: { type: "array", items: accessorySchema },
     /** Only with `with_signature`. Valid ones come first, and equal results are listed once. */
     signatures: { type: "array", items: artifactSignatureSchema },
     /** Only with `with_scan_overview`, and only if a scan of the artifact has been requested. */

@@ -100,6 +100,9 @@ export const reportItemSchema = {
       properties: { score_v3: score, score_v2: score, vector_v3: text, vector_v2: text },
     },
     cwe_ids: texts,
+    /** These two are always empty. */
+    status: text,
+    vendor_attributes: { type: "null" },
     // The remaining fields are not in Harbor.
     aliases: texts,
     /** The digest of the layer that added the package. */

@@ -19,6 +19,7 @@ export const scannerSchema = {
     url: text,
     /** Empty, `Basic`, `Bearer` or `APIKey`. The credential is never returned. */
     auth: text,
+    access_credential: text,
     disabled: flag,
     is_default: flag,
     skip_certVerify: flag,

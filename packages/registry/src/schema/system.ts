@@ -21,6 +21,7 @@ export const systemInfoSchema = {
     external_url: { type: "string" },
     project_creation_restriction: { type: "string" },
     read_only: { type: "boolean" },
+    notification_enable: { type: "boolean" },
     has_ca_root: { type: "boolean" },
     registry_storage_provider_name: { type: "string" },
     current_time: time,

@@ -58,6 +58,8 @@ test("a policy is previewed, run, inspected and deleted", async (context) => {
     "replication create p --to 1 --repository library/app,none --namespace copy",
     /run p\n/,
   );
+  await sampan("replication update p --deletion", /warning: not applied: deletion/);
+  await sampan("replication update p --no-deletion", /updated/);
   await sampan("replication run p --dry-run", /copy +library\/app:v1 +copy\/app:v1\n1 to copy, 0/);
   await sampan("replication logs p", /has no executions/, 1);
   await sampan("replication run 1", /^succeeded: 1 of 1 task done\n/);

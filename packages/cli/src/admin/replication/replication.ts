@@ -45,12 +45,20 @@ ${patternNotes}`,
     }
     const body = { ...fields, ...registries };
     const { headers } = await call.server.demand("POST", api`/replication/policies`, body);
+    printWarnings(call, headers);
     const id = Number(headers.get("location")?.split("/").at(-1));
     const { line, json } = await matchesOf(call, body);
     const text = `created replication policy ${name}; ${nextStep(id, body)}${line}`;
     printDone(call, { text, json: { id, ...body, ...json }, name: id });
   },
 });
+
+/** The server stores a setting that has no effect, and names it in a header. */
+function printWarnings({ terminal }: Call, headers: Pick<Headers, "get">): void {
+  for (const [, text] of (headers.get("warning") ?? "").matchAll(/299 - "([ !#-~]*)"/g)) {
+    terminal.err(`warning: ${text}\n`);
+  }
+}
 
 /** The tags of a remote source are not counted, because listing them may take minutes. */
 function matchesOf(call: Call, { dest_registry: target, filters }: ApiReplicationPolicyRequest) {
@@ -177,7 +185,12 @@ ${patternNotes}`,
     const before = await findPolicy(call.server, given);
     const name = call.options.name ?? before.name;
     const body = { ...applyOptions(before, call.options), ...(await registriesOf(call)), name };
-    await call.server.demand("PUT", api`/replication/policies/${before.id}`, body);
+    const { headers } = await call.server.demand(
+      "PUT",
+      api`/replication/policies/${before.id}`,
+      body,
+    );
+    printWarnings(call, headers);
     const { line, json } = await matchesOf(call, body);
     const text = `updated replication policy ${name}${line}`;
     printDone(call, { text, json: { id: before.id, name, ...json } });

@@ -42,7 +42,9 @@ export function ArtifactSbom(props: ArtifactTabProps): ReactNode {
 function Sbom(props: ArtifactTabProps): ReactNode {
   const t = useArtifactText();
   const { can } = useProject();
-  const { sbom_overview: latest, accessories = [], references = [] } = props.artifact;
+  const latest = props.artifact.sbom_overview;
+  const accessories = props.artifact.accessories ?? [];
+  const references = props.artifact.references ?? [];
   // A copied image has its SBOM accessories, but no record of their generation.
   const spdx = accessories.find(({ type }) => type === "sbom.harbor");
   const isIndex = references.length > 0;

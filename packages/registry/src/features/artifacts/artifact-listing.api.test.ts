@@ -62,7 +62,7 @@ check("artifacts and tags are sorted and filtered by pull time and size", async 
   });
   const { json } = await api.call(`GET ${artifacts}/old`);
   const times = json.tags.map((each: { pull_time?: string }) => each.pull_time);
-  assert.deepEqual(times, [undefined, "2026-01-01T00:00:00.000Z"]);
+  assert.deepEqual(times, ["0001-01-01T00:00:00.000Z", "2026-01-01T00:00:00.000Z"]);
 });
 
 check("a filter finds the children of an index only with base=*, and no accessory", async (api) => {

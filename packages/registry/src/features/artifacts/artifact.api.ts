@@ -104,12 +104,10 @@ export async function artifactsJson(
     const artifact: ApiArtifact = {
       ...apiArtifact(source),
       pull_time: timeOrZero(pulledMs),
-      // Harbor returns null for an artifact without tags.
+      // Harbor returns null for these lists if they are empty.
       tags: tags[index]?.length ? tags[index] : null,
-      ...(own.length === 0 ? {} : { labels: own.map(apiLabel) }),
-      ...(about.length === 0
-        ? {}
-        : { accessories: about.map((each) => apiAccessory(repository, each)) }),
+      labels: own.length === 0 ? null : own.map(apiLabel),
+      accessories: about.length === 0 ? null : about.map((each) => apiAccessory(repository, each)),
       ...(inherited[index]?.length ? { inherited_accessories: inherited[index] } : {}),
       ...(scan === null || reportType === null
         ? {}

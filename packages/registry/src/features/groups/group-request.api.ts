@@ -24,9 +24,7 @@ async function typeOf(
   { group_type: id = 0, ldap_group_dn: dn = "" }: ApiGroupRequest,
 ): Promise<Result<GroupType, ApiReply>> {
   if (id === groupTypeIds.ldap || (id === 0 && dn !== "")) return ok("ldap");
-  if (id === groupTypeIds.oidc) {
-    return dn === "" ? ok("oidc") : badRequest("an OIDC group has no ldap_group_dn; leave it out");
-  }
+  if (id === groupTypeIds.oidc) return ok("oidc");
   if (id !== 0) return badRequest("group_type must be 1 (LDAP) or 3 (OIDC)");
   const type = await typeInUse(context);
   return type === null

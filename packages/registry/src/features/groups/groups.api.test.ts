@@ -111,11 +111,6 @@ check("groups are created, found, renamed and deleted", async (api) => {
 
   refused(await create({ group_name: "a", group_type: 2 }), 400, /1 \(LDAP\) or 3/);
   refused(await create({ group_name: "a", group_type: 1 }), 400, /needs ldap_group_dn/);
-  refused(
-    await create({ group_type: 3, group_name: "a", ldap_group_dn: dev }),
-    400,
-    /has no ldap_group_dn/,
-  );
   refused(await create({ ldap_group_dn: "dev" }), 400, /"dev" is not a DN/);
   refused(await create({ group_type: 3 }), 400, /name is empty/);
   refused(await create({ group_name: "a\0", group_type: 3 }), 400, /control character/);

@@ -180,7 +180,8 @@ async function update(
   if (fault !== null) return failed("bad-request", fault);
   const group = await read(context, (reader) => findGroupById(reader, request.params.group));
   if (group === null) return groupFailed({ code: "group-unknown" });
-  if ((type !== 0 && type !== groupTypeIds[group.type]) || (dn !== "" && !isSameDn(dn, group.dn))) {
+  const isOtherDn = group.type === "ldap" && dn !== "" && !isSameDn(dn, group.dn);
+  if ((type !== 0 && type !== groupTypeIds[group.type]) || isOtherDn) {
     return failed(
       "bad-request",
       `cannot change the type or DN of group ${group.name}; create another group`,

@@ -122,7 +122,7 @@ const sortFields = {
   update_time: (label: Label) => label.updatedMs,
 };
 
-const filterFields = [...Object.keys(sortFields), "color", "description"];
+const filterFields = [...Object.keys(sortFields), "color", "description", "label_id", "owner_id"];
 
 async function list(context: Context, request: ApiRequest<unknown, ListQuery>): Promise<ApiReply> {
   const { query } = request;
@@ -140,6 +140,9 @@ async function list(context: Context, request: ApiRequest<unknown, ListQuery>): 
       containsIgnoringCase(label.name, query.name ?? "") &&
       matches(filter.value, {
         id: label.id,
+        // harbor-cli offers these two filters. A label has no owner.
+        label_id: label.id,
+        owner_id: null,
         name: label.name,
         color: label.color,
         description: label.description,

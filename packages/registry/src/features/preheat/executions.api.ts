@@ -147,7 +147,7 @@ async function list(context: Context, request: ApiRequest<PolicyParams, PageQuer
   const policy = await policyIn(context, request);
   if (!policy.ok) return policy.error;
   const found = await read(context, (reader) => listExecutions(reader, vendorOf(policy.value)));
-  return listReply(request, found.map(apiExecution), [...runFields, "trigger"]);
+  return listReply(request, found.map(apiExecution), [...runFields, "trigger", "vendor_type"]);
 }
 
 async function get(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
@@ -169,7 +169,7 @@ async function tasks(context: Context, request: ApiRequest<Params, PageQuery>): 
   const found = await executionIn(context, request);
   if (!found.ok) return found.error;
   const all = await read(context, (reader) => listTasks(reader, found.value));
-  return listReply(request, all.map(apiTask), runFields);
+  return listReply(request, all.map(apiTask), [...runFields, "execution_id"]);
 }
 
 async function log(context: Context, request: ApiRequest<XStatic<typeof taskParams>>) {

@@ -162,11 +162,13 @@ const sortFields = {
   name: (registry: RemoteRegistry) => registry.name,
   type: (registry: RemoteRegistry) => registry.type,
   url: (registry: RemoteRegistry) => registry.url,
+  description: (registry: RemoteRegistry) => registry.description,
+  insecure: (registry: RemoteRegistry) => Number(registry.insecure),
   creation_time: (registry: RemoteRegistry) => registry.createdMs,
   update_time: (registry: RemoteRegistry) => registry.updatedMs,
 };
 
-const filterFields = [...Object.keys(sortFields), "description", "insecure", "status"];
+const filterFields = [...Object.keys(sortFields), "status"];
 
 async function list(context: Context, request: ApiRequest<unknown, ListQuery>): Promise<ApiReply> {
   const { query } = request;

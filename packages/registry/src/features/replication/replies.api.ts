@@ -2,7 +2,7 @@
 
 import { type ApiFailure, commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply } from "../../management/route.ts";
-import { isoTime } from "../../management/time.ts";
+import { isoTime, timeOrZero } from "../../management/time.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type {
   ApiRegistry,
@@ -50,6 +50,8 @@ export function apiPolicy(
     insecure: false,
     status: "healthy",
     credential: {},
+    creation_time: timeOrZero(null),
+    update_time: timeOrZero(null),
   };
   // The login is left out, because reading it requires the `registry` permission.
   const other: ApiRegistry = {
@@ -60,6 +62,9 @@ export function apiPolicy(
     insecure: remote?.insecure ?? false,
     status: remote?.isHealthy === true ? "healthy" : "unhealthy",
     credential: {},
+    description: remote?.description ?? "",
+    creation_time: timeOrZero(remote?.createdMs ?? null),
+    update_time: timeOrZero(remote?.updatedMs ?? null),
   };
   return {
     id: policy.id,

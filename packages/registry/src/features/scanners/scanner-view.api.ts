@@ -50,6 +50,7 @@ const sortFields = {
   name: (scanner: Registration) => scanner.name,
   url: (scanner: Registration) => scanner.url,
   create_time: (scanner: Registration) => scanner.createdMs,
+  creation_time: (scanner: Registration) => scanner.createdMs,
   update_time: (scanner: Registration) => scanner.updatedMs,
 };
 const filterFields = [...Object.keys(sortFields), "uuid", "description", "disabled", "is_default"];
@@ -73,7 +74,7 @@ export async function listScanners(
       containsIgnoringCase(url, query.url ?? "") &&
       name === (query.ex_name || name) &&
       url === (query.ex_url || url) &&
-      matches(filter.value, { ...fields, ...times })
+      matches(filter.value, { ...fields, ...times, creation_time: scanner.createdMs })
     );
   });
   found.sort(comparatorOf(query.sort, sortFields, "create_time"));
@@ -103,6 +104,7 @@ export function apiScanner(scanner: Registration, fallback: Registration): ApiSc
     description,
     url,
     auth,
+    access_credential: "",
     disabled,
     is_default: uuid === fallback.uuid,
     skip_certVerify: scanner.skipCertVerify,

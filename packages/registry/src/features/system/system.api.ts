@@ -134,9 +134,7 @@ async function systemInfo(
   const open: ApiSystemInfo = {
     auth_mode: configuration.auth_mode,
     primary_auth_mode: configuration.primary_auth_mode,
-    ...(configuration.auth_mode === "oidc_auth"
-      ? { oidc_provider_name: configuration.oidc_name }
-      : {}),
+    oidc_provider_name: configuration.auth_mode === "oidc_auth" ? configuration.oidc_name : "",
     self_registration: configuration.self_registration,
     banner_message: configuration.banner_message,
     sampan_auth: context.auth.mode === "none" ? "none" : "password",
@@ -151,6 +149,7 @@ async function systemInfo(
     external_url: origin,
     project_creation_restriction: configuration.project_creation_restriction,
     read_only: configuration.read_only,
+    notification_enable: configuration.notification_enable,
     has_ca_root: Boolean(await rootCertificate?.()),
     registry_storage_provider_name: blobs.provider ?? "filesystem",
     current_time: isoTime(context.env.clock.now()),

@@ -4,6 +4,7 @@
 
 import type { ApiReply, ApiRequest } from "../../management/route.ts";
 import { withWarnings } from "../../management/unapplied.ts";
+import { groupTypeIds } from "../groups/group.core.ts";
 import { isMetadataKey, isProxyKey } from "../projects/project-metadata.api.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -49,6 +50,9 @@ const checks: Readonly<Record<string, Check>> = {
   ],
   addProjectMetadatas: projectMetadata,
   updateProjectMetadata: projectMetadata,
+  createUserGroup: ({ group_type: type, ldap_group_dn: dn }) => [
+    type === groupTypeIds.oidc && isOn(dn) && "ldap_group_dn: an OIDC group has none",
+  ],
   UpdateRobot: ({ secret }) => [isOn(secret) && "secret: set it with PATCH"],
   CreateImmuRule: immutableRule,
   UpdateImmuRule: immutableRule,

@@ -122,13 +122,14 @@ export const policyRoutes: readonly Route<Replication>[] = [
 const sortFields = {
   id: (policy: Policy) => policy.id,
   name: (policy: Policy) => policy.name,
+  description: (policy: Policy) => policy.description,
+  speed: (policy: Policy) => policy.speed,
   creation_time: (policy: Policy) => policy.createdMs,
   update_time: (policy: Policy) => policy.updatedMs,
 };
 
 const filterFields = [
   ...Object.keys(sortFields),
-  "description",
   "creator",
   "enabled",
   "src_registry_id",
@@ -146,6 +147,7 @@ function filteredOf(policy: Policy): Filtered {
     enabled,
     src_registry_id: direction === "pull" ? registryId : 0,
     dest_registry_id: direction === "push" ? registryId : 0,
+    speed: policy.speed,
     dest_namespace: policy.destNamespace,
     creation_time: policy.createdMs,
     update_time: policy.updatedMs,

@@ -142,6 +142,8 @@ function apiItem({ finding, exemption, images }: Item): ApiReportItem {
       vector_v3: v3?.vector ?? "",
       vector_v2: v2?.vector ?? "",
     },
+    status: "",
+    vendor_attributes: null,
     cwe_ids: [...finding.cweIds],
     aliases: [...finding.aliases],
     ...(layer ? { layer } : {}),
