@@ -3,18 +3,23 @@
 import type { Check } from "../client.ts";
 import { runStages } from "../stages.ts";
 import { accountChecks } from "./accounts.ts";
-import { contentChecks } from "./content.ts";
-import { documentChecks } from "./document.ts";
 import { agentChecks } from "./agents.ts";
+import { contentChecks } from "./content.ts";
+import { differentialChecks } from "./differential/checks.ts";
+import { documentChecks } from "./document.ts";
+import { importChecks } from "./import.ts";
 import { optionChecks } from "./options.ts";
 import { replicationChecks } from "./replication.ts";
-import { importChecks } from "./import.ts";
 import { connectHarbor, type Site } from "./servers.ts";
 
 type Part = readonly [summary: string, prepare: (site: Site) => Promise<readonly Check[]>];
 
 const parts: Readonly<Record<string, Part>> = {
   // The parts run in this order.
+  differential: [
+    "compares the API's responses; HARBOR_RECORD=1 saves Harbor's",
+    differentialChecks,
+  ],
   accounts: ["import local, LDAP and OIDC accounts; needs a Harbor without users", accountChecks],
   import: ["sampan import harbor, from a dry run to the cut-over", importChecks],
   content: ["the import of artifacts, with their times and labels", contentChecks],

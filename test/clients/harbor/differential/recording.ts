@@ -1,0 +1,19 @@
+// Harbor's responses to the sequence, one on each line.
+
+import { readFile, writeFile } from "node:fs/promises";
+import type { Transcript } from "./session.ts";
+
+// This module runs from test/dist.
+const file = new URL("../../../../clients/harbor/differential/recording.jsonl", import.meta.url);
+
+export async function readRecording(): Promise<Transcript> {
+  const lines = (await readFile(file, "utf8")).trimEnd().split("\n");
+  return Object.fromEntries(lines.map((line) => JSON.parse(line)));
+}
+
+export function writeRecording(transcript: Transcript): Promise<void> {
+  return writeFile(
+    file,
+    Object.entries(transcript).map((entry) => `${JSON.stringify(entry)}\n`),
+  );
+}
