@@ -61,6 +61,7 @@ test("Sampan loads the translation, which has no secret and reports the rest", a
     s3Endpoint: "https://s3.example.com",
     s3Redirect: "20m",
     adminListen: "127.0.0.1:9090",
+    harborMetrics: "true",
     uploadExpiry: "168h",
     logLevel: "warn",
   });

@@ -1,7 +1,6 @@
 // Imports Harbor in each of its login modes, and logs in to Sampan with the old credentials.
 
 import { equal, match, ok } from "node:assert/strict";
-import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import {
   clientId,
@@ -58,10 +57,9 @@ async function withWorld(site: Site, body: (world: World) => Promise<void>): Pro
   const { harbor } = site;
   const project = uniqueName("accounts");
   const sampan = await startSampan(site, project);
-  const passwordFile = join(site.folder, "password");
-  await writeFile(passwordFile, harbor.login.password);
+  // The command inherits HARBOR_PASSWORD.
   const args = [
-    ...["import", "harbor", harbor.url, "--username", "admin", "--password-file", passwordFile],
+    ...["import", "harbor", harbor.url, "--username", "admin"],
     ...["--database", `${harbor.database}`, "--secret-key-file", `${harbor.secretKeyFile}`],
   ];
   const environment = { SAMPAN_URL: sampan.url, SAMPAN_PASSWORD: sampan.login.password };

@@ -181,7 +181,7 @@ async function findOther(sampan: Api, harbor: Accounts, names: readonly string[]
 
 function conflicts(subject: string, { kept }: ApiImportedAccount): Finding[] {
   if (kept.length === 0) return [];
-  const message = `Sampan keeps its own value of these fields, which have changed in Harbor: ${kept.join(", ")}`;
+  const message = `these have changed in Harbor, but keep Sampan's value: ${kept.join(", ")}`;
   return [{ type: "conflict", subject, message }];
 }
 

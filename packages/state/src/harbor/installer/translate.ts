@@ -221,6 +221,7 @@ function operation({ take, report }: Installer): Settings {
     report("changed", "upload_purging", "Sampan deletes idle uploads after 30 days");
   return {
     adminListen: hasMetrics ? `127.0.0.1:${metricsPort}` : undefined,
+    harborMetrics: hasMetrics || undefined,
     uploadExpiry: keepsUploads ? "30d" : age,
     logLevel: take("log.level", (level) => logLevels.get(level.toLowerCase())),
   };
