@@ -39,7 +39,7 @@ const manifestTypes = [
 export type Authenticate = (path: string) => Promise<Readonly<Record<string, string>>>;
 
 export function basic({ username, password }: Login): { authorization: string } {
-  return { authorization: `Basic ${btoa(`${username}:${password}`)}` };
+  return { authorization: `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}` };
 }
 
 export function createRegistryClient(
