@@ -38,6 +38,8 @@ const shop = (...fields: string[]) => ["projects:\n- name: shop", ...fields].joi
 test("an error names its line and its cause", async () => {
   for (const [text, expected] of [
     ["# nothing", /^1: the document is empty/],
+    ["```yaml\nversion: 1\n```", /^1: remove the Markdown fence/],
+    ["settings:\n  read_only:\u00a0true", /^2: replace the no-break space/],
     ["- a", /^1: the document: must be a mapping/],
     ["version: 1\n---\nversion: 1", /^2: .*only one YAML document/],
     ["version: 1\nusers:", /^2: users: has no value/],
@@ -97,7 +99,8 @@ test("the guide's example is valid", async () => {
 });
 
 test("nothing is removed without pruning, or outside the document's sections", async () => {
-  const current = `labels: [{name: a}]\nsettings: {session_timeout: 5}\n${shop("quota: 1GB", "metadata: {prevent_vul: true}", "labels: [{name: b}]")}`;
+  const current = `labels: [{name: a}]\nsettings: {session_timeout: 5}
+${shop("quota: 1GB", "metadata: {prevent_vul: true}", "labels: [{name: b}]")}`;
   const kept = await plan(current, shop());
   deepEqual(kept.titles, []);
   deepEqual(kept.unlisted, ["quota shop", "project metadata shop", "project label shop/b"]);
@@ -133,6 +136,12 @@ ${shop("proxy_cache: hub", "immutability: [{tags: v*}]", "members: [{user: gone,
   );
 });
 
+test("pruning keeps a label by which a replication policy skips artifacts", async () => {
+  const current =
+    "labels: [{name: a}, {name: b}]\nreplication: [{name: out, to: eu, exclude_labels: a}]";
+  deepEqual((await plan(current, "labels: []", { prune: true })).titles, ["delete label b"]);
+});
+
 test("a retention rule is removed only by pruning, and a weaker policy has a warning", async () => {
   const rules = (list: string) => shop(`retention: {rules: [${list}]}`);
   const current = rules("{last_pushed: 10}, {always: true, tags: v*}");
@@ -156,7 +165,12 @@ test("a second rule with the same patterns is not lost without pruning", async (
 });
 
 test("an object waits for those that it needs or that protect from it", async () => {
-  const desired = `users: [{name: sso, source: oidc}]\n${shop("members: [{user: sso, role: guest}]", "immutability: [{tags: ^v}]", "retention: {rules: [{last_pushed: 1}]}")}`;
+  const project = shop(
+    "members: [{user: sso, role: guest}]",
+    "immutability: [{tags: ^v}]",
+    "retention: {rules: [{last_pushed: 1}]}",
+  );
+  const desired = `users: [{name: sso, source: oidc}]\n${project}`;
   const { titles, notes } = await plan("{}", desired);
   deepEqual(titles, ["create project shop"]);
   deepEqual(

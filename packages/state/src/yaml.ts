@@ -22,7 +22,26 @@ export interface ParsedDocument {
   lineOf(path: Path): number;
 }
 
-export async function parseDocument(text: string): Promise<Result<ParsedDocument, LineProblem[]>> {
+/** YAML's own errors do not name these faults of text that was copied from a web page. */
+const pasteFaults = [
+  [/^```/, "remove the Markdown fence"],
+  [/^[ -]*(?:\w+:)?\u00a0/, "replace the no-break space (U+00A0) with a space"],
+] as const;
+
+export async function parseDocument(text: string): ReturnType<typeof parseYaml> {
+  const parsed = await parseYaml(text);
+  if (parsed.ok) return parsed;
+  const faults = text
+    .split("\n")
+    .flatMap((each, index) =>
+      pasteFaults.flatMap(([form, message]) =>
+        form.test(each) ? { line: index + 1, message } : [],
+      ),
+    );
+  return err([...faults, ...parsed.error]);
+}
+
+async function parseYaml(text: string): Promise<Result<ParsedDocument, LineProblem[]>> {
   const lineCounter = new yaml.LineCounter();
   const lineAt = (offset = 0) => Math.max(1, lineCounter.linePos(offset).line);
   const fail = (offset: number | undefined, message: string) =>

@@ -1,13 +1,14 @@
 // `sampan apply` and `sampan export` against real servers.
 
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
-import { generateKeyPairSync } from "node:crypto";
+import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { rootCertificates } from "node:tls";
 import { reportMediaTypes } from "@sampan/registry/schema";
 import { pushImage, startAdminSession } from "../testing/admin-session.ts";
 import { createDirectory } from "../testing/running-server.ts";
@@ -140,4 +141,35 @@ test("pruning keeps images, asks before it exposes them, and ends at a refusal",
   await sampan("apply -f -", /applied 2/, frozen(true, "a"));
   await sampan("apply -f -", /accepts no changes/, { ...frozen(true, "b"), code: 2 });
   await sampan("apply -f -", /applied 2/, frozen(false, "b"));
+});
+
+test("keyless and notation signers are exported whole", async (context) => {
+  const { sampan } = await start(context);
+  const certificates = rootCertificates[0] ?? "";
+  const { raw, publicKey } = new X509Certificate(certificates);
+  const validFor = { start: "2020-01-01T00:00:00Z" };
+  const rawBytes = publicKey.export({ type: "spki", format: "der" }).toString("base64");
+  const logs = [{ logId: { keyId: "AAAA" }, publicKey: { rawBytes, validFor } }];
+  const root = {
+    mediaType: "application/vnd.dev.sigstore.trustedroot+json;version=0.1",
+    certificateAuthorities: [
+      { certChain: { certificates: [{ rawBytes: raw.toString("base64") }] }, validFor },
+    ],
+    tlogs: logs,
+    ctlogs: logs,
+  };
+  const signers = [
+    {
+      name: "a",
+      identity: "a@b.test",
+      issuer: "https://b.test",
+      trusted_root: JSON.stringify(root, null, 2),
+    },
+    { name: "b", certificates, subject: "/C=US/ST=WA/O=Example" },
+  ];
+  const input = JSON.stringify({ signers });
+  await sampan("apply -f -", /applied 2/, { input });
+  await sampan("apply -f -", unchanged, { input });
+  deepEqual(JSON.parse(JSON.parse(await sampan("export --json")).signers[0].trusted_root), root);
+  doesNotMatch(await sampan("trust list --json"), /trusted_root/);
 });

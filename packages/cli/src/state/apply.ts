@@ -60,8 +60,9 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
     terminal.out(dryRun ? `dry run: would apply ${total}\n` : `applied ${total}\n`);
   const failed = changes[applied];
   if (error === null || failed === undefined) return;
+  const cause = printable(`cannot ${titleOf(failed)}: ${error}`);
   throw new CommandFailure(
-    `${printable(`cannot ${titleOf(failed)}: ${error}`)}\napplied ${applied} of ${total}; correct the cause and apply again`,
+    `${cause}\napplied ${applied} of ${total}; correct the cause and apply again`,
   );
 }
 

@@ -32,7 +32,7 @@ export {
   newDraft as newRegistryDraft,
 } from "../features/registries/registry-draft.api.ts";
 export { parseRegistryUrl, registryTypes } from "../features/registries/registry-type.core.ts";
-export { parsePolicyRequest as parseReplicationPolicy } from "../features/replication/policies/policy-request.api.ts";
+export { parsePolicyRequest } from "../features/replication/policies/policy-request.api.ts";
 export { parseRules as parseRetentionRules } from "../features/retention/rules.api.ts";
 export { parseTarget as parseScannerTarget } from "../features/scanners/registration.core.ts";
 export { parseSignerRequest, signerRequestOf } from "../features/signing/signers-request.api.ts";

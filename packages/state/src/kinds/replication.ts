@@ -1,11 +1,12 @@
 // Replication policies.
 
-import { parseReplicationPolicy } from "@sampan/registry/checks";
+import { parsePolicyRequest } from "@sampan/registry/checks";
 import type { ApiReplicationPolicy, ApiReplicationPolicyRequest } from "@sampan/registry/schema";
 import { list } from "../api.ts";
 import type { ReplicationPolicy } from "../document/document.ts";
 import { bytesOf, rateText } from "../document/scalars.ts";
 import { byName, collection, errorOf, type Kind } from "./kind.ts";
+import { label } from "./labels.ts";
 import { registry } from "./registries.ts";
 import { packConditions, selectionProblem } from "./selection.ts";
 import { decodeTrigger, encodeTrigger, triggerProblem } from "./trigger.ts";
@@ -67,16 +68,19 @@ export const replicationPolicy: Kind<ReplicationPolicy> = {
   at: ["replication"],
   key: byName,
   merge: (wanted) => ({ ...wanted, and: undefined, ...decodeFilters(encodeFilters(wanted)) }),
-  references: (value) =>
-    (["to", "from"] as const).flatMap((side) =>
+  references: (value) => [
+    ...(["to", "from"] as const).flatMap((side) =>
       value[side] === undefined ? [] : { kind: registry, key: value[side], at: [side] },
     ),
+    // If pruning deleted such a label, the policy would copy the artifacts that it now skips.
+    ...(value.exclude_labels ?? []).map((key) => ({ kind: label, key, at: [], mayBeAbsent: true })),
+  ],
   check(value, planning) {
     if (!value.to === !value.from) return "needs either to or from";
     return (
       triggerProblem(value) ??
       selectionProblem(value, planning) ??
-      errorOf(parseReplicationPolicy(bodyOf(value, 1), null))
+      errorOf(parsePolicyRequest(bodyOf(value, 1), null))
     );
   },
   async read({ api }) {

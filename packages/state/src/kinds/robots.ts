@@ -76,7 +76,8 @@ export const robot: Kind<Robot> = {
   },
   async read(scope) {
     const q = scope.project === null ? "Level=system" : `Level=project,ProjectID=${scope.ownerId}`;
-    const prefix = `${await readSetting(scope, "robot_name_prefix")}${scope.project === null ? "" : `${scope.project}+`}`;
+    const owner = scope.project === null ? "" : `${scope.project}+`;
+    const prefix = `${await readSetting(scope, "robot_name_prefix")}${owner}`;
     return (await list<ApiRobot>(scope.api, `/robots?q=${encodeURIComponent(q)}`)).flatMap(
       (each) => {
         const name = each.name.startsWith(prefix) ? each.name.slice(prefix.length) : each.name;

@@ -48,7 +48,7 @@ export const user: Kind<User> = {
       name === facts.caller &&
       ((before?.admin && !value.admin) || value.enabled === false || password)
     ) {
-      return "you cannot demote or disable your own account, or rotate its password; log in as another administrator";
+      return "only another administrator can demote or disable your own account, or rotate its password";
     }
     if (source !== undefined) {
       return value.email || value.real_name || password

@@ -14,10 +14,10 @@ settings:
   session_timeout: 120
   robot_token_duration: 90
   storage_per_project: 500GiB
+  disabled_audit_log_event_types: login_user,logout_user
   banner_message: '{"closable":true,"message":"Moving soon","type":"info"}'
   ldap_search_password: {env: LDAP_SEARCH_PASSWORD}
   oidc_client_secret: {env: OIDC_CLIENT_SECRET}
-  disabled_audit_log_event_types: login_user,logout_user
 cve_allowlist:
   expires: "2100-01-01"
   cves: [CVE-2021-44228]
