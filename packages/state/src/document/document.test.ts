@@ -11,7 +11,7 @@ const root = new URL("../../../../", import.meta.url);
 const text = `${JSON.stringify(documentSchema, null, 2)}\n`;
 
 test("the published schema is current", async () => {
-  const file = new URL("docs/reference/configuration-as-code.schema.json", root);
+  const file = new URL("docs/configuration-as-code.schema.json", root);
   if (process.env["SAMPAN_REWRITE"] === "1") await writeFile(file, text);
   ok(
     (await readFile(file, "utf8")) === text,
