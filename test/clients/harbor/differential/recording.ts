@@ -3,8 +3,8 @@
 import { readFile, writeFile } from "node:fs/promises";
 import type { Transcript } from "./session.ts";
 
-// This module runs from test/dist.
-const file = new URL("../../../../clients/harbor/differential/recording.jsonl", import.meta.url);
+// The client suite runs from test/dist, and the tests from the source.
+const file = new URL("recording.jsonl", import.meta.url.replace("/test/dist/", "/test/"));
 
 export async function readRecording(): Promise<Transcript> {
   const lines = (await readFile(file, "utf8")).trimEnd().split("\n");

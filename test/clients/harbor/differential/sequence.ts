@@ -41,7 +41,7 @@ async function projects({ create, get, queries, send, update }: Session): Promis
   for (const project_name of ["$p", "No Name"]) await send("POST /projects", { project_name });
   for (const name of ["$p", "$p-none"]) await send(`HEAD /projects?project_name=${name}`);
   await get(project, { login: null });
-  for (const part of ["summary", "_deletable", "metadatas/", "repositories", "artifacts", "logs"]) {
+  for (const part of ["summary", "_deletable", "metadatas/", "repositories", "artifacts"]) {
     await get(`${project}/${part}`);
   }
   const metadata = { public: "true", auto_scan: "false", severity: "high", prevent_vul: "false" };
@@ -60,7 +60,8 @@ async function projects({ create, get, queries, send, update }: Session): Promis
   await queries(
     "/projects?q=name=~$p",
     "name",
-    ",public=true ,owner_id=1 ,creation_time=[2020-01-01T00:00:00~] ,registry_id=0 &sort=-name &sort=-creation_time &page=2&page_size=1 &public=false &owner=admin",
+    `,public=true ,owner_id=1 ,creation_time=[2020-01-01T00:00:00~] ,registry_id=0 &sort=-name
+     &sort=-creation_time &page=2&page_size=1 &public=false &owner=admin`,
   );
   await get("/quotas?reference=project&reference_id=$copy", { as: "quota" });
   await update("/quotas/$quota", { hard: { storage: 2e9 } });
@@ -160,7 +161,8 @@ async function content({ get, name, queries, send, server, update }: Session) {
   await queries(
     `${repository}/artifacts?`,
     "size",
-    "q=tags=* q=tags=nil q=tags=~v q=type=CHART q=type={IMAGE+CHART} q=digest=~sha256 sort=digest sort=-size sort=push_time",
+    `q=tags=* q=tags=nil q=tags=~v q=type=CHART q=type={IMAGE+CHART} q=digest=~sha256 sort=digest
+     sort=-size sort=push_time`,
   );
   for (const tag of ["v2", "v2", "no tag"]) await send(`POST ${artifact}/tags`, { name: tag });
   await get(`${artifact}/tags?sort=name`);
@@ -194,7 +196,8 @@ async function labels({ create, get, queries, remove, send, update }: Session, p
   await queries(
     `${list}&`,
     "name",
-    "q=name=~on q=id={$label} q=color=~65 q=description=text q=name=one,label_id=$label q=owner_id=1 q=creation_time=[~2020-01-01T00:00:00] sort=-name sort=creation_time",
+    `q=name=~on q=id={$label} q=color=~65 q=description=text q=name=one,label_id=$label
+     q=owner_id=1 q=creation_time=[~2020-01-01T00:00:00] sort=-name sort=creation_time`,
   );
   for (const each of [id, id, 999_999]) await send(`POST ${artifact}/labels`, { id: each });
   await get(`${repository}/artifacts?q=labels=($label)&with_label=true`, { pick: "labels" });
@@ -292,7 +295,8 @@ async function replication({ create, get, queries, remove, send, server, update 
   await queries(
     "/registries?q=name=~$p",
     "name",
-    ",type={harbor+quay} ,url=~$stub ,description=~tex &sort=insecure &sort=-insecure &sort=-name &sort=-creation_time",
+    `,type={harbor+quay} ,url=~$stub ,description=~tex &sort=insecure &sort=-insecure &sort=-name
+     &sort=-creation_time`,
   );
   await create("cache", "/projects", {
     project_name: "$p-cache",
@@ -365,7 +369,8 @@ async function scanning({ create, get, queries, remove, send, update }: Session)
   await queries(
     `${findings},`,
     "package",
-    "cve_id=CVE-2024-0001 severity=Low package=openssl tag=v1 repository_name=$p/app cvss_score_v3=[9~10]",
+    `cve_id=CVE-2024-0001 severity=Low package=openssl tag=v1 repository_name=$p/app
+     cvss_score_v3=[9~10]`,
   );
   await remove("/scanners/$scanner");
 }
@@ -462,11 +467,13 @@ async function system({ get, queries, send }: Session) {
     await send("PUT /system/CVEAllowlist", { items });
     await get("/system/CVEAllowlist");
   }
+  await get(`${project}/logs`);
   await get(`${project}/auditlog-exts?q=resource_type=project,operation=create`, { types });
   await queries(
     "/auditlog-exts?q=resource=~$p-cache,",
     "operation",
-    "username=~adm resource_type=~proj operation={create+pull} operation=~del op_time=[~2020-01-01T00:00:00]",
+    `username=~adm resource_type=~proj operation={create+pull} operation=~del
+     op_time=[~2020-01-01T00:00:00]`,
   );
 }
 

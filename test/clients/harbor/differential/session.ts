@@ -106,7 +106,7 @@ export function createSession(server: Server, stub: string) {
     },
     /** Appends each of the space-separated queries to `path`, and notes one field of the items. */
     async queries(path: string, pick: string, queries: string): Promise<void> {
-      for (const query of queries.split(" ")) await get(path + query, { pick });
+      for (const query of queries.split(/\s+/)) await get(path + query, { pick });
     },
   };
 }
