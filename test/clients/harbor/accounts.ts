@@ -23,7 +23,7 @@ interface World extends Site {
   /** A private project. */
   readonly project: string;
   /** Returns the command's output. */
-  runImport(): Promise<string>;
+  runImport(options?: { readonly database: boolean }): Promise<string>;
   addMember(member: object): Promise<unknown>;
   /** Returns the status of a request that only the project's members may make. */
   statusAt(server: Server, login: Login): Promise<number>;
@@ -58,10 +58,8 @@ async function withWorld(site: Site, body: (world: World) => Promise<void>): Pro
   const project = uniqueName("accounts");
   const sampan = await startSampan(site, project);
   // The command inherits HARBOR_PASSWORD.
-  const args = [
-    ...["import", "harbor", harbor.url, "--username", "admin"],
-    ...["--database", `${harbor.database}`, "--secret-key-file", `${harbor.secretKeyFile}`],
-  ];
+  const command = ["import", "harbor", harbor.url, "--username", "admin"];
+  const secrets = [`--database=${harbor.database}`, `--secret-key-file=${harbor.secretKeyFile}`];
   const environment = { SAMPAN_URL: sampan.url, SAMPAN_PASSWORD: sampan.login.password };
   await harbor.api.create("/projects", { project_name: project });
   try {
@@ -69,7 +67,8 @@ async function withWorld(site: Site, body: (world: World) => Promise<void>): Pro
       ...site,
       sampan,
       project,
-      async runImport() {
+      async runImport({ database } = { database: true }) {
+        const args = database ? [...command, ...secrets] : command;
         const result = await tryRun(process.execPath, [sampanProgram(), ...args], { environment });
         const output = result.stdout + result.stderr;
         match(output, /user admin\W+it keeps/);
@@ -170,6 +169,7 @@ async function ldapAccounts({ harbor, sampan, ...world }: World): Promise<void> 
     }
   };
   await expectLogins(harbor);
+  match(await world.runImport({ database: false }), /ldap_search_password\W+its secret cannot/);
   for (let run = 0; run < 2; run += 1) {
     match(await world.runImport(), /user erin\W+the LDAP directory has no/);
     await expectLogins(sampan);
