@@ -68,7 +68,7 @@ const endpointKinds = {
   preheat_instances: "preheat instance",
 };
 
-/** Returns false if the endpoint of this name is another server in Sampan. */
+/** Returns false if the endpoint of this name is another server or login in Sampan. */
 function mayUse(
   { harbor, current, isImported, report }: Scope,
   subject: string,
@@ -77,9 +77,10 @@ function mayUse(
 ): boolean {
   const endpoint = `${endpointKinds[section]} ${name}`;
   if (isImported(endpoint)) return true;
-  const [theirs, ours] = [harbor, current].map((each) => named<Registry>(each[section], name)?.url);
-  if (theirs === undefined || ours === undefined || hostOf(theirs) === hostOf(ours)) return true;
-  report("conflict", subject, `it is left out, because Sampan's ${endpoint} has another URL`);
+  const [theirs, ours] = [harbor, current].map((each) => named<Registry>(each[section], name));
+  if (theirs === undefined || ours === undefined) return true;
+  if (hostOf(theirs.url) === hostOf(ours.url) && theirs.username === ours.username) return true;
+  report("conflict", subject, `it is left out, because Sampan's ${endpoint} has another URL or login`);
   return false;
 }
 

@@ -9,7 +9,7 @@ export function holdBack(document: Document): Document {
     audit_log_forward_endpoint: _,
     skip_audit_log_database: __,
     ...settings
-  }: Record<string, unknown> = document.settings ?? {};
+  } = document.settings ?? {};
   return {
     ...document,
     settings,

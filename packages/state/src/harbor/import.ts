@@ -5,6 +5,7 @@ import type { Env } from "@sampan/env";
 import type { ApiQuota } from "@sampan/registry/schema";
 import { list } from "../api.ts";
 import type { Document } from "../document/document.ts";
+import { subjectOf } from "../entries.ts";
 import { immutabilityRule } from "../kinds/immutability.ts";
 import { preheatPolicy } from "../kinds/preheat.ts";
 import { project, projectMetadata } from "../kinds/projects.ts";
@@ -29,7 +30,7 @@ import { openLedger, untilEventsLogged } from "./ledger.ts";
 import { applyMerge, isImported, planMerge } from "./merge.ts";
 import { type Claims, claimProjects, confirmProjects, type ProjectSides } from "./projects.ts";
 import { checkSides, readSource, type Source } from "./source.ts";
-import { type UnitChange, unitsOf } from "./units.ts";
+import { absent, fingerprintOf, type UnitChange, unitsOf } from "./units.ts";
 
 export interface ImportOptions {
   readonly database: HarborDatabase | null;
@@ -61,7 +62,7 @@ interface Run extends ProjectSides {
   readonly sides: ContentSides;
   readonly options: ImportOptions;
   readonly source: Source;
-  readonly claims: Claims;
+  claims: Claims;
   readonly findings: Findings;
   readonly changes: UnitChange[];
   current: Reading;
@@ -82,7 +83,7 @@ const lateKinds = [
   replicationPolicy,
 ].map(({ name }) => name);
 const finishedKey = "finished";
-/** Only the last merge reports, because it covers everything and retries what was refused. */
+/** An early merge need not report, because the last one retries what was refused. */
 const ignore: Report = () => undefined;
 
 /** Throws if a registry stays unreachable. Everything else that goes wrong is a finding. */
@@ -92,31 +93,17 @@ export async function importHarbor(
   options: ImportOptions,
 ): Promise<ImportReport> {
   const run = await prepare(sides, options);
-  const { findings, source } = run;
   const { projects, content } = await (options.dryRun ? rehearse(run) : carryOut(env, run));
-  findings.report("changed", "audit log and job history", "they stay in Harbor");
-  findings.report(
-    "changed",
-    "scan reports",
-    "they stay in Harbor; make new ones with: sampan scan all",
-  );
-  if (options.finish && !source.isReadOnly) {
-    findings.report(
-      "changed",
-      "Harbor",
-      "it is not read-only, so it may have newer pushes, and its rules still run",
-    );
-  }
-  const changes = run.changes.map(({ action, subject, fields }) => ({ action, subject, fields }));
+  const waiting = run.isFinished ? [] : waitingOf(run);
+  addRemarks(run, waiting);
   const { repositories, artifacts, tags, absent, copied, bytes } = content;
   return {
     finished: run.isFinished,
     projects: projects.length,
     users: run.users.size,
     content: { repositories, artifacts, tags, absent, copied, bytes },
-    changes,
-    waiting: run.isFinished ? [] : waitingOf(run),
-    findings: findings.sorted(),
+changes: summarize(run.changes), waiting,
+    findings: run.findings.sorted(),
   };
 }
 
@@ -161,8 +148,7 @@ async function carryOut(env: Env, run: Run) {
   await addUsers(run);
   run.current = await readDocument(run.sampan);
   options.onProgress("importing the projects");
-  await merge(run, ignore, ({ kind }) => !lateKinds.includes(kind));
-  const projects = await confirmProjects(run, createdProjects(run));
+  const projects = await addProjects(run);
 
   const copy = await copyContent(sides, contentOptions(run, "copying", projects));
   findings.add(copy.findings);
@@ -174,7 +160,7 @@ async function carryOut(env: Env, run: Run) {
   run.isFinished ||= options.finish;
   if (run.isFinished) await untilEventsLogged(env.clock, run.sampan);
   run.current = await readDocument(run.sampan);
-  await merge(run, findings.report, (change) => !isProjectCreation(change));
+  await merge(run, findings.report, () => true);
   await addRobotSecrets(run);
   await compareConfiguration(run, projects);
   return { projects, content: { ...compared, copied: copy.copied, bytes: copy.bytes } };
@@ -224,21 +210,26 @@ async function merge(
   isDue: (change: UnitChange) => boolean,
 ): Promise<void> {
   const due = (await plan(run, report)).filter(isDue);
-  const { applied, refused } = await applyMerge(run.sampan, run.ledger, due);
-  for (const change of applied) run.changes.push(change);
-  for (const { change, error } of refused) {
-    // A project is not tried again, because it would then lack its content.
-    const tell = isProjectCreation(change) ? run.findings.report : report;
-    tell("missing", change.subject, `cannot ${change.action} it: ${error}`);
-  }
+  for (const change of await applyMerge(run.sampan, run.ledger, due, report)) run.changes.push(change);
 }
 
-function isProjectCreation({ kind, action }: UnitChange): boolean {
-  return kind === project.name && action === "create";
+/** Creates what the content needs, and returns the projects that can receive it. */
+async function addProjects(run: Run): Promise<string[]> {
+  const subjects = new Set([...run.harborIds.keys()].map((name) => subjectOf(project, [name])));
+  const report: Report = (type, subject, message) => {
+    if (subjects.has(subject)) run.findings.report(type, subject, message);
+  };
+  await merge(run, report, ({ kind }) => !lateKinds.includes(kind));
+  const ready = await confirmProjects(run, createdProjects(run));
+  // A project that was refused is given up, because a user may take its name during the copy.
+  const deletedInHarbor = [...run.claims.projects].filter((name) => !run.harborIds.has(name));
+  run.claims = { ...run.claims, projects: new Set([...ready, ...deletedInHarbor]) };
+  return ready;
 }
 
 function createdProjects({ changes }: Run): Set<string> {
-  return new Set(changes.filter(isProjectCreation).map(({ name }) => name));
+  const created = changes.filter(({ kind, action }) => kind === project.name && action === "create");
+  return new Set(created.map(({ name }) => name));
 }
 
 async function addUsers(run: Run): Promise<void> {
@@ -296,4 +287,25 @@ function waitingOf(run: Run): string[] {
   return unitsOf(desired)
     .filter((unit) => held.get(unit.subject) !== unit.fingerprint)
     .map(({ subject }) => subject);
+}
+
+function addRemarks({ findings, options, source }: Run, waiting: readonly string[]): void {
+  const remark = (subject: string, message: string) => findings.report("changed", subject, message);
+  remark("audit log and job history", "they stay in Harbor");
+  remark("scan reports", "they stay in Harbor; make new ones with: sampan scan all");
+  if (waiting.some((subject) => subject.startsWith(webhook.name)))
+    remark("webhooks", "Sampan calls a private address only if it is in the setting webhookAllow");
+  if (options.finish && !source.isReadOnly)
+    remark("Harbor", "it is not read-only, so it may have newer pushes, and its rules still run");
+}
+
+/** Lists each subject once. A setting that had its default counts as new. */
+function summarize(changes: readonly UnitChange[]): ImportReport["changes"] {
+  const first = new Map<string, ImportReport["changes"][number]>();
+  for (const { action, subject, fields, before } of changes) {
+    if (first.has(subject)) continue;
+    const isNew = action === "update" && fingerprintOf(before) === absent;
+    first.set(subject, { action: isNew ? "create" : action, subject, fields });
+  }
+  return [...first.values()];
 }

@@ -77,7 +77,7 @@ export async function planMerge(
   const plan = planChanges(current, desired, { prune: true, rotateSecrets: true, facts });
   const skipped = plan.notes.filter(({ message }) => message.startsWith("skipped"));
   for (const { subject, message } of [...plan.problems, ...skipped])
-    options.report("missing", subject, message);
+    options.report("missing", subject, message.replace(/: is not a known field.*/, " does not exist in Sampan"));
   return plan.changes
     .filter(({ kind, action }) => kind !== project.name || action !== "delete")
     .flatMap(splitChange)
@@ -134,13 +134,16 @@ function mayApply(
 
 /** Returns the values that a unit can have although they were never chosen. */
 function defaultsOf({ kind }: UnitChange, current: Document): unknown[] {
-  if (kind === quota.name) return ["unlimited", current.settings?.storage_per_project];
-  if (kind === projectScanner.name) return [current.default_scanner];
+  if (kind === quota.name) return ["unlimited", current.settings?.storage_per_project ?? "unlimited"];
+  if (kind === projectScanner.name) return [current.default_scanner ?? "Sampan"];
   return kind === defaultScanner.name ? ["Sampan"] : [];
 }
 
-/** Records both possible states first, so that the next run recognizes either after a kill. */
-export async function applyMerge(sampan: Api, ledger: Ledger, changes: readonly UnitChange[]) {
+/**
+ * Returns the changes that Sampan accepted.
+ * It records both possible states first, so that the next run recognizes either after a kill.
+ */
+export async function applyMerge(sampan: Api, ledger: Ledger, changes: readonly UnitChange[], report: Report): Promise<UnitChange[]> {
   const earlier = changes.map((change) => writtenOf(ledger, change));
   await record(
     ledger,
@@ -150,11 +153,10 @@ export async function applyMerge(sampan: Api, ledger: Ledger, changes: readonly 
     ]),
   );
   const outcomes = await applyChanges(sampan, changes, { keepGoing: true });
-  const refused: { change: UnitChange; error: string }[] = [];
   const rows = changes.map((change, at): [Unit, Written | null] => {
     const error = outcomes[at]?.error;
     if (error) {
-      refused.push({ change, error });
+      report("missing", change.subject, `cannot ${change.action} it: ${error}`);
       return [change, earlier[at] ?? null];
     }
     const state = fingerprintOf(change.after);
@@ -164,5 +166,5 @@ export async function applyMerge(sampan: Api, ledger: Ledger, changes: readonly 
     ];
   });
   await record(ledger, rows);
-  return { applied: changes.filter((_, at) => outcomes[at]?.error === null), refused };
+  return changes.filter((_, at) => outcomes[at]?.error === null);
 }

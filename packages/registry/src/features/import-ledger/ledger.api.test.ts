@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { check } from "../../management/testing/api-world.ts";
+import { auditEntries } from "../../management/testing/audit-entries.ts";
 
 const path = "/api/v2.0/system/import-ledger";
 
@@ -16,4 +17,14 @@ check("entries are written, listed after a key, and deleted", async ({ call }) =
     assert.ok([400, 422].includes(await write(ab, { key, value: "" })));
   }
   assert.deepEqual((await call(`GET ${path}`)).json.entries, [a, b]);
+});
+
+check("the backlog has the unlogged events from before a timestamp", async (api) => {
+  const create = (project_name: string) => api.call("POST /api/v2.0/projects", { body: { project_name } });
+  await create("early");
+  const { before, pending } = (await api.call(`GET ${path}/backlog`)).json;
+  assert.equal(pending, true);
+  await auditEntries(api, "");
+  await create("late");
+  assert.equal((await api.call(`GET ${path}/backlog?before=${before}`)).json.pending, false);
 });
