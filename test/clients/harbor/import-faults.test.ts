@@ -27,7 +27,8 @@ test("a dry run only reads, and a run that is cut off after any change resumes",
   };
   for (const finish of [false, true]) {
     let kills = 0;
-    while ((await run({ finish }, { ...api, send }).catch((error) => error)) === kill) ok(++kills < 100);
+    while ((await run({ finish }, { ...api, send }).catch((error) => error)) === kill)
+      ok(++kills < 100);
     ok(kills > 5);
     // A run without the flag does not switch the rules off again.
     const report = await run();
@@ -39,7 +40,10 @@ test("a later run follows Harbor's changes, and keeps those made in Sampan", asy
   const { sampan, edit, empty, run, read } = await startReplay(t);
   await run();
   await sampan.api.send("PUT", "/configurations", { token_expiration: 7, session_timeout: 8 });
-  await sampan.api.create(`${team}/members`, { role_id: 3, member_user: { username: "acme-operator" } });
+  await sampan.api.create(`${team}/members`, {
+    role_id: 3,
+    member_user: { username: "acme-operator" },
+  });
   edit("/configurations", '"value":45', '"value":46');
   edit("/configurations", '"value":90', '"value":91');
   edit("/robots?q=Level%3Dsystem", /"disable":false/g, '"disable":true');
@@ -52,9 +56,18 @@ test("a later run follows Harbor's changes, and keeps those made in Sampan", asy
   ok(linesOf(report).includes("changed settings session_timeout"));
   ok(report.changes.some(({ subject }) => subject === "webhook acme-team/deploy"));
   const { settings, robots, team: project } = await read();
-  deepEqual([settings?.token_expiration, settings?.session_timeout, settings?.robot_token_duration], [7, 8, 91]);
-  deepEqual(robots?.map(({ enabled }) => enabled), [false, false]);
-  deepEqual([project?.members, project?.robots], [[{ user: "acme-operator", role: "guest" }], undefined]);
+  deepEqual(
+    [settings?.token_expiration, settings?.session_timeout, settings?.robot_token_duration],
+    [7, 8, 91],
+  );
+  deepEqual(
+    robots?.map(({ enabled }) => enabled),
+    [false, false],
+  );
+  deepEqual(
+    [project?.members, project?.robots],
+    [[{ user: "acme-operator", role: "guest" }], undefined],
+  );
 
   deepEqual(failuresOf(await run({ overwrite: true })), []);
   equal((await read()).settings?.token_expiration, 46);
@@ -64,7 +77,11 @@ test("a later run follows Harbor's changes, and keeps those made in Sampan", asy
 test("a project that Harbor has deleted keeps its images, and loses its members and robots", async (t) => {
   const { sampan, edit, run, read } = await startReplay(t);
   await run();
-  edit("/projects?", /,\{"creation_time":"[^"]*","current(?:(?!"name").)*"name":"acme-team"[^}]*\}/, "");
+  edit(
+    "/projects?",
+    /,\{"creation_time":"[^"]*","current(?:(?!"name").)*"name":"acme-team"[^}]*\}/,
+    "",
+  );
   ok(linesOf(await run({ finish: true })).includes("changed project acme-team"));
   const { members, robots, retention } = (await read()).team ?? {};
   deepEqual([members, robots, retention?.schedule], [undefined, undefined, undefined]);
@@ -75,9 +92,19 @@ test("Sampan's own project, user and robot get nothing of Harbor's namesakes", a
   const { sampan, run, read } = await startReplay(t);
   await sampan.api.create("/projects", { project_name: "acme-team" });
   await sampan.registry.push("library/own", buildImage([]), "v1");
-  await sampan.api.create("/users", { username: "acme-lead", realname: "Other", email: "other@example.com", password: "Other-password-1" });
+  await sampan.api.create("/users", {
+    username: "acme-lead",
+    realname: "Other",
+    email: "other@example.com",
+    password: "Other-password-1",
+  });
   const access = [{ resource: "project", action: "list" }];
-  await sampan.api.create("/robots", { name: "acme-nodes", level: "system", duration: -1, permissions: [{ kind: "system", namespace: "/", access }] });
+  await sampan.api.create("/robots", {
+    name: "acme-nodes",
+    level: "system",
+    duration: -1,
+    permissions: [{ kind: "system", namespace: "/", access }],
+  });
   const before = await read();
   deepEqual(failuresOf(await run({ finish: true })), [
     "conflict project acme-team",
@@ -88,25 +115,40 @@ test("Sampan's own project, user and robot get nothing of Harbor's namesakes", a
   ]);
   const after = await read();
   deepEqual(after.team, { ...before.team, quota: "unlimited" });
-  deepEqual(after.robots?.map(({ projects = {} }) => Object.keys(projects)), [[], ["acme-open"]]);
+  deepEqual(
+    after.robots?.map(({ projects = {} }) => Object.keys(projects)),
+    [[], ["acme-open"]],
+  );
   equal(after.replication?.find(({ name }) => name === "acme-push")?.enabled, false);
   equal(after.schedules?.gc?.delete_untagged, undefined);
   deepEqual(await sampan.api.read(`${team}/repositories`), []);
 
   const merged = await run({ merge: ["acme-team", "library"] });
-  deepEqual(failuresOf(merged), ["conflict robot acme-nodes", "conflict user acme-lead", "missing member acme-team/acme-lead"]);
+  deepEqual(failuresOf(merged), [
+    "conflict robot acme-nodes",
+    "conflict user acme-lead",
+    "missing member acme-team/acme-lead",
+  ]);
   equal(merged.content.copied, 2);
 });
 
 test("nothing is replicated to another registry of the same name, or back to Harbor", async (t) => {
   const { harbor, endpoint, sampan, edit, run, read } = await startReplay(t);
-  const id = await sampan.api.addEndpoint({ name: "acme-remote", type: "harbor", host: sampan.host, login: null });
+  const id = await sampan.api.addEndpoint({
+    name: "acme-remote",
+    type: "harbor",
+    host: sampan.host,
+    login: null,
+  });
   ok(failuresOf(await run({ finish: true })).includes("conflict project acme-cache"));
   deepEqual((await read()).replication, []);
   await sampan.api.send("DELETE", `/registries/${id}`);
   edit("/systeminfo", /"external_url":"[^"]*"/, `"external_url":"${endpoint.url}"`);
   deepEqual(failuresOf(await importCommand(harbor, sampan).report()), []);
-  deepEqual((await read()).replication?.map(({ enabled }) => enabled), [false, false, false]);
+  deepEqual(
+    (await read()).replication?.map(({ enabled }) => enabled),
+    [false, false, false],
+  );
 });
 
 test("what only Harbor has is reported, and retention that lost a rule stays off", async (t) => {
@@ -116,10 +158,15 @@ test("what only Harbor has is reported, and retention that lost a rule stays off
   edit("/registries", "docker-registry", "jfrog-artifactory");
   edit("/configurations", "{", '{"new\\u001b[2J":{"value":true},');
   edit(teamRobots, '"resource":"repository"', '"resource":"unheard-of"');
-  edit("/scanners", "[]", '[{"uuid":"1","name":"Trivy","url":"http://trivy-adapter:8080","is_default":true}]');
+  edit(
+    "/scanners",
+    "[]",
+    '[{"uuid":"1","name":"Trivy","url":"http://trivy-adapter:8080","is_default":true}]',
+  );
   const { code, stdout } = await importCommand(harbor, sampan).run("--finish");
   equal(code, 1);
-  for (const part of [/no type jfrog/, /unheard-of/, /scanner Trivy: it stops/]) match(stdout, part);
+  for (const part of [/no type jfrog/, /unheard-of/, /scanner Trivy: it stops/])
+    match(stdout, part);
   match(stdout, /Missing \(2\):\n {2}settings: new.*\n {2}retention policy acme-team: /);
   ok(!stdout.includes("\u001b"));
   equal((await read()).team?.retention?.schedule, undefined);
@@ -128,7 +175,8 @@ test("what only Harbor has is reported, and retention that lost a rule stays off
   edit(`${team}/immutabletagrules`, "doublestar", "regexp");
   edit("/configurations", "db_auth", "uaa_auth");
   const failures = failuresOf(await run());
-  for (const subject of ["retention policy acme-team", "setting auth_mode"]) ok(failures.includes(`missing ${subject}`), subject);
+  for (const subject of ["retention policy acme-team", "setting auth_mode"])
+    ok(failures.includes(`missing ${subject}`), subject);
   equal((await read()).team?.retention, undefined);
 });
 
@@ -151,7 +199,10 @@ test("a wrong source, destination or flag is refused before any change", async (
     match(result.stderr, says);
     equal(result.code, code);
   }
-  match(await sampan.sampan("import", "harbor", "--harbor-yml", join(folder, "harbor.yml")), /harbor\.example\.com/);
+  match(
+    await sampan.sampan("import", "harbor", "--harbor-yml", join(folder, "harbor.yml")),
+    /harbor\.example\.com/,
+  );
   edit("/systeminfo", "v2.16", "v2.7");
   await rejects(run(), /too old/);
   edit("/users/current", '"sysadmin_flag":true', '"sysadmin_flag":false');

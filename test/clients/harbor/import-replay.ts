@@ -14,7 +14,14 @@ import { importRecording, recordedStubHost } from "./import-command.ts";
 import { startSampan } from "./servers.ts";
 
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
-const defaults = { database: null, dryRun: false, finish: false, overwrite: false, merge: [], onProgress() {} };
+const defaults = {
+  database: null,
+  dryRun: false,
+  finish: false,
+  overwrite: false,
+  merge: [],
+  onProgress() {},
+};
 
 export async function startReplay(t: TestContext) {
   const ends = createEnds();
@@ -22,10 +29,19 @@ export async function startReplay(t: TestContext) {
   const folder = await mkdtemp(join(tmpdir(), "sampan-import-"));
   ends.add(() => rm(folder, { recursive: true }));
   const endpoint = await serveReplies(async () => ({ status: 200, json: {} }));
-  const recording = (await readFile(importRecording, "utf8")).replaceAll(recordedStubHost, new URL(endpoint.url).host);
-  const replies: Replies = Object.fromEntries(recording.trim().split("\n").map((line) => JSON.parse(line)));
+  ends.add(endpoint.close);
+  const recording = (await readFile(importRecording, "utf8")).replaceAll(
+    recordedStubHost,
+    new URL(endpoint.url).host,
+  );
+  const replies: Replies = Object.fromEntries(
+    recording
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line)),
+  );
   const harbor = await serveReplies(async (path) => replies[path] ?? { status: 404 });
-  for (const server of [endpoint, harbor]) ends.add(server.close);
+  ends.add(harbor.close);
   const sampan = await startSampan({ folder, atEnd: ends.add });
   const sides = connectSides(harbor, sampan);
   ends.add(sides.close);
@@ -34,18 +50,30 @@ export async function startReplay(t: TestContext) {
   function edit(path: string, from: string | RegExp, to: string): void {
     const before = JSON.stringify(replies);
     for (const [key, reply] of Object.entries(replies)) {
-      if (key.startsWith(`/api/v2.0${path}`)) reply.json = JSON.parse(JSON.stringify(reply.json).replace(from, to));
+      if (key.startsWith(`/api/v2.0${path}`))
+        reply.json = JSON.parse(JSON.stringify(reply.json).replace(from, to));
     }
     ok(JSON.stringify(replies) !== before, `${path} does not contain ${from}`);
   }
   const empty = (path: string) => edit(path, /.*/, "[]");
   // These cannot be imported without Harbor's database.
-  for (const path of ["/scanners", "/p2p/preheat/instances", "/projects/acme-team/preheat"]) empty(path);
+  for (const path of ["/scanners", "/p2p/preheat/instances", "/projects/acme-team/preheat"])
+    empty(path);
 
   return {
-    folder, harbor, endpoint, sampan, sides, edit, empty,
+    folder,
+    harbor,
+    endpoint,
+    sampan,
+    sides,
+    edit,
+    empty,
     run: (options: Partial<ImportOptions> = {}, api = sides.sampan.api) =>
-      importHarbor(env, { ...sides, sampan: { ...sides.sampan, api } }, { ...defaults, ...options }),
+      importHarbor(
+        env,
+        { ...sides, sampan: { ...sides.sampan, api } },
+        { ...defaults, ...options },
+      ),
     async read() {
       const { document } = await readDocument(sides.sampan.api);
       return { ...document, team: document.projects?.find(({ name }) => name === "acme-team") };

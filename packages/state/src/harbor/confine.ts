@@ -80,7 +80,11 @@ function mayUse(
   const [theirs, ours] = [harbor, current].map((each) => named<Registry>(each[section], name));
   if (theirs === undefined || ours === undefined) return true;
   if (hostOf(theirs.url) === hostOf(ours.url) && theirs.username === ours.username) return true;
-  report("conflict", subject, `it is left out, because Sampan's ${endpoint} has another URL or login`);
+  report(
+    "conflict",
+    subject,
+    `it is left out, because Sampan's ${endpoint} has another URL or login`,
+  );
   return false;
 }
 

@@ -13,18 +13,24 @@ async function start(t: TestContext) {
   const server = createServer(({ method, url, headers }, response) => {
     if (url === "/c/login") {
       if (method === "POST") state.session = `sid=${++state.logins}`;
-      response.writeHead(200, { "x-harbor-csrf-token": "token", "set-cookie": state.session }).end();
+      response
+        .writeHead(200, { "x-harbor-csrf-token": "token", "set-cookie": state.session })
+        .end();
     } else if (state.outage-- > 0) response.writeHead(502).end();
     else if (headers.authorization) response.end('"password"');
     else if (headers.cookie === state.session) response.end('"session"');
-    else response.writeHead(200, { "set-cookie": ["other=1; Path=/", "sid=new"] }).end('"anonymous"');
+    else
+      response.writeHead(200, { "set-cookie": ["other=1; Path=/", "sid=new"] }).end('"anonymous"');
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
   t.after(() => server.close().closeAllConnections());
   const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const clock = { ...env.clock, sleep: async () => {} };
-  const { api } = connectHarbor({ ...env, clock }, { url, credentials: { username: "admin", password: "secret" } });
+  const { api } = connectHarbor(
+    { ...env, clock },
+    { url, credentials: { username: "admin", password: "secret" } },
+  );
   return { state, api, read: () => get(api, "/projects") };
 }
 

@@ -102,7 +102,8 @@ export async function importHarbor(
     projects: projects.length,
     users: run.users.size,
     content: { repositories, artifacts, tags, absent, copied, bytes },
-changes: summarize(run.changes), waiting,
+    changes: summarize(run.changes),
+    waiting,
     findings: run.findings.sorted(),
   };
 }
@@ -149,6 +150,8 @@ async function carryOut(env: Env, run: Run) {
   run.current = await readDocument(run.sampan);
   options.onProgress("importing the projects");
   const projects = await addProjects(run);
+  // Otherwise a secret that is refreshed in Sampan during the copy would be replaced.
+  await addRobotSecrets(run, new Findings());
 
   const copy = await copyContent(sides, contentOptions(run, "copying", projects));
   findings.add(copy.findings);
@@ -161,7 +164,7 @@ async function carryOut(env: Env, run: Run) {
   if (run.isFinished) await untilEventsLogged(env.clock, run.sampan);
   run.current = await readDocument(run.sampan);
   await merge(run, findings.report, () => true);
-  await addRobotSecrets(run);
+  await addRobotSecrets(run, run.findings);
   await compareConfiguration(run, projects);
   return { projects, content: { ...compared, copied: copy.copied, bytes: copy.bytes } };
 }
@@ -173,7 +176,7 @@ async function rehearse(run: Run) {
   const users = [...run.users.values()].map((name) => ({ name }));
   run.current = { ...run.current, document: { ...run.current.document, users } };
   for (const change of await plan(run, run.findings.report)) run.changes.push(change);
-  await addRobotSecrets(run);
+  await addRobotSecrets(run, run.findings);
   const existing = run.current.document.projects?.map(({ name }) => name) ?? [];
   const projects = [...existing, ...createdProjects(run)].filter(
     (name) => run.claims.projects.has(name) && run.harborIds.has(name),
@@ -210,7 +213,8 @@ async function merge(
   isDue: (change: UnitChange) => boolean,
 ): Promise<void> {
   const due = (await plan(run, report)).filter(isDue);
-  for (const change of await applyMerge(run.sampan, run.ledger, due, report)) run.changes.push(change);
+  for (const change of await applyMerge(run.sampan, run.ledger, due, report))
+    run.changes.push(change);
 }
 
 /** Creates what the content needs, and returns the projects that can receive it. */
@@ -228,7 +232,9 @@ async function addProjects(run: Run): Promise<string[]> {
 }
 
 function createdProjects({ changes }: Run): Set<string> {
-  const created = changes.filter(({ kind, action }) => kind === project.name && action === "create");
+  const created = changes.filter(
+    ({ kind, action }) => kind === project.name && action === "create",
+  );
   return new Set(created.map(({ name }) => name));
 }
 
@@ -238,7 +244,7 @@ async function addUsers(run: Run): Promise<void> {
   run.findings.add(findings);
 }
 
-async function addRobotSecrets(run: Run): Promise<void> {
+async function addRobotSecrets(run: Run, findings: Findings): Promise<void> {
   const existing = new Set(unitsOf(run.current.document).map(({ subject }) => subject));
   const changed = new Set(run.changes.map(({ subject }) => subject));
   const names = new Set<string>();
@@ -249,9 +255,9 @@ async function addRobotSecrets(run: Run): Promise<void> {
     const message = "Sampan has its own, which keeps its secret; delete it and import again";
     if (changed.has(subject) || isImported(run.ledger, unit))
       names.add(subject.slice(kind.length + 1).replace("/", "+"));
-    else run.findings.addUnexplained([{ type: "conflict", subject, message }]);
+    else findings.addUnexplained([{ type: "conflict", subject, message }]);
   }
-  run.findings.add(await importRobots(run.sampan, run.source.accounts, names, run.options));
+  findings.add(await importRobots(run.sampan, run.source.accounts, names, run.options));
 }
 
 function contentOptions({ options }: Run, step: string, projects: readonly string[]) {

@@ -77,7 +77,11 @@ export async function planMerge(
   const plan = planChanges(current, desired, { prune: true, rotateSecrets: true, facts });
   const skipped = plan.notes.filter(({ message }) => message.startsWith("skipped"));
   for (const { subject, message } of [...plan.problems, ...skipped])
-    options.report("missing", subject, message.replace(/: is not a known field.*/, " does not exist in Sampan"));
+    options.report(
+      "missing",
+      subject,
+      message.replace(/: is not a known field.*/, " does not exist in Sampan"),
+    );
   return plan.changes
     .filter(({ kind, action }) => kind !== project.name || action !== "delete")
     .flatMap(splitChange)
@@ -134,7 +138,8 @@ function mayApply(
 
 /** Returns the values that a unit can have although they were never chosen. */
 function defaultsOf({ kind }: UnitChange, current: Document): unknown[] {
-  if (kind === quota.name) return ["unlimited", current.settings?.storage_per_project ?? "unlimited"];
+  if (kind === quota.name)
+    return ["unlimited", current.settings?.storage_per_project ?? "unlimited"];
   if (kind === projectScanner.name) return [current.default_scanner ?? "Sampan"];
   return kind === defaultScanner.name ? ["Sampan"] : [];
 }
@@ -143,7 +148,12 @@ function defaultsOf({ kind }: UnitChange, current: Document): unknown[] {
  * Returns the changes that Sampan accepted.
  * It records both possible states first, so that the next run recognizes either after a kill.
  */
-export async function applyMerge(sampan: Api, ledger: Ledger, changes: readonly UnitChange[], report: Report): Promise<UnitChange[]> {
+export async function applyMerge(
+  sampan: Api,
+  ledger: Ledger,
+  changes: readonly UnitChange[],
+  report: Report,
+): Promise<UnitChange[]> {
   const earlier = changes.map((change) => writtenOf(ledger, change));
   await record(
     ledger,

@@ -20,7 +20,8 @@ check("entries are written, listed after a key, and deleted", async ({ call }) =
 });
 
 check("the backlog has the unlogged events from before a timestamp", async (api) => {
-  const create = (project_name: string) => api.call("POST /api/v2.0/projects", { body: { project_name } });
+  const create = (project_name: string) =>
+    api.call("POST /api/v2.0/projects", { body: { project_name } });
   await create("early");
   const { before, pending } = (await api.call(`GET ${path}/backlog`)).json;
   assert.equal(pending, true);
