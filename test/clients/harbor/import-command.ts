@@ -4,12 +4,14 @@ import { equal } from "node:assert/strict";
 import type { ImportReport } from "@sampan/state/harbor";
 import { tryRun } from "../command.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
-import { recordingFile } from "./content-sides.ts";
 import type { Server } from "./servers.ts";
 
 type Address = Pick<Server, "url" | "login">;
 
-export const importRecording = new URL("import.jsonl", recordingFile);
+export const importRecording = new URL(
+  "testdata/import.jsonl",
+  import.meta.url.replace("/test/dist/", "/test/"),
+);
 /** Stands for the host of the endpoint stub in the recording. */
 export const recordedStubHost = "stub.invalid";
 
