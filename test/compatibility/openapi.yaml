@@ -611,6 +611,169 @@ paths:
       security:
         - {}
         - password: []
+  /api/v2.0/imports/robots:
+    put:
+      description: Requires system permission `robot:update`.
+      operationId: sampanImportRobot
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                created_at:
+                  maximum: 253402300799
+                  minimum: 0
+                  type: integer
+                dry_run:
+                  type: boolean
+                name:
+                  maxLength: 512
+                  type: string
+                secret_hash:
+                  maxLength: 255
+                  type: string
+              required:
+                - name
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  disabled:
+                    type: boolean
+                  email_refused:
+                    type: boolean
+                  kept:
+                    items:
+                      type: string
+                    type: array
+                  name:
+                    type: string
+                  needs_secret:
+                    type: boolean
+                required:
+                  - name
+                  - kept
+                  - needs_secret
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/imports/users:
+    put:
+      description: Requires system permission `user:update`.
+      operationId: sampanImportUser
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                comment:
+                  maxLength: 512
+                  type: string
+                disabled:
+                  type: boolean
+                dry_run:
+                  type: boolean
+                email:
+                  maxLength: 512
+                  type: string
+                ldap:
+                  type: boolean
+                oidc:
+                  properties:
+                    cli_secret:
+                      maxLength: 128
+                      minLength: 1
+                      type: string
+                    issuer:
+                      maxLength: 512
+                      minLength: 1
+                      type: string
+                    subject:
+                      maxLength: 512
+                      minLength: 1
+                      type: string
+                    tokens:
+                      properties:
+                        access_token:
+                          maxLength: 16384
+                          type: string
+                        expiry:
+                          maxLength: 64
+                          type: string
+                        id_token:
+                          maxLength: 16384
+                          type: string
+                        refresh_token:
+                          maxLength: 16384
+                          type: string
+                      type: object
+                  required:
+                    - issuer
+                    - subject
+                  type: object
+                origin:
+                  maxLength: 512
+                  minLength: 1
+                  type: string
+                password_hash:
+                  maxLength: 255
+                  type: string
+                realname:
+                  maxLength: 512
+                  type: string
+                sysadmin_flag:
+                  type: boolean
+                username:
+                  maxLength: 512
+                  type: string
+              required:
+                - origin
+                - username
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  disabled:
+                    type: boolean
+                  email_refused:
+                    type: boolean
+                  kept:
+                    items:
+                      type: string
+                    type: array
+                  name:
+                    type: string
+                  needs_secret:
+                    type: boolean
+                required:
+                  - name
+                  - kept
+                  - needs_secret
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/internalconfig:
     get:
       description: Requires system permission `configuration:read`.
@@ -2425,6 +2588,12 @@ paths:
             default: true
             type: boolean
         - in: query
+          name: with_inherited_accessory
+          required: false
+          schema:
+            default: false
+            type: boolean
+        - in: query
           name: with_immutable_status
           required: false
           schema:
@@ -2467,6 +2636,65 @@ paths:
                 items:
                   properties:
                     accessories:
+                      anyOf:
+                        - items:
+                            properties:
+                              artifact_id:
+                                type: integer
+                              creation_time:
+                                format: date-time
+                                type: string
+                              digest:
+                                type: string
+                              icon:
+                                type: string
+                              id:
+                                type: integer
+                              size:
+                                type: integer
+                              subject_artifact_digest:
+                                type: string
+                              subject_artifact_id:
+                                type: integer
+                              subject_artifact_repo:
+                                type: string
+                              type:
+                                type: string
+                            required:
+                              - id
+                              - artifact_id
+                              - digest
+                              - type
+                              - size
+                              - creation_time
+                            type: object
+                          type: array
+                        - type: "null"
+                    addition_links:
+                      additionalProperties:
+                        properties:
+                          absolute:
+                            type: boolean
+                          href:
+                            type: string
+                        type: object
+                      type: object
+                    annotations:
+                      additionalProperties:
+                        type: string
+                      type: object
+                    artifact_type:
+                      type: string
+                    digest:
+                      type: string
+                    extra_attrs:
+                      additionalProperties: true
+                      type: object
+                    icon:
+                      type: string
+                    id:
+                      type: integer
+                    inherited_accessories:
                       items:
                         properties:
                           artifact_id:
@@ -2499,62 +2727,40 @@ paths:
                           - creation_time
                         type: object
                       type: array
-                    addition_links:
-                      additionalProperties:
-                        properties:
-                          absolute:
-                            type: boolean
-                          href:
-                            type: string
-                        type: object
-                      type: object
-                    annotations:
-                      additionalProperties:
-                        type: string
-                      type: object
-                    artifact_type:
-                      type: string
-                    digest:
-                      type: string
-                    extra_attrs:
-                      additionalProperties: true
-                      type: object
-                    icon:
-                      type: string
-                    id:
-                      type: integer
                     labels:
-                      items:
-                        properties:
-                          color:
-                            type: string
-                          creation_time:
-                            format: date-time
-                            type: string
-                          description:
-                            type: string
-                          id:
-                            type: integer
-                          name:
-                            type: string
-                          project_id:
-                            type: integer
-                          scope:
-                            enum:
-                              - g
-                              - p
-                            type: string
-                          update_time:
-                            format: date-time
-                            type: string
-                        required:
-                          - id
-                          - name
-                          - scope
-                          - creation_time
-                          - update_time
-                        type: object
-                      type: array
+                      anyOf:
+                        - items:
+                            properties:
+                              color:
+                                type: string
+                              creation_time:
+                                format: date-time
+                                type: string
+                              description:
+                                type: string
+                              id:
+                                type: integer
+                              name:
+                                type: string
+                              project_id:
+                                type: integer
+                              scope:
+                                enum:
+                                  - g
+                                  - p
+                                type: string
+                              update_time:
+                                format: date-time
+                                type: string
+                            required:
+                              - id
+                              - name
+                              - scope
+                              - creation_time
+                              - update_time
+                            type: object
+                          type: array
+                        - type: "null"
                     manifest_media_type:
                       type: string
                     media_type:
@@ -2568,39 +2774,43 @@ paths:
                       format: date-time
                       type: string
                     references:
-                      items:
-                        properties:
-                          annotations:
-                            additionalProperties:
-                              type: string
-                            type: object
-                          child_digest:
-                            type: string
-                          child_id:
-                            type: integer
-                          parent_id:
-                            type: integer
-                          platform:
+                      anyOf:
+                        - items:
                             properties:
-                              "'os.version'":
+                              annotations:
+                                additionalProperties:
+                                  type: string
+                                type: object
+                              child_digest:
                                 type: string
-                              architecture:
-                                type: string
-                              os:
-                                type: string
-                              variant:
-                                type: string
+                              child_id:
+                                type: integer
+                              parent_id:
+                                type: integer
+                              platform:
+                                properties:
+                                  "'os.version'":
+                                    type: string
+                                  architecture:
+                                    type: string
+                                  os:
+                                    type: string
+                                  variant:
+                                    type: string
+                                type: object
+                              urls:
+                                anyOf:
+                                  - items:
+                                      type: string
+                                    type: array
+                                  - type: "null"
+                            required:
+                              - parent_id
+                              - child_id
+                              - child_digest
                             type: object
-                          urls:
-                            items:
-                              type: string
-                            type: array
-                        required:
-                          - parent_id
-                          - child_id
-                          - child_digest
-                        type: object
-                      type: array
+                          type: array
+                        - type: "null"
                     repository_id:
                       type: integer
                     repository_name:
@@ -4755,6 +4965,12 @@ paths:
             default: true
             type: boolean
         - in: query
+          name: with_inherited_accessory
+          required: false
+          schema:
+            default: false
+            type: boolean
+        - in: query
           name: with_immutable_status
           required: false
           schema:
@@ -4792,6 +5008,65 @@ paths:
                 items:
                   properties:
                     accessories:
+                      anyOf:
+                        - items:
+                            properties:
+                              artifact_id:
+                                type: integer
+                              creation_time:
+                                format: date-time
+                                type: string
+                              digest:
+                                type: string
+                              icon:
+                                type: string
+                              id:
+                                type: integer
+                              size:
+                                type: integer
+                              subject_artifact_digest:
+                                type: string
+                              subject_artifact_id:
+                                type: integer
+                              subject_artifact_repo:
+                                type: string
+                              type:
+                                type: string
+                            required:
+                              - id
+                              - artifact_id
+                              - digest
+                              - type
+                              - size
+                              - creation_time
+                            type: object
+                          type: array
+                        - type: "null"
+                    addition_links:
+                      additionalProperties:
+                        properties:
+                          absolute:
+                            type: boolean
+                          href:
+                            type: string
+                        type: object
+                      type: object
+                    annotations:
+                      additionalProperties:
+                        type: string
+                      type: object
+                    artifact_type:
+                      type: string
+                    digest:
+                      type: string
+                    extra_attrs:
+                      additionalProperties: true
+                      type: object
+                    icon:
+                      type: string
+                    id:
+                      type: integer
+                    inherited_accessories:
                       items:
                         properties:
                           artifact_id:
@@ -4824,62 +5099,40 @@ paths:
                           - creation_time
                         type: object
                       type: array
-                    addition_links:
-                      additionalProperties:
-                        properties:
-                          absolute:
-                            type: boolean
-                          href:
-                            type: string
-                        type: object
-                      type: object
-                    annotations:
-                      additionalProperties:
-                        type: string
-                      type: object
-                    artifact_type:
-                      type: string
-                    digest:
-                      type: string
-                    extra_attrs:
-                      additionalProperties: true
-                      type: object
-                    icon:
-                      type: string
-                    id:
-                      type: integer
                     labels:
-                      items:
-                        properties:
-                          color:
-                            type: string
-                          creation_time:
-                            format: date-time
-                            type: string
-                          description:
-                            type: string
-                          id:
-                            type: integer
-                          name:
-                            type: string
-                          project_id:
-                            type: integer
-                          scope:
-                            enum:
-                              - g
-                              - p
-                            type: string
-                          update_time:
-                            format: date-time
-                            type: string
-                        required:
-                          - id
-                          - name
-                          - scope
-                          - creation_time
-                          - update_time
-                        type: object
-                      type: array
+                      anyOf:
+                        - items:
+                            properties:
+                              color:
+                                type: string
+                              creation_time:
+                                format: date-time
+                                type: string
+                              description:
+                                type: string
+                              id:
+                                type: integer
+                              name:
+                                type: string
+                              project_id:
+                                type: integer
+                              scope:
+                                enum:
+                                  - g
+                                  - p
+                                type: string
+                              update_time:
+                                format: date-time
+                                type: string
+                            required:
+                              - id
+                              - name
+                              - scope
+                              - creation_time
+                              - update_time
+                            type: object
+                          type: array
+                        - type: "null"
                     manifest_media_type:
                       type: string
                     media_type:
@@ -4893,39 +5146,43 @@ paths:
                       format: date-time
                       type: string
                     references:
-                      items:
-                        properties:
-                          annotations:
-                            additionalProperties:
-                              type: string
-                            type: object
-                          child_digest:
-                            type: string
-                          child_id:
-                            type: integer
-                          parent_id:
-                            type: integer
-                          platform:
+                      anyOf:
+                        - items:
                             properties:
-                              "'os.version'":
+                              annotations:
+                                additionalProperties:
+                                  type: string
+                                type: object
+                              child_digest:
                                 type: string
-                              architecture:
-                                type: string
-                              os:
-                                type: string
-                              variant:
-                                type: string
+                              child_id:
+                                type: integer
+                              parent_id:
+                                type: integer
+                              platform:
+                                properties:
+                                  "'os.version'":
+                                    type: string
+                                  architecture:
+                                    type: string
+                                  os:
+                                    type: string
+                                  variant:
+                                    type: string
+                                type: object
+                              urls:
+                                anyOf:
+                                  - items:
+                                      type: string
+                                    type: array
+                                  - type: "null"
+                            required:
+                              - parent_id
+                              - child_id
+                              - child_digest
                             type: object
-                          urls:
-                            items:
-                              type: string
-                            type: array
-                        required:
-                          - parent_id
-                          - child_id
-                          - child_digest
-                        type: object
-                      type: array
+                          type: array
+                        - type: "null"
                     repository_id:
                       type: integer
                     repository_name:
@@ -5218,6 +5475,12 @@ paths:
             default: true
             type: boolean
         - in: query
+          name: with_inherited_accessory
+          required: false
+          schema:
+            default: false
+            type: boolean
+        - in: query
           name: with_immutable_status
           required: false
           schema:
@@ -5254,6 +5517,65 @@ paths:
               schema:
                 properties:
                   accessories:
+                    anyOf:
+                      - items:
+                          properties:
+                            artifact_id:
+                              type: integer
+                            creation_time:
+                              format: date-time
+                              type: string
+                            digest:
+                              type: string
+                            icon:
+                              type: string
+                            id:
+                              type: integer
+                            size:
+                              type: integer
+                            subject_artifact_digest:
+                              type: string
+                            subject_artifact_id:
+                              type: integer
+                            subject_artifact_repo:
+                              type: string
+                            type:
+                              type: string
+                          required:
+                            - id
+                            - artifact_id
+                            - digest
+                            - type
+                            - size
+                            - creation_time
+                          type: object
+                        type: array
+                      - type: "null"
+                  addition_links:
+                    additionalProperties:
+                      properties:
+                        absolute:
+                          type: boolean
+                        href:
+                          type: string
+                      type: object
+                    type: object
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    type: object
+                  artifact_type:
+                    type: string
+                  digest:
+                    type: string
+                  extra_attrs:
+                    additionalProperties: true
+                    type: object
+                  icon:
+                    type: string
+                  id:
+                    type: integer
+                  inherited_accessories:
                     items:
                       properties:
                         artifact_id:
@@ -5286,62 +5608,40 @@ paths:
                         - creation_time
                       type: object
                     type: array
-                  addition_links:
-                    additionalProperties:
-                      properties:
-                        absolute:
-                          type: boolean
-                        href:
-                          type: string
-                      type: object
-                    type: object
-                  annotations:
-                    additionalProperties:
-                      type: string
-                    type: object
-                  artifact_type:
-                    type: string
-                  digest:
-                    type: string
-                  extra_attrs:
-                    additionalProperties: true
-                    type: object
-                  icon:
-                    type: string
-                  id:
-                    type: integer
                   labels:
-                    items:
-                      properties:
-                        color:
-                          type: string
-                        creation_time:
-                          format: date-time
-                          type: string
-                        description:
-                          type: string
-                        id:
-                          type: integer
-                        name:
-                          type: string
-                        project_id:
-                          type: integer
-                        scope:
-                          enum:
-                            - g
-                            - p
-                          type: string
-                        update_time:
-                          format: date-time
-                          type: string
-                      required:
-                        - id
-                        - name
-                        - scope
-                        - creation_time
-                        - update_time
-                      type: object
-                    type: array
+                    anyOf:
+                      - items:
+                          properties:
+                            color:
+                              type: string
+                            creation_time:
+                              format: date-time
+                              type: string
+                            description:
+                              type: string
+                            id:
+                              type: integer
+                            name:
+                              type: string
+                            project_id:
+                              type: integer
+                            scope:
+                              enum:
+                                - g
+                                - p
+                              type: string
+                            update_time:
+                              format: date-time
+                              type: string
+                          required:
+                            - id
+                            - name
+                            - scope
+                            - creation_time
+                            - update_time
+                          type: object
+                        type: array
+                      - type: "null"
                   manifest_media_type:
                     type: string
                   media_type:
@@ -5355,39 +5655,43 @@ paths:
                     format: date-time
                     type: string
                   references:
-                    items:
-                      properties:
-                        annotations:
-                          additionalProperties:
-                            type: string
-                          type: object
-                        child_digest:
-                          type: string
-                        child_id:
-                          type: integer
-                        parent_id:
-                          type: integer
-                        platform:
+                    anyOf:
+                      - items:
                           properties:
-                            "'os.version'":
+                            annotations:
+                              additionalProperties:
+                                type: string
+                              type: object
+                            child_digest:
                               type: string
-                            architecture:
-                              type: string
-                            os:
-                              type: string
-                            variant:
-                              type: string
+                            child_id:
+                              type: integer
+                            parent_id:
+                              type: integer
+                            platform:
+                              properties:
+                                "'os.version'":
+                                  type: string
+                                architecture:
+                                  type: string
+                                os:
+                                  type: string
+                                variant:
+                                  type: string
+                              type: object
+                            urls:
+                              anyOf:
+                                - items:
+                                    type: string
+                                  type: array
+                                - type: "null"
+                          required:
+                            - parent_id
+                            - child_id
+                            - child_digest
                           type: object
-                        urls:
-                          items:
-                            type: string
-                          type: array
-                      required:
-                        - parent_id
-                        - child_id
-                        - child_digest
-                      type: object
-                    type: array
+                        type: array
+                      - type: "null"
                   repository_id:
                     type: integer
                   repository_name:
@@ -5813,6 +6117,10 @@ paths:
                             type: string
                           severity:
                             type: string
+                          status:
+                            type: string
+                          vendor_attributes:
+                            type: "null"
                           version:
                             type: string
                         required:
@@ -6520,6 +6828,12 @@ paths:
             default: true
             type: boolean
         - in: query
+          name: with_inherited_accessory
+          required: false
+          schema:
+            default: false
+            type: boolean
+        - in: query
           name: with_immutable_status
           required: false
           schema:
@@ -6559,6 +6873,65 @@ paths:
                     artifact:
                       properties:
                         accessories:
+                          anyOf:
+                            - items:
+                                properties:
+                                  artifact_id:
+                                    type: integer
+                                  creation_time:
+                                    format: date-time
+                                    type: string
+                                  digest:
+                                    type: string
+                                  icon:
+                                    type: string
+                                  id:
+                                    type: integer
+                                  size:
+                                    type: integer
+                                  subject_artifact_digest:
+                                    type: string
+                                  subject_artifact_id:
+                                    type: integer
+                                  subject_artifact_repo:
+                                    type: string
+                                  type:
+                                    type: string
+                                required:
+                                  - id
+                                  - artifact_id
+                                  - digest
+                                  - type
+                                  - size
+                                  - creation_time
+                                type: object
+                              type: array
+                            - type: "null"
+                        addition_links:
+                          additionalProperties:
+                            properties:
+                              absolute:
+                                type: boolean
+                              href:
+                                type: string
+                            type: object
+                          type: object
+                        annotations:
+                          additionalProperties:
+                            type: string
+                          type: object
+                        artifact_type:
+                          type: string
+                        digest:
+                          type: string
+                        extra_attrs:
+                          additionalProperties: true
+                          type: object
+                        icon:
+                          type: string
+                        id:
+                          type: integer
+                        inherited_accessories:
                           items:
                             properties:
                               artifact_id:
@@ -6591,62 +6964,40 @@ paths:
                               - creation_time
                             type: object
                           type: array
-                        addition_links:
-                          additionalProperties:
-                            properties:
-                              absolute:
-                                type: boolean
-                              href:
-                                type: string
-                            type: object
-                          type: object
-                        annotations:
-                          additionalProperties:
-                            type: string
-                          type: object
-                        artifact_type:
-                          type: string
-                        digest:
-                          type: string
-                        extra_attrs:
-                          additionalProperties: true
-                          type: object
-                        icon:
-                          type: string
-                        id:
-                          type: integer
                         labels:
-                          items:
-                            properties:
-                              color:
-                                type: string
-                              creation_time:
-                                format: date-time
-                                type: string
-                              description:
-                                type: string
-                              id:
-                                type: integer
-                              name:
-                                type: string
-                              project_id:
-                                type: integer
-                              scope:
-                                enum:
-                                  - g
-                                  - p
-                                type: string
-                              update_time:
-                                format: date-time
-                                type: string
-                            required:
-                              - id
-                              - name
-                              - scope
-                              - creation_time
-                              - update_time
-                            type: object
-                          type: array
+                          anyOf:
+                            - items:
+                                properties:
+                                  color:
+                                    type: string
+                                  creation_time:
+                                    format: date-time
+                                    type: string
+                                  description:
+                                    type: string
+                                  id:
+                                    type: integer
+                                  name:
+                                    type: string
+                                  project_id:
+                                    type: integer
+                                  scope:
+                                    enum:
+                                      - g
+                                      - p
+                                    type: string
+                                  update_time:
+                                    format: date-time
+                                    type: string
+                                required:
+                                  - id
+                                  - name
+                                  - scope
+                                  - creation_time
+                                  - update_time
+                                type: object
+                              type: array
+                            - type: "null"
                         manifest_media_type:
                           type: string
                         media_type:
@@ -6660,39 +7011,43 @@ paths:
                           format: date-time
                           type: string
                         references:
-                          items:
-                            properties:
-                              annotations:
-                                additionalProperties:
-                                  type: string
-                                type: object
-                              child_digest:
-                                type: string
-                              child_id:
-                                type: integer
-                              parent_id:
-                                type: integer
-                              platform:
+                          anyOf:
+                            - items:
                                 properties:
-                                  "'os.version'":
+                                  annotations:
+                                    additionalProperties:
+                                      type: string
+                                    type: object
+                                  child_digest:
                                     type: string
-                                  architecture:
-                                    type: string
-                                  os:
-                                    type: string
-                                  variant:
-                                    type: string
+                                  child_id:
+                                    type: integer
+                                  parent_id:
+                                    type: integer
+                                  platform:
+                                    properties:
+                                      "'os.version'":
+                                        type: string
+                                      architecture:
+                                        type: string
+                                      os:
+                                        type: string
+                                      variant:
+                                        type: string
+                                    type: object
+                                  urls:
+                                    anyOf:
+                                      - items:
+                                          type: string
+                                        type: array
+                                      - type: "null"
+                                required:
+                                  - parent_id
+                                  - child_id
+                                  - child_digest
                                 type: object
-                              urls:
-                                items:
-                                  type: string
-                                type: array
-                            required:
-                              - parent_id
-                              - child_id
-                              - child_digest
-                            type: object
-                          type: array
+                              type: array
+                            - type: "null"
                         repository_id:
                           type: integer
                         repository_name:
@@ -6980,6 +7335,8 @@ paths:
             application/json:
               schema:
                 properties:
+                  access_credential:
+                    type: string
                   adapter:
                     type: string
                   auth:
@@ -7143,6 +7500,8 @@ paths:
               schema:
                 items:
                   properties:
+                    access_credential:
+                      type: string
                     adapter:
                       type: string
                     auth:
@@ -7237,6 +7596,11 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - in: query
+          name: with_trusted_root
+          required: false
+          schema:
+            type: boolean
       responses:
         2XX:
           content:
@@ -7271,6 +7635,8 @@ paths:
                     subject:
                       type: string
                     timestamp_certificates:
+                      type: string
+                    trusted_root:
                       type: string
                     type:
                       enum:
@@ -7381,6 +7747,8 @@ paths:
                   subject:
                     type: string
                   timestamp_certificates:
+                    type: string
+                  trusted_root:
                     type: string
                   type:
                     enum:
@@ -9219,9 +9587,11 @@ paths:
                         type:
                           type: string
                         values:
-                          items:
-                            type: string
-                          type: array
+                          anyOf:
+                            - items:
+                                type: string
+                              type: array
+                            - type: "null"
                       type: object
                     type: array
                   supported_triggers:
@@ -12409,6 +12779,8 @@ paths:
               schema:
                 items:
                   properties:
+                    access_credential:
+                      type: string
                     adapter:
                       type: string
                     auth:
@@ -12599,6 +12971,8 @@ paths:
             application/json:
               schema:
                 properties:
+                  access_credential:
+                    type: string
                   adapter:
                     type: string
                   auth:
@@ -12672,6 +13046,8 @@ paths:
             application/json:
               schema:
                 properties:
+                  access_credential:
+                    type: string
                   adapter:
                     type: string
                   auth:
@@ -14547,6 +14923,322 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/import-ledger:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetImportLedger
+      parameters:
+        - in: query
+          name: after
+          required: false
+          schema:
+            maxLength: 512
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  entries:
+                    items:
+                      properties:
+                        key:
+                          maxLength: 512
+                          minLength: 1
+                          pattern: ^[ -~]*$
+                          type: string
+                        value:
+                          maxLength: 16384
+                          type:
+                            - string
+                            - "null"
+                      required:
+                        - key
+                        - value
+                      type: object
+                    maxItems: 50
+                    type: array
+                required:
+                  - entries
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanUpdateImportLedger
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                entries:
+                  items:
+                    properties:
+                      key:
+                        maxLength: 512
+                        minLength: 1
+                        pattern: ^[ -~]*$
+                        type: string
+                      value:
+                        maxLength: 16384
+                        type:
+                          - string
+                          - "null"
+                    required:
+                      - key
+                      - value
+                    type: object
+                  maxItems: 50
+                  type: array
+              required:
+                - entries
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/import-ledger/backlog:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetImportBacklog
+      parameters:
+        - in: query
+          name: before
+          required: false
+          schema:
+            pattern: ^[1-9]\d{0,18}$
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  before:
+                    pattern: ^[1-9]\d{0,18}$
+                    type: string
+                  pending:
+                    type: boolean
+                required:
+                  - before
+                  - pending
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/imported-content:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanListImportedContent
+      parameters:
+        - in: query
+          name: repository
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: type
+          required: true
+          schema:
+            enum:
+              - digest
+              - tag
+            type: string
+        - in: query
+          name: after
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  next:
+                    type: string
+                  references:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - references
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanUpdateImportedContent
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                artifacts:
+                  items:
+                    properties:
+                      digest:
+                        maxLength: 255
+                        type: string
+                      label_ids:
+                        items:
+                          maximum: 4294967295
+                          minimum: 1
+                          type: integer
+                        maxItems: 100
+                        type: array
+                      pulled_ms:
+                        maximum: 100000000000000
+                        minimum: 0
+                        type: integer
+                      pushed_ms:
+                        maximum: 100000000000000
+                        minimum: 0
+                        type: integer
+                      tags:
+                        items:
+                          properties:
+                            name:
+                              maxLength: 255
+                              type: string
+                            pulled_ms:
+                              maximum: 100000000000000
+                              minimum: 0
+                              type: integer
+                            pushed_ms:
+                              maximum: 100000000000000
+                              minimum: 0
+                              type: integer
+                          required:
+                            - name
+                            - pushed_ms
+                            - pulled_ms
+                          type: object
+                        maxItems: 1000
+                        type: array
+                    required:
+                      - digest
+                      - pushed_ms
+                      - pulled_ms
+                      - label_ids
+                      - tags
+                    type: object
+                  maxItems: 200
+                  type: array
+                details:
+                  properties:
+                    created_ms:
+                      maximum: 100000000000000
+                      minimum: 0
+                      type: integer
+                    description:
+                      maxLength: 65536
+                      type: string
+                    pull_count:
+                      maximum: 1000000000000000
+                      minimum: 0
+                      type: integer
+                  required:
+                    - description
+                    - pull_count
+                    - created_ms
+                  type: object
+                dry_run:
+                  type: boolean
+                repository:
+                  maxLength: 255
+                  type: string
+              required:
+                - repository
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  artifacts:
+                    items:
+                      properties:
+                        state:
+                          enum:
+                            - absent
+                            - outdated
+                            - conflict
+                            - current
+                          type: string
+                        tags:
+                          items:
+                            properties:
+                              state:
+                                enum:
+                                  - absent
+                                  - local
+                                  - conflict
+                                  - current
+                                type: string
+                              version:
+                                type: integer
+                            required:
+                              - state
+                            type: object
+                          type: array
+                      required:
+                        - state
+                        - tags
+                      type: object
+                    type: array
+                  details:
+                    enum:
+                      - absent
+                      - outdated
+                      - conflict
+                      - current
+                    type: string
+                required:
+                  - artifacts
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/system/kv:
     get:
       description: Requires system permission `configuration:read`.
@@ -15659,6 +16351,11 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - in: query
+          name: with_trusted_root
+          required: false
+          schema:
+            type: boolean
       responses:
         2XX:
           content:
@@ -15693,6 +16390,8 @@ paths:
                     subject:
                       type: string
                     timestamp_certificates:
+                      type: string
+                    trusted_root:
                       type: string
                     type:
                       enum:
@@ -15796,6 +16495,8 @@ paths:
                   subject:
                     type: string
                   timestamp_certificates:
+                    type: string
+                  trusted_root:
                     type: string
                   type:
                     enum:
@@ -15928,6 +16629,8 @@ paths:
                   harbor_version:
                     type: string
                   has_ca_root:
+                    type: boolean
+                  notification_enable:
                     type: boolean
                   oidc_provider_name:
                     type: string
@@ -16316,6 +17019,8 @@ paths:
                       type: boolean
                     email:
                       type: string
+                    imported_from:
+                      type: string
                     oidc_user_meta:
                       properties:
                         creation_time:
@@ -16435,6 +17140,8 @@ paths:
                   disabled:
                     type: boolean
                   email:
+                    type: string
+                  imported_from:
                     type: string
                   oidc_user_meta:
                     properties:
@@ -16822,6 +17529,8 @@ paths:
                   disabled:
                     type: boolean
                   email:
+                    type: string
+                  imported_from:
                     type: string
                   oidc_user_meta:
                     properties:
