@@ -104,6 +104,20 @@ registry:
   # Priority class of the pods.
   priorityClassName: ""
 
+configuration:
+  # Text of a document for `sampan apply`, which a Job applies after each install, upgrade and rollback.
+  document: ""
+  # Secrets that the document reads, as `{file: /secrets/NAME/KEY}`.
+  secrets: []
+  # Also remove what the document does not list, without asking, as `--prune --yes` does.
+  prune: false
+  # Set the secrets of existing objects again, as `--rotate-secrets` does.
+  rotateSecrets: false
+  # Secret with the `username` and `password` of an administrator; by default the first password of `admin`.
+  loginSecret: ""
+  # URL at which the Job reaches the registry; by default its Service, or its outside URL if the pods serve TLS.
+  url: ""
+
 expose:
   # How clients reach the registry: `clusterIP`, `nodePort`, `loadBalancer`, `ingress` or `route` (Gateway API).
   type: clusterIP

@@ -10,6 +10,7 @@ import { expectRefusal, run } from "../command.ts";
 import { helm } from "../registry/helm.ts";
 import { type ClusterObjects, withApiServer } from "./api-server.ts";
 import { createCommandCheck, variablesOf } from "./commands.ts";
+import { runConfigurationJob } from "./configuration-job.ts";
 import { fieldsNamed, type Manifest, parseManifests, titleOf, workloadsOf } from "./manifests.ts";
 import { securityProblems } from "./pod-security.ts";
 import { referenceProblems } from "./references.ts";
@@ -30,7 +31,7 @@ const common = [chartFolder, "--kube-version=1.34.0", "--set=image.repository=r.
 /** The longest name that Helm allows. */
 const longRelease = "1.".padEnd(53, "x");
 
-async function prepare({ folder }: Bench): Promise<readonly Check[]> {
+async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
   const environment = {
     HELM_CACHE_HOME: folder,
     HELM_CONFIG_HOME: folder,
@@ -60,6 +61,14 @@ async function prepare({ folder }: Bench): Promise<readonly Check[]> {
         expectations[file]?.(manifests);
       },
     })),
+    {
+      name: "renders a Job whose commands apply the configuration to a registry",
+      run: async () =>
+        runConfigurationJob(await render("sampan", valuesOf("configuration.yaml")), {
+          folder,
+          atEnd,
+        }),
+    },
     {
       name: "renders valid names for any release name",
       run: async () => {
@@ -166,6 +175,7 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     assert.match(variables["SAMPAN_TRUSTED_PROXIES"] ?? "", /10\.0\.0\.0\/8/);
     assert.equal(variables["SAMPAN_TLS_KEY"], undefined);
     assert.ok(variables["SAMPAN_STORE_KEY"]);
+    assert.ok(!fieldsNamed<string[]>("args", manifests).flat().includes("--prune"));
     assert.ok(manifests.every(({ kind }) => kind !== "PersistentVolumeClaim"));
   },
   "postgres.yaml": (manifests) => {

@@ -36,6 +36,13 @@ const constraints: Readonly<Record<string, Schema>> = {
   "registry.trustedProxies": list,
   "registry.adminPassword": { ...text, ...optional("[\\s\\S]{8,128}"), minimum: 10_000_000 },
   "registry.drainSeconds": { maximum: 3600 },
+  // A ConfigMap holds at most 1 MiB.
+  "configuration.document": { maxLength: 1_000_000 },
+  "configuration.secrets": {
+    uniqueItems: true,
+    items: { type: "string", pattern: "^[a-z0-9][a-z0-9.-]*$" },
+  },
+  "configuration.url": url,
   "expose.type": oneOf("clusterIP", "nodePort", "loadBalancer", "ingress", "route"),
   "expose.host": optional("[a-z0-9]([a-z0-9.-]*[a-z0-9])?"),
   "expose.service.externalTrafficPolicy": oneOf("Cluster", "Local"),
@@ -109,6 +116,8 @@ function renderGroup(values: readonly Value[], more: readonly string[] = []): st
 
 /** Helm removes a key that is set to null, which is harmless only if it may be empty. */
 function isRequired(value: Value): boolean {
+  // An upgrade from 0.2.0 with --reuse-values lacks this group.
+  if (value.path.startsWith("configuration")) return false;
   return value.members.length > 0 || (typeof value.default !== "object" && value.default !== "");
 }
 

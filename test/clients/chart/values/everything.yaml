@@ -18,3 +18,4 @@ metrics:
   serviceMonitor: {enabled: true}
   prometheusRule: {enabled: true}
   dashboard: {enabled: true}
+configuration: {document: "projects: []"}
