@@ -46,7 +46,9 @@ function matchesOf(text: string, pattern: RegExp): string[] {
 /** Returns the metric names in the sources, whether or not their code has been loaded. */
 function namesInSources(): string[] {
   const packages = join(rootFolder(), "packages");
-  return readdirSync(packages).flatMap((name) => {
+  // `state` is a client, and names a database in the same way.
+  const names = readdirSync(packages).filter((name) => name !== "state");
+  return names.flatMap((name) => {
     const folder = join(packages, name, "src");
     return readdirSync(folder, { recursive: true, encoding: "utf8" })
       .filter((path) => path.endsWith(".ts") && !/\.test\.ts$|testing/.test(path))

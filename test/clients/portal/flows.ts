@@ -229,4 +229,20 @@ export const flows: readonly TabCheck[] = [
       match(page.url(), /\/projects\/shop\/repositories\/storefront\?search=2\.4$/);
     },
   },
+  {
+    name: "follows a bookmark of Harbor's portal, and names a private project only after sign-in",
+    user: null,
+    async run({ page, settle }, { site }) {
+      await site.create("/projects", {
+        project_name: "moved",
+        metadata: { harbor_project_id: "71" },
+      });
+      await page.goto("/harbor/projects/71/robot-account");
+      await page.waitForURL(/sign-in/);
+      await settle();
+      ok(!`${page.url()} ${await page.locator("body").textContent()}`.includes("moved"));
+      await fillSignInForm(page, "admin", password);
+      await page.waitForURL("**/projects/moved/robots");
+    },
+  },
 ];
