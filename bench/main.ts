@@ -29,6 +29,7 @@ import { benchSwarm } from "./p2p/swarm.ts";
 import { benchBackup } from "./registry/backup.ts";
 import { benchCollection } from "./registry/collection.ts";
 import { benchDeletion } from "./registry/deletion.ts";
+import { benchHarborImport } from "./registry/harbor-import.ts";
 import { benchManagement } from "./registry/management.ts";
 import { benchPortal } from "./registry/portal.ts";
 import { benchProfile } from "./registry/profile.ts";
@@ -44,6 +45,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   backup: benchBackup,
   collection: benchCollection,
   deletion: benchDeletion,
+  "harbor-import": benchHarborImport,
   kv: benchKv,
   "kv-cluster": benchKvCluster,
   "kv-profile": benchKvProfile,
@@ -81,6 +83,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   registry-size  reads of one repository, alone and among 10,000 others
   collection     garbage collection speed and its effect on concurrent pushes
   deletion       deleting a repository with 5,000 artifacts (SAMPAN_BENCH_DATA=DIR reuses the data)
+  harbor-import  the import of an empty Harbor at HARBOR_URL that it fills, compared with skopeo sync
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
   kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd
   kv-cluster     three replicated stores, 16 to 1,000 concurrent requests; peers: etcd
@@ -111,7 +114,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50)
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
-  --artifacts N  for backup, retention and deletion: number of artifacts (100000; deletion: 5000)
+  --artifacts N  for backup, retention, deletion and harbor-import: number of artifacts
+               (100000; deletion: 5000; harbor-import: 2000)
   --rows N     for tidb: rows of the large table (1000000); the other table has a tenth
   --json FILE  write the results as JSON
   --plot FILE  plot the ratios as SVG`;
@@ -155,7 +159,9 @@ const replication = {
   smallImages: Number(values.images),
   largeImageMiB: Number(values["image-size"]),
 };
-const artifacts = Number(values.artifacts ?? (name === "deletion" ? 5_000 : 100_000));
+const artifacts = Number(
+  values.artifacts ?? { deletion: 5_000, "harbor-import": 2_000 }[name] ?? 100_000,
+);
 const tableRows = Number(values.rows);
 const counts = [
   rounds,

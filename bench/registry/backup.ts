@@ -1,13 +1,12 @@
 // Measures the time and the peak memory of a full backup, an incremental one and a restore, with
 // the real commands. Every artifact has a small blob of its own, so the cost is in their number.
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { adminPassword, sampanProgram } from "../contenders/sampan.ts";
-import { type Running, readMemory, untilQuiet } from "../harness/process.ts";
+import { measureCommand } from "../harness/command.ts";
+import { type Running, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, type Row, row } from "../harness/result.ts";
 import type { Shape } from "./management-seed.ts";
 import { eachAtOnce } from "./requests.ts";
@@ -21,7 +20,6 @@ const repositoriesOfProject = 100;
 const addedShare = 0.01;
 const addedRepository = "library/added";
 const atOnce = 16;
-const memoryPollMs = 10;
 
 export async function benchBackup({ artifacts }: BenchOptions): Promise<Row[]> {
   const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
@@ -86,25 +84,15 @@ function shapeOf(artifacts: number): Shape {
 async function measure(work: string, args: string[], server: Running | null): Promise<Row[]> {
   console.error(work);
   server?.startRecentPeak();
-  const startMs = performance.now();
-  const child = spawn(process.execPath, [sampanProgram, ...args], {
-    stdio: ["ignore", "ignore", "inherit"],
-    env: {
-      ...process.env,
+  const { seconds, megabytes: peak } = await measureCommand(
+    process.execPath,
+    [sampanProgram, ...args],
+    {
       SAMPAN_USER: "admin",
       SAMPAN_PASSWORD: adminPassword,
       SAMPAN_BACKUP_PASSPHRASE: "bench-passphrase",
     },
-  });
-  let peak = 0;
-  const poll = setInterval(() => {
-    // The kernel tracks the peak, but reports none for a process that has exited.
-    peak = readMemory(child.pid ?? 0).recent || peak;
-  }, memoryPollMs);
-  child.on("exit", () => clearInterval(poll));
-  const [code] = await once(child, "exit");
-  if (code !== 0) throw new Error(`${work}: the command exited with ${code}`);
-  const seconds = (performance.now() - startMs) / 1000;
+  );
   const what = { work, better: "less", bar: 1, rounds: 1 } as const;
   const target = { name: "target", figures: [megabytesTarget] };
   const memory = (of: string, megabytes: number) =>

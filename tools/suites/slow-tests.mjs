@@ -148,6 +148,7 @@ export const slowTests = [
   "packages/sim/src/simulations/registry.test.ts",
   "packages/sim/src/simulations/replication.test.ts",
   "packages/sim/src/swarm/play.test.ts",
+  "test/clients/harbor/content-faults.test.ts",
   "test/clients/harbor/import-faults.test.ts",
   "test/compatibility/full-registry.test.ts",
   "test/compatibility/registry-data.test.ts",

@@ -3,8 +3,10 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { pathToFileURL } from "node:url";
 import { createNodeEnv } from "@sampan/env/node";
 import { connectHarbor, connectSampan, type Finding } from "@sampan/state/harbor";
+import { rootFolder } from "../registry/registry-under-test.ts";
 import { contentLabel } from "./fill-content.ts";
 import type { Server } from "./servers.ts";
 
@@ -20,9 +22,8 @@ export interface Reply {
   base64?: string;
 }
 
-export const recordingFile = new URL(
-  "../../../clients/harbor/testdata/content.jsonl",
-  import.meta.url,
+export const recordingFile = pathToFileURL(
+  `${rootFolder()}/test/clients/harbor/testdata/content.jsonl`,
 );
 
 export function connectSides(from: Address, to: Address) {

@@ -216,11 +216,14 @@ export async function untilPullsWritten(
 async function spreadTimes(database: string, projects: readonly string[]): Promise<void> {
   const sql = `
     CREATE TEMP TABLE ages AS
-      SELECT id, interval '100 days' * cume_dist() OVER (PARTITION BY repository_id ORDER BY id DESC) + interval '7 hours' AS age
+      SELECT id, interval '100 days' * cume_dist() OVER (PARTITION BY repository_id ORDER BY id DESC)
+        + interval '7 hours' AS age
       FROM artifact WHERE split_part(repository_name, '/', 1) IN ('${projects.join("', '")}');
     UPDATE artifact SET push_time = push_time - age FROM ages WHERE ages.id = artifact.id;
-    UPDATE artifact SET pull_time = pull_time - age / 2 FROM ages WHERE ages.id = artifact.id AND pull_time > 'epoch';
+    UPDATE artifact SET pull_time = pull_time - age / 2
+      FROM ages WHERE ages.id = artifact.id AND pull_time > 'epoch';
     UPDATE tag SET push_time = push_time - age * 0.9 FROM ages WHERE ages.id = artifact_id;
-    UPDATE tag SET pull_time = pull_time - age / 2 FROM ages WHERE ages.id = artifact_id AND pull_time > 'epoch';`;
+    UPDATE tag SET pull_time = pull_time - age / 2
+      FROM ages WHERE ages.id = artifact_id AND pull_time > 'epoch';`;
   await run("psql", [database, "--command", sql]);
 }

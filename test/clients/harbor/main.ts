@@ -41,6 +41,7 @@ ${Object.entries(parts)
   HARBOR_URL              Harbor's address; without it, the suite is skipped
   HARBOR_PASSWORD         the password of admin
   HARBOR_ARTIFACTS        the number of artifacts for the part import (default: 2000)
+  HARBOR_RECORD           if set, the parts record the replies that npm test replays
   HARBOR_DATABASE         the URL of Harbor's PostgreSQL database, to import passwords and secrets
   HARBOR_SECRET_KEY_FILE  the file with Harbor's secret key, for the same purpose`;
 

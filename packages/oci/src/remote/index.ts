@@ -42,6 +42,7 @@ export {
   retryMs as pullReportRetryMs,
 } from "./pull-reports.ts";
 export type { PushOptions, PushOutcome, UploadSessionStore } from "./push.ts";
+export { isDigestMismatch } from "./push.ts";
 export { sendFollowing } from "./redirects.ts";
 export { referrersTag } from "./referrers.ts";
 export { updateReferrersTag } from "./referrers-tag.ts";

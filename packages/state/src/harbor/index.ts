@@ -3,7 +3,7 @@
 export { openRows, type Row } from "./accounts/database.ts";
 export * from "./accounts/index.ts";
 export { connectHarbor, connectSampan, type Side } from "./connections.ts";
-export { compareContent, copyContent, surveyContent } from "./content/index.ts";
+export { type ContentResult, compareContent, copyContent, surveyContent } from "./content/index.ts";
 export type { Finding } from "./finding.ts";
 export { type ImportOptions, type ImportReport, importHarbor } from "./import.ts";
 export { translateInstaller } from "./installer/index.ts";

@@ -52,7 +52,7 @@ async function visitProjects(run: Run, names: readonly string[]): Promise<Conten
         run.report(
           "missing",
           subject,
-          "the OCI specification does not allow this name; copy its artifacts to another repository in Harbor",
+          "the OCI specification does not allow this name; copy its artifacts to another repository",
         );
       run.count("repositories");
     }

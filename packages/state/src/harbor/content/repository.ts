@@ -66,7 +66,7 @@ export async function visitRepository(
     );
   }
   if (visit.localTags > 0) {
-    const message = `${visit.localTags} of its tags had been pushed to Sampan too, and keep the time of that push`;
+    const message = `${visit.localTags} of its tags keep the time of a push to Sampan`;
     run.report("changed", `push times of ${repository}`, message);
   }
   if (run.pass === "compare" && (visit.isOutdated || details === "outdated")) {
@@ -147,7 +147,9 @@ function reportDifferences(visit: Visit, { artifact, state, tags }: Compared): v
     const found = tags[index]?.state;
     if (found === "local") visit.localTags += 1;
     if (found === "conflict") {
-      const message = `it was pushed to Sampan with another digest; for Harbor's ${digest}, delete the tag in Sampan and ${runAgain}`;
+      const message =
+        `it was pushed to Sampan with another digest; ` +
+        `for Harbor's ${digest}, delete the tag in Sampan and ${runAgain}`;
       run.report("conflict", subjectOf(repository, name), message);
     }
     if (found === "absent" && run.pass === "compare") {

@@ -6,6 +6,7 @@ import { Semaphore } from "@sampan/env/async";
 import { classifyError, createMountCache, type Remote } from "@sampan/oci/remote";
 import type { Api } from "../../api.ts";
 import type { Finding } from "../finding.ts";
+import { DamagedBlobs } from "./damaged-blobs.ts";
 
 /** Harbor's `remote` must send the User-Agent whose reads Harbor does not count as pulls. */
 export type ContentSides = Readonly<
@@ -48,6 +49,7 @@ export class Run {
   readonly sampan: ContentSides["sampan"];
   readonly signal: AbortSignal | undefined;
   readonly mounts = createMountCache();
+  readonly damagedBlobs = new DamagedBlobs();
   readonly progress: ContentProgress = {
     repositories: 0,
     repositoriesTotal: 0,

@@ -56,7 +56,7 @@ async function pushAll(run: Run, to: Destination, what: Transfer): Promise<void>
   const { repository, present } = to;
   const { signal } = run;
   const source = run.harbor.remote.repository(repository);
-  const target = run.sampan.remote.repository(repository);
+  const target = run.damagedBlobs.guard(run.sampan.remote.repository(repository));
   const byDigest: Reference = { type: "digest", digest: artifact.digest };
   const manifest = await source.getManifest(byDigest, signal);
   if (!manifest.ok) throw refusal({ ...manifest.error, side: "source" });
@@ -65,11 +65,14 @@ async function pushAll(run: Run, to: Destination, what: Transfer): Promise<void>
   const copy = async (reference: Reference, root: RemoteManifest): Promise<boolean> => {
     const getManifest: RemoteRepository["getManifest"] = async (asked) =>
       asked === byDigest ? ok(root) : source.getManifest(asked, signal);
+    // The upload retries too, and the two limits multiply.
+    const getBlob: RemoteRepository["getBlob"] = (digest, options) =>
+      source.getBlob(digest, { ...options, faultsMax: 1 });
     const copiedChildren = artifact.children.filter((child) => present.has(child));
     const mounts = run.mounts.forRepository(repository);
     const copied = await copyArtifact(
       {
-        repository: { ...source, getManifest },
+        repository: { ...source, getManifest, getBlob },
         reference: byDigest,
         platform: null,
         referrers: false,
