@@ -1,17 +1,15 @@
 // What the tests of `sampan import harbor` share, on a running Harbor and on its recorded replies.
 
 import { equal } from "node:assert/strict";
+import { join } from "node:path";
 import type { ImportReport } from "@sampan/state/harbor";
 import { tryRun } from "../command.ts";
-import { sampanProgram } from "../registry/registry-under-test.ts";
+import { rootFolder, sampanProgram } from "../registry/registry-under-test.ts";
 import type { Server } from "./servers.ts";
 
 type Address = Pick<Server, "url" | "login">;
 
-export const importRecording = new URL(
-  "testdata/import.jsonl",
-  import.meta.url.replace("/test/dist/", "/test/"),
-);
+export const importRecording = join(rootFolder(), "test/clients/harbor/testdata/import.jsonl");
 /** Stands for the host of the endpoint stub in the recording. */
 export const recordedStubHost = "stub.invalid";
 

@@ -20,10 +20,13 @@ test("a dry run only reads, and a run that is cut off after any change resumes",
 
   const { api } = sides.sampan;
   const kill = new Error("killed");
+  const writes = new Set<string>();
   const send: Api["send"] = async (method, path, body) => {
     const response = await api.send(method, path, body);
-    if (method !== "GET" && !path.includes("import")) throw kill;
-    return response;
+    const write = JSON.stringify([method, path, body]);
+    if (method === "GET" || path.includes("import") || writes.has(write)) return response;
+    writes.add(write);
+    throw kill;
   };
   for (const finish of [false, true]) {
     let kills = 0;
