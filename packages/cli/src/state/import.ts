@@ -5,18 +5,19 @@ import type { ImportFlags } from "./import-harbor.ts";
 
 const harborVerb = verb<ImportFlags>({
   name: "harbor",
-  words: { "[URL]": "Harbor's address" },
+  words: { "[URL]": "the address of Harbor" },
   description:
-    "Copy a Harbor's configuration, accounts and images. Harbor is only read. Run it again to resume or to catch up.",
+    "Copy a Harbor's configuration, accounts and images. Harbor is only read. " +
+    "Run it again to resume or to catch up.",
   options: [
     { flags: "--username <NAME>", means: "an administrator of Harbor (default: admin)" },
     { flags: "--password-file <FILE>", means: "that user's password [HARBOR_PASSWORD]" },
     {
       flags: "--database <URL>",
       means:
-        "Harbor's PostgreSQL, so that passwords and secrets keep working; put its password in PGPASSWORD",
+        "read passwords and secrets from Harbor's PostgreSQL; put its own password in PGPASSWORD",
     },
-    { flags: "--secret-key-file <FILE>", means: "Harbor's secretkey file, for --database" },
+    { flags: "--secret-key-file <FILE>", means: "the secretkey file of Harbor, for --database" },
     { flags: "--dry-run", means: "only print the report and the size" },
     {
       flags: "--finish",

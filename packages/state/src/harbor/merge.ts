@@ -139,10 +139,14 @@ function mayApply(
 }
 
 /** Returns the values that a unit can have although they were never chosen. */
-function defaultsOf({ kind }: UnitChange, current: Document): unknown[] {
+function defaultsOf({ kind, name, before }: UnitChange, current: Document): unknown[] {
   if (kind === quota.name)
     return ["unlimited", current.settings?.storage_per_project ?? "unlimited"];
-  if (kind === projectScanner.name) return [current.default_scanner ?? "Sampan"];
+  if (kind === projectScanner.name) {
+    // Without a choice, `before` is the default scanner that the same plan is about to set.
+    const hasChosen = current.projects?.some((each) => each.name === name && each.scanner);
+    return [hasChosen ? current.default_scanner : before];
+  }
   return kind === defaultScanner.name ? ["Sampan"] : [];
 }
 

@@ -55,7 +55,9 @@ export async function claimProjects(
     claims.delete(name);
     if (!isUnused) otherProjects.push(name);
     if (harborId === undefined) continue;
-    const message = `Sampan has another project of this name, so nothing of Harbor's is imported; to combine them, add --merge ${name}`;
+    const message =
+      "Sampan has another project of this name, so nothing of Harbor's is imported; " +
+      `to combine them, add --merge ${name}`;
     report("conflict", `project ${name}`, message);
   }
   for (const [name, claim] of claims) {
