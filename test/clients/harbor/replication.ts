@@ -129,6 +129,14 @@ async function followEvents(link: Link): Promise<void> {
   await expectRelease(remote, repository, release);
   await local.api.send("DELETE", `${artifacts}/v1`);
   await waitForDigest(remote, `${repository}:v1`, null);
+  if (local.name === "Harbor") return;
+  // Harbor refuses to delete a child before its index, which must not leave the policy failing.
+  await eventually(async () => {
+    equal(await remote.registry.resolve(repository, release.index.manifest.digest), null);
+    const statuses =
+      await local.api.read<{ name: string; pending: number }[]>("/replication/status");
+    equal(statuses.find(({ name }) => name === project)?.pending, 0);
+  });
 }
 
 async function cache({ local, remote, endpoint }: Link): Promise<void> {

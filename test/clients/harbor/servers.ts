@@ -34,8 +34,8 @@ export interface Harbor extends Server {
 
 export type Sampan = Server & Process;
 
-/** Less than Harbor's shortest token lifetime. */
-const tokenReuseMs = 45_000;
+/** Short, because a token from before a project's creation has no access to it. */
+const tokenReuseMs = 5_000;
 
 /** The clients use a session and bearer tokens, because Harbor is slow to check a password. */
 export async function connectHarbor(url: string, password: string): Promise<Harbor> {

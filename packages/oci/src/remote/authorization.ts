@@ -154,6 +154,13 @@ export function createAuthorization(env: Env, deps: AuthorizationDeps): Authoriz
         return await renewToken(service, { scope, asked, ...given(signal) });
       }
       if (!challenges.some((challenge) => challenge.scheme === "basic")) return ok(null);
+      // Harbor answers a rejected token with a Basic challenge. Later requests still use tokens,
+      // because it is slow to check a password.
+      if (sent?.startsWith("Bearer ") && learned !== null && learned !== "basic") {
+        if (liveToken(scope) === sent) tokens.delete(scope);
+        if (deps.credentials !== null) return ok(basicHeader(deps.credentials));
+        return await renewToken(learned, { scope, asked: scope, ...given(signal) });
+      }
       learned = "basic";
       return ok(basicHeader(deps.credentials));
     },
