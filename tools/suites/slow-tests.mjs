@@ -150,6 +150,7 @@ export const slowTests = [
   "packages/sim/src/swarm/play.test.ts",
   "test/clients/harbor/content-faults.test.ts",
   "test/clients/harbor/import-faults.test.ts",
+  "test/clients/harbor/import.test.ts",
   "test/compatibility/full-registry.test.ts",
   "test/compatibility/registry-data.test.ts",
   "test/compatibility/released-lines.test.ts",

@@ -183,6 +183,16 @@ test("what only Harbor has is reported, and retention that lost a rule stays off
   equal((await read()).team?.retention, undefined);
 });
 
+test("an unavailable LDAP directory does not keep out the content", async (t) => {
+  const { endpoint, edit, run } = await startReplay(t);
+  await endpoint.close();
+  edit("/configurations", "db_auth", "ldap_auth");
+  edit("/usergroups", '"group_type":3', '"group_type":1,"ldap_group_dn":"cn=e,dc=example,dc=com"');
+  const report = await run();
+  ok(failuresOf(report).some((line) => line.startsWith("missing group ")));
+  equal(report.content.copied, 2);
+});
+
 test("a wrong source, destination or flag is refused before any change", async (t) => {
   const { folder, harbor, endpoint, sampan, edit, run, read } = await startReplay(t);
   const before = await read();

@@ -111,7 +111,7 @@ function withRetries(env: Env, api: Api): Api {
       try {
         const response = await api.send(method, path, body);
         const { status } = response;
-        if (isTransientStatus(status))
+        if (isTransientStatus(status) && !isDirectoryDown(method, path, response))
           throw new IoError(
             "server-error",
             `${method} ${api.url}/api/v2.0${path} returned ${status}`,
@@ -127,6 +127,13 @@ function withRetries(env: Env, api: Api): Api {
     }
   };
   return { url: api.url, send };
+}
+
+/** Sampan also responds with 503 if its LDAP directory is unavailable, which refuses one change. */
+function isDirectoryDown(method: Method, path: string, { status, body }: ApiResponse): boolean {
+  return (
+    status === 503 && body !== null && method === "POST" && /\/(usergroups|members)$/.test(path)
+  );
 }
 
 function isRepeatable(method: Method): boolean {
