@@ -28,7 +28,9 @@ export function withSecrets(
     // Harbor has no secret either, as with a public OIDC client.
     const isUnset = kind === "setting" && accounts.database !== null && row === undefined;
     if (value === "" || isUnset) return rest as Item;
-    findings.push(lacksSecret(`${kind} ${name}`, accounts, "set it in Sampan, and import again"));
+    const names = field === "ldap_search_password" ? "it and ldap_search_dn" : "it";
+    const remedy = `set ${names} in Sampan, and import again`;
+    findings.push(lacksSecret(`${kind} ${name}`, accounts, remedy));
     return item;
   }
 
