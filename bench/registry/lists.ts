@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import type { Running } from "../harness/process.ts";
 import { wrkPaths } from "./load.ts";
 import { pushImage } from "./push.ts";
-import { accessTo, authorize } from "./tokens.ts";
+import { accessTo } from "./tokens.ts";
 import type { Work } from "./works.ts";
 
 /** The tag counts of two repositories. distribution 2.8 always returns all tags. */
@@ -66,14 +66,9 @@ export function catalogWork(directory: string): Work {
         const last = `library/${numbered("bench-", index % 5)}`;
         return `/v2/_catalog?n=1000&last=${last}`;
       });
-      const nameOf = (count: number) => `library/x-${hashOf(`${round} ${count}`)}`;
-      const tokens: Record<string, string>[] = [];
-      while (tokens.length <= (secondsOf(server) + 1) * addedPerSecond) {
-        tokens.push(await accessTo(server, nameOf(tokens.length)));
-      }
-      const add = (count: number) => pushImage(server, nameOf(count), "v1", tokens[count]);
-      const headers = await authorize(server, ["registry:catalog:*"]);
-      return measure(server, { paths, directory, headers, add });
+      const add = (count: number) =>
+        pushImage(server, `library/x-${hashOf(`${round} ${count}`)}`, "v1");
+      return measure(server, { paths, directory, headers: {}, add });
     },
   };
 }

@@ -102,13 +102,15 @@ async function measure(servers: Running[], directory: string, options: BenchOpti
   const file = join(directory, "big");
   const skopeo = skopeoMissing();
   if (skopeo !== null) console.error(`the push by skopeo is left out: ${skopeo}`);
+  // Harbor accepts no token for the catalog, so this would measure its password check.
+  const catalog = needsTokens ? [] : [catalogWork(directory)];
   const groups: Group[] = [
     { works: manifests() },
     { first: authed, works: needsTokens ? [] : manifests(", Sampan with a token") },
     { works: [putWork(file), firstGetWork(file), getWork(file)] },
     { prepare: prepareManyGets, works: [manyGetsWork(directory), memoryWork(directory)] },
     { works: skopeo === null ? [skopeoPushWork(directory)] : [] },
-    { prepare: prepareLists, works: [...tagsWorks(directory), catalogWork(directory)] },
+    { prepare: prepareLists, works: [...tagsWorks(directory), ...catalog] },
   ];
   for (const { first = ours, prepare: prepareGroup, works } of groups) {
     const chosen = works.filter(({ name }) => name.includes(options.only));

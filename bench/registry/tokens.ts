@@ -2,23 +2,13 @@
 
 import type { Running } from "../harness/process.ts";
 
-/** Returns the headers to pull from and push to the repositories, or none if there is no login. */
-export function accessTo(
-  server: Running,
-  ...repositories: string[]
-): Promise<Record<string, string>> {
-  return authorize(
-    server,
-    repositories.map((name) => `repository:${name}:pull,push`),
-  );
-}
-
-export async function authorize(
+/** Returns the headers to pull from and push to the repository, or none if there is no login. */
+export async function accessTo(
   { url, password }: Running,
-  scopes: readonly string[],
+  repository: string,
 ): Promise<Record<string, string>> {
   if (password === undefined) return {};
-  const query = scopes.map((scope) => `&scope=${scope}`).join("");
+  const query = `&scope=repository:${repository}:pull,push`;
   const headers = { Authorization: `Basic ${btoa(`admin:${password}`)}` };
   const response = await fetch(`${url}/service/token?service=harbor-registry${query}`, { headers });
   if (!response.ok) throw new Error(`${url} returned no token: ${response.status}`);

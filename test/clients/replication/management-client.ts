@@ -125,6 +125,8 @@ function policyBody(policy: PolicyOptions): unknown {
     filters,
     trigger: { type: policy.trigger },
     replicate_deletion: policy.trigger === "event_based",
+    // Harbor reads only this older name.
+    deletion: policy.trigger === "event_based",
     override: true,
     enabled: true,
   };
