@@ -137,9 +137,13 @@ ${shop("proxy_cache: hub", "immutability: [{tags: v*}]", "members: [{user: gone,
 });
 
 test("pruning keeps a label by which a replication policy skips artifacts", async () => {
-  const current =
-    "labels: [{name: a}, {name: b}]\nreplication: [{name: out, to: eu, exclude_labels: a}]";
-  deepEqual((await plan(current, "labels: []", { prune: true })).titles, ["delete label b"]);
+  const labels = "labels: [{name: a}, {name: b}, {name: c}]";
+  const current = `${labels}\n${shop(labels)}
+replication: [{name: out, to: eu, exclude_labels: a, and: [{exclude_labels: c}]}]`;
+  deepEqual((await plan(current, `labels: []\n${shop()}`, { prune: true })).titles, [
+    "delete project label shop/b",
+    "delete label b",
+  ]);
 });
 
 test("a retention rule is removed only by pruning, and a weaker policy has a warning", async () => {
@@ -152,6 +156,8 @@ test("a retention rule is removed only by pruning, and a weaker policy has a war
   const raised = await change("{last_pushed: 20}");
   equal(maskedText(raised?.after), '{"rules":[{"last_pushed":20},{"always":true,"tags":"v*"}]}');
   equal(raised?.warning, undefined);
+  const byTag = await plan(current, shop("retention: {unit: tag}"));
+  match(byTag.changes[0]?.warning ?? "", /last_pushed/);
   match((await change("{last_pushed: 5}"))?.warning ?? "", /last_pushed/);
   match((await change("{last_pushed: 10}", true))?.warning ?? "", /always \*\*:v\*/);
 });

@@ -273,7 +273,8 @@ function planRemovals(
     const { kind, subject, value } = entry;
     // A rule that protects images stays if its replacement may be the one that has a problem.
     if (kind.warn && draft.faulty.has(subjectOf(kind, entry.keys.slice(0, -1)))) continue;
-    const user = draft.usedBy.get(subject);
+    const alias = kind.referredToAs && subjectOf(kind.referredToAs, entry.keys.slice(-1));
+    const user = draft.usedBy.get(alias ?? subject);
     const reason = kind.keep?.(value, planningOf(draft, entry)) ?? (user && `${user} refers to it`);
     if (isManaged(entry) && !reason) {
       if (draft.options.prune) draft.changes.push(changeOf(entry, value, undefined, []));

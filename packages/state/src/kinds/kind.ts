@@ -80,6 +80,8 @@ export interface Kind<T = unknown> {
   readonly unique?: readonly string[];
   /** The server removes the references to such an object when it is deleted. */
   readonly cascades?: boolean;
+  /** A reference to an object of that kind also means those of this kind with the same key. */
+  readonly referredToAs?: Kind;
   /** If a change of that kind fails in a project, no change of this kind is made there. */
   readonly guardedBy?: Kind;
 

@@ -28,4 +28,9 @@ export const label: Kind<Label> = {
   ),
 };
 
-export const projectLabel: Kind<Label> = { ...label, name: "project label", parent: project };
+export const projectLabel: Kind<Label> = {
+  ...label,
+  name: "project label",
+  parent: project,
+  referredToAs: label,
+};

@@ -73,7 +73,9 @@ export const replicationPolicy: Kind<ReplicationPolicy> = {
       value[side] === undefined ? [] : { kind: registry, key: value[side], at: [side] },
     ),
     // If pruning deleted such a label, the policy would copy the artifacts that it now skips.
-    ...(value.exclude_labels ?? []).map((key) => ({ kind: label, key, at: [], mayBeAbsent: true })),
+    ...[value, ...(value.and ?? [])]
+      .flatMap((each) => each.exclude_labels ?? [])
+      .map((key) => ({ kind: label, key, at: [], mayBeAbsent: true })),
   ],
   check(value, planning) {
     if (!value.to === !value.from) return "needs either to or from";

@@ -126,6 +126,7 @@ export const retentionPolicy: Kind<Retention> = {
   warn(before, after) {
     const rules = enabledRules(after);
     const covers = (rule: RetentionRule, old: RetentionRule) =>
+      before.unit === after?.unit &&
       identityOf(rule) === identityOf(old) &&
       amountOf(rule) >= amountOf(old) &&
       rule.untagged === old.untagged;
