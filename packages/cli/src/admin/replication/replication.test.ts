@@ -59,6 +59,7 @@ test("a policy is previewed, run, inspected and deleted", async (context) => {
     /run p\n/,
   );
   await sampan("replication update p --deletion", /warning: not applied: deletion/);
+  await sampan("replication update p --trigger event", /start to replicate deletions/, 2);
   await sampan("replication update p --no-deletion", /updated/);
   await sampan("replication run p --dry-run", /copy +library\/app:v1 +copy\/app:v1\n1 to copy, 0/);
   await sampan("replication logs p", /has no executions/, 1);

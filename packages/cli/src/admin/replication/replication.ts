@@ -53,6 +53,15 @@ ${patternNotes}`,
   },
 });
 
+/** Any policy can have the flag, but it takes effect only in an event-based one that pushes. */
+function deletes({
+  deletion,
+  trigger,
+  dest_registry: target,
+}: ApiReplicationPolicyRequest): boolean {
+  return Boolean(deletion && trigger?.type === "event_based" && target?.id);
+}
+
 /** The server stores a setting that has no effect, and names it in a header. */
 function printWarnings({ terminal }: Call, headers: Pick<Headers, "get">): void {
   for (const [, text] of (headers.get("warning") ?? "").matchAll(/299 - "([ !#-~]*)"/g)) {
@@ -185,6 +194,12 @@ ${patternNotes}`,
     const before = await findPolicy(call.server, given);
     const name = call.options.name ?? before.name;
     const body = { ...applyOptions(before, call.options), ...(await registriesOf(call)), name };
+    if (deletes(body) && !deletes(before) && call.options.deletion === undefined) {
+      throw new CommandFailure(
+        "the policy would start to replicate deletions: pass --deletion or --no-deletion",
+        2,
+      );
+    }
     const { headers } = await call.server.demand(
       "PUT",
       api`/replication/policies/${before.id}`,

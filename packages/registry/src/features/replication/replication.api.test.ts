@@ -115,6 +115,7 @@ checkWithRegistry("an invalid policy is rejected with its cause", async ({ call 
     [filter("name", "team/app:v1"), /without a host or tag/],
     [filter("label", "a"), /must be a list/],
     [filter("resource", "chart"), /image or artifact/],
+    [{ ...pull, dest_registry: null, ...filter("label", ["a"], "excludes") }, /of type harbor/],
   ];
   for (const [change, expected] of cases) {
     const response = await call(`POST ${policies}`, { body: { ...push, ...change } });

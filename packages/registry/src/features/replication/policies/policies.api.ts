@@ -210,6 +210,12 @@ async function checkRequest(
     const problem = await read(context, (at) => findFiltersProblem(at, fields.value, url));
     if (problem !== null) return err(failed("bad-request", problem));
   }
+  // The artifacts may have labels that this type cannot list, and would then all be copied.
+  const excludes = filters.some((it) => it.type === "label" && it.decoration === "excludes");
+  if (excludes && source !== null && source.type !== "harbor") {
+    const cause = `registry ${source.name} has the type ${source.type}`;
+    return err(failed("bad-request", `excluding a label needs a source of type harbor; ${cause}`));
+  }
   // The project may be newer than the policy, which can then still be disabled.
   const isDisabling = !enabled && before?.destNamespace === destNamespace;
   const name = parseProjectName(destNamespace.split("/")[0] ?? "");
