@@ -61,7 +61,6 @@ export function parseCron(input: string): Result<CronExpression, string> {
 function standardField(field: string, index: number): string {
   const max = fieldMaxima[index] ?? 0;
   const items = field.replaceAll("?", "*").split(",").filter(Boolean);
-  if (items.includes("*/1")) return "*";
   const standard = items.map((item) => {
     const [, start, end, step] = /^(\*|\w+)(-\w+)?\/(\d+)$/.exec(item) ?? [];
     if (start === undefined) return item;

@@ -4,6 +4,8 @@
 import { projectCatalogue, registryTypes, systemCatalogue } from "@sampan/registry/checks";
 import { webhookEventTypes } from "@sampan/registry/schema";
 import type { Document, Project, Registry, Robot, Settings } from "../document/document.ts";
+import { isMapping } from "../document/field.ts";
+import { Secret } from "../document/secret.ts";
 import type { Report } from "./finding.ts";
 
 /** The address at which Harbor's installer and its chart register the bundled Trivy. */
@@ -11,7 +13,7 @@ const bundledTrivyHost = /^(trivy-adapter|[\w-]+-trivy|localhost|127\.0\.0\.1)$/
 
 /** `robots` names those that can be imported, as `ci` or `shop+ci`. */
 export function translate(harbor: Document, robots: ReadonlySet<string>, report: Report): Document {
-  const { users: _, ...document } = withoutBundledTrivy(harbor, report);
+  const { users: _, ...document } = withoutBundledTrivy(translateCrons(harbor), report);
   const robotsOf = (given: readonly Robot[] | undefined, prefix: string) =>
     (given ?? [])
       .filter(({ name }) => robots.has(prefix + name))
@@ -29,6 +31,16 @@ export function translate(harbor: Document, robots: ReadonlySet<string>, report:
       webhooks: translateWebhooks(project, report),
     })),
   };
+}
+
+/** In Harbor, a day or weekday with a step of 1 is a wildcard, so that the other field decides. */
+function translateCrons<T>(value: T, key = ""): T {
+  if (key === "schedule" && typeof value === "string")
+    return value.replace(/\S*[*?]\/1\b\S*/g, "*") as T;
+  if (Array.isArray(value)) return value.map((each) => translateCrons(each)) as T;
+  if (!isMapping(value) || value instanceof Secret) return value;
+  const fields = Object.entries(value).map(([name, each]) => [name, translateCrons(each, name)]);
+  return Object.fromEntries(fields);
 }
 
 function withoutBundledTrivy(document: Document, report: Report): Document {
