@@ -5,7 +5,6 @@ import assert from "node:assert/strict";
 /** Values that were changed on purpose to those of Harbor: the path, the old value and the new one. */
 const changed = [
   [/^schedules.*vendor_type$/, "P2P_PREHEAT_SCHEDULE", "P2P_PREHEAT"],
-  [/\/schedule\.job_status$/, "Pending", "Running"],
   [/\.(skip_audit_log_database|disabled_audit_log_event_types)\.editable$/, false, true],
 ] as const;
 

@@ -1,7 +1,7 @@
 // `sampan artifact list|show|delete`: the images, charts and other artifacts in a repository.
 
 import type { ApiArtifact } from "@sampan/registry/schema";
-import { artifactPages, listedWord } from "./client/artifacts.ts";
+import { artifactPages, listedWord, withoutZeroTimes } from "./client/artifacts.ts";
 import { printRows } from "./client/lists.ts";
 import { artifactPath, parseArtifact } from "./client/names.ts";
 import { withQuery } from "./client/paths.ts";
@@ -80,7 +80,7 @@ const show = verb({
         vulnerabilities: scanText(scanOf(artifact)),
         sbom: accessoriesOf(artifact, "sbom"),
       },
-      json: artifact,
+      json: withoutZeroTimes(artifact),
     });
   },
 });

@@ -343,6 +343,17 @@ test("an artifact shows its last pull time", async (context) => {
   await check("artifact show team-a/app:1.0", { out: /pulled +2026-01-31T10:00:00Z\n/ });
 });
 
+test("--json has no pull time for what was never pulled", async (context) => {
+  const never = { pull_time: "0001-01-01T00:00:00.000Z" };
+  const artifact = { ...never, tags: [{ name: "fresh", ...never }] };
+  const get = "GET /projects/team-a/repositories/app/artifacts/1.0";
+  const query = "with_tag=true&with_label=true&with_accessory=true&with_scan_overview=true";
+  const check = await checker(context, { [`${get}?${query}&with_signature=true`]: artifact });
+  for (const verb of ["show", "list --wide"]) {
+    await check(`artifact ${verb} team-a/app:1.0 --json`, { out: /^(?!.*pull_time).*fresh/s });
+  }
+});
+
 test("a dry run says what it would do", async (context) => {
   const ended = (attributes: object) => ({
     id: 12,

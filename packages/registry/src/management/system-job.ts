@@ -109,7 +109,7 @@ function apiSchedule(schedule: Schedule): ApiJobExecution {
     job_name: "",
     job_kind: cron,
     job_parameters: JSON.stringify(parameters),
-    job_status: "Running",
+    job_status: "Pending",
     deleted: false,
     schedule: { type: scheduleTypeOf(type), cron, next_scheduled_time: isoTime(nextMs) },
     creation_time: isoTime(createdMs),

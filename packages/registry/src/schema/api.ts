@@ -25,8 +25,3 @@ export type ApiErrors = XStatic<typeof errorsSchema>;
 
 /** Returns the schema of a list response. */
 export const arrayOf = (items: object) => ({ type: "array", items });
-
-/** Harbor sends null for some empty lists, and scripts expect the field. */
-export function listOrNull<const Item>(items: Item) {
-  return { anyOf: [{ type: "array", items }, { type: "null" }] } as const;
-}

@@ -1,7 +1,7 @@
 // Repositories, the artifacts in them, and their tags.
 
 import type { XStatic } from "typebox/schema";
-import { listOrNull, time } from "./api.ts";
+import { time } from "./api.ts";
 import { labelSchema } from "./label.ts";
 import { sbomOverviewSchema } from "./sbom.ts";
 import { scanOverviewSchema } from "./scan.ts";
@@ -109,7 +109,7 @@ export const artifactReferenceSchema = {
       },
     },
     annotations,
-    urls: listOrNull({ type: "string" }),
+    urls: { type: "array", items: { type: "string" } },
   },
 } as const;
 export type ApiArtifactReference = XStatic<typeof artifactReferenceSchema>;
@@ -133,13 +133,13 @@ export const artifactSchema = {
     push_time: time,
     /** Updated some seconds after a pull. In the year 1 if there was none. */
     pull_time: time,
-    tags: listOrNull(tagSchema),
-    labels: listOrNull(labelSchema),
+    tags: { anyOf: [{ type: "array", items: tagSchema }, { type: "null" }] },
+    labels: { type: "array", items: labelSchema },
     /** Fields from the config. For an image: architecture, os, created, author and config. */
     extra_attrs: { type: "object", additionalProperties: true },
     annotations,
-    references: listOrNull(artifactReferenceSchema),
-    accessories: listOrNull(accessorySchema),
+    references: { type: "array", items: artifactReferenceSchema },
+    accessories: { type: "array", items: accessorySchema },
     inherited_accessories: { type: "array", items: accessorySchema },
     /** Only with `with_signature`. Valid ones come first, and equal results are listed once. */
     signatures: { type: "array", items: artifactSignatureSchema },

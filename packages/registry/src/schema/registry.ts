@@ -1,7 +1,7 @@
 // Remote registry endpoints and their providers.
 
 import type { XStatic } from "typebox/schema";
-import { listOrNull, time } from "./api.ts";
+import { time } from "./api.ts";
 
 const text = { type: "string" } as const;
 const flag = { type: "boolean" } as const;
@@ -109,7 +109,7 @@ export const registryInfoSchema = {
       type: "array",
       items: {
         type: "object",
-        properties: { type: text, style: text, values: listOrNull(text) },
+        properties: { type: text, style: text, values: { type: "array", items: text } },
       },
     },
     supported_triggers: { type: "array", items: text },

@@ -187,7 +187,7 @@ export const webhookLastTriggerSchema = {
     event_type: text,
     enabled: flag,
     creation_time: time,
-    /** In the year 1 if no such event has occurred. */
+    /** Absent if no such event has occurred. */
     last_trigger_time: time,
   },
 } as const;

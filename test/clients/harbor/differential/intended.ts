@@ -1,9 +1,16 @@
 // The intended differences, as patterns for `REQUEST .FIELD: Harbor VALUE, Sampan VALUE`. Those that
 // users can notice are also in docs/reference/differences.md.
 
+const released = "scripts for earlier releases rely on it";
+
 export const intended: readonly (readonly [RegExp, reason: string])[] = [
   [/\.status: Harbor 422, Sampan 400/, "every invalid request gets 400"],
   [/^POST \/replication\/policies #3 \.status.*400$/, "Harbor's specification has no 404 here"],
+  [/\.(labels|accessories|references|urls|values): Harbor null, Sampan nothing$/, released],
+  [/\.last_trigger_time: Harbor "zero time", Sampan nothing$/, released],
+  [/\.oidc_provider_name: Harbor "(string)?", Sampan nothing$/, released],
+  [/\.job_status: Harbor "Running", Sampan "Pending"$/, released],
+  [/^POST \S+members .*status: Harbor 404, Sampan 400$/, released],
   [/Harbor (500, Sampan 40[49]|"UNKNOWN")/, "a client's mistake is not a server error"],
   [/(\$member #2|\$group #2|none\/artifacts|:none) \.status.*404$/, "a missing object is 404"],
   [/(tags\?|repositories\?|policies\S+)page=1 \.body\.\d:/, "the default order is by name or ID"],

@@ -17,12 +17,19 @@ export async function* artifactPages(
 ): AsyncGenerator<readonly Partial<ApiArtifact>[]> {
   const { reference, ...repository } = parseRepositoryOrArtifact(name, server.url);
   if (reference === null) {
-    yield* pagesOf<ApiArtifact>(
-      server,
-      withQuery(`${repositoryPath(repository)}/artifacts`, query),
-    );
+    const path = withQuery(`${repositoryPath(repository)}/artifacts`, query);
+    for await (const page of pagesOf<ApiArtifact>(server, path)) yield page.map(withoutZeroTimes);
     return;
   }
   const path = withQuery(artifactPath({ ...repository, reference }), query);
-  yield [(await server.demand("GET", path)).body as Partial<ApiArtifact>];
+  yield [withoutZeroTimes((await server.demand("GET", path)).body as Partial<ApiArtifact>)];
+}
+
+/** A script that reads `--json` would take the API's "never", in the year 1, for a very old pull. */
+export function withoutZeroTimes(artifact: Partial<ApiArtifact>): Partial<ApiArtifact> {
+  const copy = structuredClone(artifact);
+  for (const each of [copy, ...(copy.tags ?? [])]) {
+    if (each.pull_time?.startsWith("0001-")) delete each.pull_time;
+  }
+  return copy;
 }

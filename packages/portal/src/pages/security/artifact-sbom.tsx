@@ -42,9 +42,7 @@ export function ArtifactSbom(props: ArtifactTabProps): ReactNode {
 function Sbom(props: ArtifactTabProps): ReactNode {
   const t = useArtifactText();
   const { can } = useProject();
-  const latest = props.artifact.sbom_overview;
-  const accessories = props.artifact.accessories ?? [];
-  const references = props.artifact.references ?? [];
+  const { sbom_overview: latest, accessories = [], references = [] } = props.artifact;
   // A copied image has its SBOM accessories, but no record of their generation.
   const spdx = accessories.find(({ type }) => type === "sbom.harbor");
   const isIndex = references.length > 0;

@@ -94,12 +94,14 @@ async function readMembers(
   return { members, isComplete: bytes !== null };
 }
 
-const memberOf = (name: string, value: object | null) => `,"${name}":${JSON.stringify(value)}`;
+const memberOf = (name: string, value: object) => `,"${name}":${JSON.stringify(value)}`;
 
 function manifestMembers(artifact: Artifact, manifest: Manifest): string[] {
-  const children = manifest.type === "index" ? manifest.children : [];
-  const references = children.map((child) => apiReference(artifact, child));
-  const members = [memberOf("references", references.length === 0 ? null : references)];
+  const members: string[] = [];
+  if (manifest.type === "index" && manifest.children.length > 0) {
+    const references = manifest.children.map((child) => apiReference(artifact, child));
+    members.push(memberOf("references", references));
+  }
   const { annotations } = manifest;
   if (Object.keys(annotations).length > 0) members.push(memberOf("annotations", annotations));
   return members;
@@ -113,7 +115,7 @@ function apiReference({ repository, digest }: Artifact, child: Descriptor): ApiA
     child_digest: child.digest,
     ...(platform === null ? {} : { platform: apiPlatform(platform) }),
     ...(Object.keys(annotations).length === 0 ? {} : { annotations }),
-    urls: urls.length === 0 ? null : [...urls],
+    ...(urls.length === 0 ? {} : { urls: [...urls] }),
   };
 }
 

@@ -73,7 +73,7 @@ check("signatures and SBOMs are shown with their subject, not beside it", async 
   const asked = await api.call(`GET ${artifacts}?q=tags%3D~s`);
   assert.deepEqual(asked.json, []);
   const bare = await api.call(`GET ${artifacts}?with_accessory=false&with_tag=false`);
-  assert.deepEqual([bare.json[0].accessories, bare.json[0].tags], [null, null]);
+  assert.deepEqual([bare.json[0].accessories, bare.json[0].tags], [undefined, null]);
 });
 
 check("an artifact whose config is damaged or gone is shown without it", async (api) => {

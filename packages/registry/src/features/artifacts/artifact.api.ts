@@ -104,10 +104,12 @@ export async function artifactsJson(
     const artifact: ApiArtifact = {
       ...apiArtifact(source),
       pull_time: timeOrZero(pulledMs),
-      // Harbor returns null for these lists if they are empty.
+      // Harbor returns null for an artifact without tags.
       tags: tags[index]?.length ? tags[index] : null,
-      labels: own.length === 0 ? null : own.map(apiLabel),
-      accessories: about.length === 0 ? null : about.map((each) => apiAccessory(repository, each)),
+      ...(own.length === 0 ? {} : { labels: own.map(apiLabel) }),
+      ...(about.length === 0
+        ? {}
+        : { accessories: about.map((each) => apiAccessory(repository, each)) }),
       ...(inherited[index]?.length ? { inherited_accessories: inherited[index] } : {}),
       ...(scan === null || reportType === null
         ? {}

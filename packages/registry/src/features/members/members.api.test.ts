@@ -44,18 +44,14 @@ check("a member is added by name or number, shown, changed and removed", async (
 check("who cannot become a member is refused with a word about it", async (api) => {
   const { call, addUser } = api;
   await addUser("ann");
-  const refuse = async (body: unknown, word: RegExp, code = "400 BAD_REQUEST") => {
+  const refuse = async (body: unknown, word: RegExp) => {
     const answer = await call(`POST ${members}`, { body });
-    assert.equal(codeOf(answer), code);
+    assert.equal(codeOf(answer), "400 BAD_REQUEST");
     assert.match(answer.json.errors[0].message, word);
   };
   await refuse({ role_id: 2 }, /username is required/);
-  await refuse(
-    { role_id: 2, member_user: { username: "absent" } },
-    /user absent not found/,
-    "404 NOT_FOUND",
-  );
-  await refuse({ role_id: 2, member_user: { user_id: 99 } }, /user 99 not found/, "404 NOT_FOUND");
+  await refuse({ role_id: 2, member_user: { username: "absent" } }, /user absent not found/);
+  await refuse({ role_id: 2, member_user: { user_id: 99 } }, /user 99 not found/);
   await refuse({ role_id: 2, member_group: { group_name: "all" } }, /groups need a login provider/);
   await refuse({ role_id: 6, member_user: { username: "ann" } }, /1 \(projectAdmin\)/);
 });

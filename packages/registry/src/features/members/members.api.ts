@@ -211,7 +211,7 @@ async function resolveMember(
   const { id: groupId = 0 } = group;
   if (userId > 0) {
     const user = await read(context, (reader) => findUserById(reader, userId));
-    return user === null ? err(failed("not-found", `user ${userId} not found`)) : ok({ userId });
+    return user === null ? err(failed("bad-request", `user ${userId} not found`)) : ok({ userId });
   }
   if (username !== "" && groupId <= 0)
     return resolveUser(context, username, actorOf(request.identity));
@@ -228,7 +228,7 @@ async function resolveUser(
   const known = await read(context, (reader) => findUser(reader, name));
   const found = known === null ? await context.auth.external.resolveUser(name, actor) : ok(known);
   if (found.ok) {
-    if (found.value === null) return err(failed("not-found", `user ${name} not found`));
+    if (found.value === null) return err(failed("bad-request", `user ${name} not found`));
     return ok({ userId: found.value.id });
   }
   switch (found.error.code) {

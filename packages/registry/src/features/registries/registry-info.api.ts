@@ -39,8 +39,8 @@ export function infoOf(type: RegistryType, labels: string[]): ApiRegistryInfo {
     type,
     description: "",
     supported_resource_filters: [
-      { type: "name", style: "input", values: null },
-      { type: "tag", style: "input", values: null },
+      { type: "name", style: "input" },
+      { type: "tag", style: "input" },
       ...(type === "harbor" ? [{ type: "label", style: "list", values: labels }] : []),
       { type: "resource", style: "radio", values: ["image", "artifact"] },
     ],

@@ -134,7 +134,9 @@ async function systemInfo(
   const open: ApiSystemInfo = {
     auth_mode: configuration.auth_mode,
     primary_auth_mode: configuration.primary_auth_mode,
-    oidc_provider_name: configuration.auth_mode === "oidc_auth" ? configuration.oidc_name : "",
+    ...(configuration.auth_mode === "oidc_auth"
+      ? { oidc_provider_name: configuration.oidc_name }
+      : {}),
     self_registration: configuration.self_registration,
     banner_message: configuration.banner_message,
     sampan_auth: context.auth.mode === "none" ? "none" : "password",

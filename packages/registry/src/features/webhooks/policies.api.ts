@@ -9,7 +9,7 @@ import type { PageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { projectIn, projectParams, read, reply } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
-import { isoTime, timeOrZero } from "../../management/time.ts";
+import { isoTime } from "../../management/time.ts";
 import { arrayOf } from "../../schema/index.ts";
 import {
   type ApiWebhookLastTrigger,
@@ -185,7 +185,7 @@ async function lastTriggers(reader: Reader, projectId: number): Promise<ApiWebho
         event_type: type,
         enabled: policy.enabled,
         creation_time: isoTime(policy.createdMs),
-        last_trigger_time: timeOrZero(lastMs > 0 ? lastMs : null),
+        ...(lastMs > 0 && { last_trigger_time: isoTime(lastMs) }),
       });
     }
   }

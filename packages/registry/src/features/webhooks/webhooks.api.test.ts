@@ -99,7 +99,7 @@ test("a push is sent in Harbor's three formats, with secrets that are never show
   deepEqual(await get(`${base}/jobs?policy_id=1&status=Error`), []);
   equal((await get(`${first}/executions/1/tasks`))[0].run_count, 1);
   match(await call(`GET ${first}/executions/1/tasks/1/log`, 200), /attempt 1: .* status 200\n$/);
-  ok(Date.parse((await get(`${base}/lasttrigger`))[0].last_trigger_time) > 0);
+  ok((await get(`${base}/lasttrigger`))[0].last_trigger_time);
   equal((await get(`${base}/events`)).event_type.length, 10);
 
   await call(`POST ${first}/executions/1/redeliver`, 201);
