@@ -2636,40 +2636,38 @@ paths:
                 items:
                   properties:
                     accessories:
-                      anyOf:
-                        - items:
-                            properties:
-                              artifact_id:
-                                type: integer
-                              creation_time:
-                                format: date-time
-                                type: string
-                              digest:
-                                type: string
-                              icon:
-                                type: string
-                              id:
-                                type: integer
-                              size:
-                                type: integer
-                              subject_artifact_digest:
-                                type: string
-                              subject_artifact_id:
-                                type: integer
-                              subject_artifact_repo:
-                                type: string
-                              type:
-                                type: string
-                            required:
-                              - id
-                              - artifact_id
-                              - digest
-                              - type
-                              - size
-                              - creation_time
-                            type: object
-                          type: array
-                        - type: "null"
+                      items:
+                        properties:
+                          artifact_id:
+                            type: integer
+                          creation_time:
+                            format: date-time
+                            type: string
+                          digest:
+                            type: string
+                          icon:
+                            type: string
+                          id:
+                            type: integer
+                          size:
+                            type: integer
+                          subject_artifact_digest:
+                            type: string
+                          subject_artifact_id:
+                            type: integer
+                          subject_artifact_repo:
+                            type: string
+                          type:
+                            type: string
+                        required:
+                          - id
+                          - artifact_id
+                          - digest
+                          - type
+                          - size
+                          - creation_time
+                        type: object
+                      type: array
                     addition_links:
                       additionalProperties:
                         properties:
@@ -2728,39 +2726,37 @@ paths:
                         type: object
                       type: array
                     labels:
-                      anyOf:
-                        - items:
-                            properties:
-                              color:
-                                type: string
-                              creation_time:
-                                format: date-time
-                                type: string
-                              description:
-                                type: string
-                              id:
-                                type: integer
-                              name:
-                                type: string
-                              project_id:
-                                type: integer
-                              scope:
-                                enum:
-                                  - g
-                                  - p
-                                type: string
-                              update_time:
-                                format: date-time
-                                type: string
-                            required:
-                              - id
-                              - name
-                              - scope
-                              - creation_time
-                              - update_time
-                            type: object
-                          type: array
-                        - type: "null"
+                      items:
+                        properties:
+                          color:
+                            type: string
+                          creation_time:
+                            format: date-time
+                            type: string
+                          description:
+                            type: string
+                          id:
+                            type: integer
+                          name:
+                            type: string
+                          project_id:
+                            type: integer
+                          scope:
+                            enum:
+                              - g
+                              - p
+                            type: string
+                          update_time:
+                            format: date-time
+                            type: string
+                        required:
+                          - id
+                          - name
+                          - scope
+                          - creation_time
+                          - update_time
+                        type: object
+                      type: array
                     manifest_media_type:
                       type: string
                     media_type:
@@ -2774,43 +2770,39 @@ paths:
                       format: date-time
                       type: string
                     references:
-                      anyOf:
-                        - items:
-                            properties:
-                              annotations:
-                                additionalProperties:
-                                  type: string
-                                type: object
-                              child_digest:
-                                type: string
-                              child_id:
-                                type: integer
-                              parent_id:
-                                type: integer
-                              platform:
-                                properties:
-                                  "'os.version'":
-                                    type: string
-                                  architecture:
-                                    type: string
-                                  os:
-                                    type: string
-                                  variant:
-                                    type: string
-                                type: object
-                              urls:
-                                anyOf:
-                                  - items:
-                                      type: string
-                                    type: array
-                                  - type: "null"
-                            required:
-                              - parent_id
-                              - child_id
-                              - child_digest
+                      items:
+                        properties:
+                          annotations:
+                            additionalProperties:
+                              type: string
                             type: object
-                          type: array
-                        - type: "null"
+                          child_digest:
+                            type: string
+                          child_id:
+                            type: integer
+                          parent_id:
+                            type: integer
+                          platform:
+                            properties:
+                              "'os.version'":
+                                type: string
+                              architecture:
+                                type: string
+                              os:
+                                type: string
+                              variant:
+                                type: string
+                            type: object
+                          urls:
+                            items:
+                              type: string
+                            type: array
+                        required:
+                          - parent_id
+                          - child_id
+                          - child_digest
+                        type: object
+                      type: array
                     repository_id:
                       type: integer
                     repository_name:
@@ -5008,40 +5000,38 @@ paths:
                 items:
                   properties:
                     accessories:
-                      anyOf:
-                        - items:
-                            properties:
-                              artifact_id:
-                                type: integer
-                              creation_time:
-                                format: date-time
-                                type: string
-                              digest:
-                                type: string
-                              icon:
-                                type: string
-                              id:
-                                type: integer
-                              size:
-                                type: integer
-                              subject_artifact_digest:
-                                type: string
-                              subject_artifact_id:
-                                type: integer
-                              subject_artifact_repo:
-                                type: string
-                              type:
-                                type: string
-                            required:
-                              - id
-                              - artifact_id
-                              - digest
-                              - type
-                              - size
-                              - creation_time
-                            type: object
-                          type: array
-                        - type: "null"
+                      items:
+                        properties:
+                          artifact_id:
+                            type: integer
+                          creation_time:
+                            format: date-time
+                            type: string
+                          digest:
+                            type: string
+                          icon:
+                            type: string
+                          id:
+                            type: integer
+                          size:
+                            type: integer
+                          subject_artifact_digest:
+                            type: string
+                          subject_artifact_id:
+                            type: integer
+                          subject_artifact_repo:
+                            type: string
+                          type:
+                            type: string
+                        required:
+                          - id
+                          - artifact_id
+                          - digest
+                          - type
+                          - size
+                          - creation_time
+                        type: object
+                      type: array
                     addition_links:
                       additionalProperties:
                         properties:
@@ -5100,39 +5090,37 @@ paths:
                         type: object
                       type: array
                     labels:
-                      anyOf:
-                        - items:
-                            properties:
-                              color:
-                                type: string
-                              creation_time:
-                                format: date-time
-                                type: string
-                              description:
-                                type: string
-                              id:
-                                type: integer
-                              name:
-                                type: string
-                              project_id:
-                                type: integer
-                              scope:
-                                enum:
-                                  - g
-                                  - p
-                                type: string
-                              update_time:
-                                format: date-time
-                                type: string
-                            required:
-                              - id
-                              - name
-                              - scope
-                              - creation_time
-                              - update_time
-                            type: object
-                          type: array
-                        - type: "null"
+                      items:
+                        properties:
+                          color:
+                            type: string
+                          creation_time:
+                            format: date-time
+                            type: string
+                          description:
+                            type: string
+                          id:
+                            type: integer
+                          name:
+                            type: string
+                          project_id:
+                            type: integer
+                          scope:
+                            enum:
+                              - g
+                              - p
+                            type: string
+                          update_time:
+                            format: date-time
+                            type: string
+                        required:
+                          - id
+                          - name
+                          - scope
+                          - creation_time
+                          - update_time
+                        type: object
+                      type: array
                     manifest_media_type:
                       type: string
                     media_type:
@@ -5146,43 +5134,39 @@ paths:
                       format: date-time
                       type: string
                     references:
-                      anyOf:
-                        - items:
-                            properties:
-                              annotations:
-                                additionalProperties:
-                                  type: string
-                                type: object
-                              child_digest:
-                                type: string
-                              child_id:
-                                type: integer
-                              parent_id:
-                                type: integer
-                              platform:
-                                properties:
-                                  "'os.version'":
-                                    type: string
-                                  architecture:
-                                    type: string
-                                  os:
-                                    type: string
-                                  variant:
-                                    type: string
-                                type: object
-                              urls:
-                                anyOf:
-                                  - items:
-                                      type: string
-                                    type: array
-                                  - type: "null"
-                            required:
-                              - parent_id
-                              - child_id
-                              - child_digest
+                      items:
+                        properties:
+                          annotations:
+                            additionalProperties:
+                              type: string
                             type: object
-                          type: array
-                        - type: "null"
+                          child_digest:
+                            type: string
+                          child_id:
+                            type: integer
+                          parent_id:
+                            type: integer
+                          platform:
+                            properties:
+                              "'os.version'":
+                                type: string
+                              architecture:
+                                type: string
+                              os:
+                                type: string
+                              variant:
+                                type: string
+                            type: object
+                          urls:
+                            items:
+                              type: string
+                            type: array
+                        required:
+                          - parent_id
+                          - child_id
+                          - child_digest
+                        type: object
+                      type: array
                     repository_id:
                       type: integer
                     repository_name:
@@ -5517,40 +5501,38 @@ paths:
               schema:
                 properties:
                   accessories:
-                    anyOf:
-                      - items:
-                          properties:
-                            artifact_id:
-                              type: integer
-                            creation_time:
-                              format: date-time
-                              type: string
-                            digest:
-                              type: string
-                            icon:
-                              type: string
-                            id:
-                              type: integer
-                            size:
-                              type: integer
-                            subject_artifact_digest:
-                              type: string
-                            subject_artifact_id:
-                              type: integer
-                            subject_artifact_repo:
-                              type: string
-                            type:
-                              type: string
-                          required:
-                            - id
-                            - artifact_id
-                            - digest
-                            - type
-                            - size
-                            - creation_time
-                          type: object
-                        type: array
-                      - type: "null"
+                    items:
+                      properties:
+                        artifact_id:
+                          type: integer
+                        creation_time:
+                          format: date-time
+                          type: string
+                        digest:
+                          type: string
+                        icon:
+                          type: string
+                        id:
+                          type: integer
+                        size:
+                          type: integer
+                        subject_artifact_digest:
+                          type: string
+                        subject_artifact_id:
+                          type: integer
+                        subject_artifact_repo:
+                          type: string
+                        type:
+                          type: string
+                      required:
+                        - id
+                        - artifact_id
+                        - digest
+                        - type
+                        - size
+                        - creation_time
+                      type: object
+                    type: array
                   addition_links:
                     additionalProperties:
                       properties:
@@ -5609,39 +5591,37 @@ paths:
                       type: object
                     type: array
                   labels:
-                    anyOf:
-                      - items:
-                          properties:
-                            color:
-                              type: string
-                            creation_time:
-                              format: date-time
-                              type: string
-                            description:
-                              type: string
-                            id:
-                              type: integer
-                            name:
-                              type: string
-                            project_id:
-                              type: integer
-                            scope:
-                              enum:
-                                - g
-                                - p
-                              type: string
-                            update_time:
-                              format: date-time
-                              type: string
-                          required:
-                            - id
-                            - name
-                            - scope
-                            - creation_time
-                            - update_time
-                          type: object
-                        type: array
-                      - type: "null"
+                    items:
+                      properties:
+                        color:
+                          type: string
+                        creation_time:
+                          format: date-time
+                          type: string
+                        description:
+                          type: string
+                        id:
+                          type: integer
+                        name:
+                          type: string
+                        project_id:
+                          type: integer
+                        scope:
+                          enum:
+                            - g
+                            - p
+                          type: string
+                        update_time:
+                          format: date-time
+                          type: string
+                      required:
+                        - id
+                        - name
+                        - scope
+                        - creation_time
+                        - update_time
+                      type: object
+                    type: array
                   manifest_media_type:
                     type: string
                   media_type:
@@ -5655,43 +5635,39 @@ paths:
                     format: date-time
                     type: string
                   references:
-                    anyOf:
-                      - items:
-                          properties:
-                            annotations:
-                              additionalProperties:
-                                type: string
-                              type: object
-                            child_digest:
-                              type: string
-                            child_id:
-                              type: integer
-                            parent_id:
-                              type: integer
-                            platform:
-                              properties:
-                                "'os.version'":
-                                  type: string
-                                architecture:
-                                  type: string
-                                os:
-                                  type: string
-                                variant:
-                                  type: string
-                              type: object
-                            urls:
-                              anyOf:
-                                - items:
-                                    type: string
-                                  type: array
-                                - type: "null"
-                          required:
-                            - parent_id
-                            - child_id
-                            - child_digest
+                    items:
+                      properties:
+                        annotations:
+                          additionalProperties:
+                            type: string
                           type: object
-                        type: array
-                      - type: "null"
+                        child_digest:
+                          type: string
+                        child_id:
+                          type: integer
+                        parent_id:
+                          type: integer
+                        platform:
+                          properties:
+                            "'os.version'":
+                              type: string
+                            architecture:
+                              type: string
+                            os:
+                              type: string
+                            variant:
+                              type: string
+                          type: object
+                        urls:
+                          items:
+                            type: string
+                          type: array
+                      required:
+                        - parent_id
+                        - child_id
+                        - child_digest
+                      type: object
+                    type: array
                   repository_id:
                     type: integer
                   repository_name:
@@ -6873,40 +6849,38 @@ paths:
                     artifact:
                       properties:
                         accessories:
-                          anyOf:
-                            - items:
-                                properties:
-                                  artifact_id:
-                                    type: integer
-                                  creation_time:
-                                    format: date-time
-                                    type: string
-                                  digest:
-                                    type: string
-                                  icon:
-                                    type: string
-                                  id:
-                                    type: integer
-                                  size:
-                                    type: integer
-                                  subject_artifact_digest:
-                                    type: string
-                                  subject_artifact_id:
-                                    type: integer
-                                  subject_artifact_repo:
-                                    type: string
-                                  type:
-                                    type: string
-                                required:
-                                  - id
-                                  - artifact_id
-                                  - digest
-                                  - type
-                                  - size
-                                  - creation_time
-                                type: object
-                              type: array
-                            - type: "null"
+                          items:
+                            properties:
+                              artifact_id:
+                                type: integer
+                              creation_time:
+                                format: date-time
+                                type: string
+                              digest:
+                                type: string
+                              icon:
+                                type: string
+                              id:
+                                type: integer
+                              size:
+                                type: integer
+                              subject_artifact_digest:
+                                type: string
+                              subject_artifact_id:
+                                type: integer
+                              subject_artifact_repo:
+                                type: string
+                              type:
+                                type: string
+                            required:
+                              - id
+                              - artifact_id
+                              - digest
+                              - type
+                              - size
+                              - creation_time
+                            type: object
+                          type: array
                         addition_links:
                           additionalProperties:
                             properties:
@@ -6965,39 +6939,37 @@ paths:
                             type: object
                           type: array
                         labels:
-                          anyOf:
-                            - items:
-                                properties:
-                                  color:
-                                    type: string
-                                  creation_time:
-                                    format: date-time
-                                    type: string
-                                  description:
-                                    type: string
-                                  id:
-                                    type: integer
-                                  name:
-                                    type: string
-                                  project_id:
-                                    type: integer
-                                  scope:
-                                    enum:
-                                      - g
-                                      - p
-                                    type: string
-                                  update_time:
-                                    format: date-time
-                                    type: string
-                                required:
-                                  - id
-                                  - name
-                                  - scope
-                                  - creation_time
-                                  - update_time
-                                type: object
-                              type: array
-                            - type: "null"
+                          items:
+                            properties:
+                              color:
+                                type: string
+                              creation_time:
+                                format: date-time
+                                type: string
+                              description:
+                                type: string
+                              id:
+                                type: integer
+                              name:
+                                type: string
+                              project_id:
+                                type: integer
+                              scope:
+                                enum:
+                                  - g
+                                  - p
+                                type: string
+                              update_time:
+                                format: date-time
+                                type: string
+                            required:
+                              - id
+                              - name
+                              - scope
+                              - creation_time
+                              - update_time
+                            type: object
+                          type: array
                         manifest_media_type:
                           type: string
                         media_type:
@@ -7011,43 +6983,39 @@ paths:
                           format: date-time
                           type: string
                         references:
-                          anyOf:
-                            - items:
-                                properties:
-                                  annotations:
-                                    additionalProperties:
-                                      type: string
-                                    type: object
-                                  child_digest:
-                                    type: string
-                                  child_id:
-                                    type: integer
-                                  parent_id:
-                                    type: integer
-                                  platform:
-                                    properties:
-                                      "'os.version'":
-                                        type: string
-                                      architecture:
-                                        type: string
-                                      os:
-                                        type: string
-                                      variant:
-                                        type: string
-                                    type: object
-                                  urls:
-                                    anyOf:
-                                      - items:
-                                          type: string
-                                        type: array
-                                      - type: "null"
-                                required:
-                                  - parent_id
-                                  - child_id
-                                  - child_digest
+                          items:
+                            properties:
+                              annotations:
+                                additionalProperties:
+                                  type: string
                                 type: object
-                              type: array
-                            - type: "null"
+                              child_digest:
+                                type: string
+                              child_id:
+                                type: integer
+                              parent_id:
+                                type: integer
+                              platform:
+                                properties:
+                                  "'os.version'":
+                                    type: string
+                                  architecture:
+                                    type: string
+                                  os:
+                                    type: string
+                                  variant:
+                                    type: string
+                                type: object
+                              urls:
+                                items:
+                                  type: string
+                                type: array
+                            required:
+                              - parent_id
+                              - child_id
+                              - child_digest
+                            type: object
+                          type: array
                         repository_id:
                           type: integer
                         repository_name:
@@ -9587,11 +9555,9 @@ paths:
                         type:
                           type: string
                         values:
-                          anyOf:
-                            - items:
-                                type: string
-                              type: array
-                            - type: "null"
+                          items:
+                            type: string
+                          type: array
                       type: object
                     type: array
                   supported_triggers:
