@@ -149,6 +149,7 @@ export const slowTests = [
   "packages/sim/src/simulations/replication.test.ts",
   "packages/sim/src/swarm/play.test.ts",
   "test/clients/harbor/content-faults.test.ts",
+  "test/clients/harbor/import-access.test.ts",
   "test/clients/harbor/import-faults.test.ts",
   "test/clients/harbor/import.test.ts",
   "test/compatibility/full-registry.test.ts",

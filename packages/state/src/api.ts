@@ -65,15 +65,19 @@ export async function find<Body>(api: Api, path: string): Promise<Body | null> {
   }
 }
 
+/** Throws if the response is not a list. Harbor encodes some empty lists as null. */
+export function itemsIn<Item>({ body, text }: ApiResponse, api: Api, path: string): Item[] {
+  if (Array.isArray(body)) return body;
+  if (text.trim() === "null") return [];
+  throw new Error(`${api.url}/api/v2.0${path} is not a list`);
+}
+
 /** Yields the items of a paged list. `path` may have a query. */
 export async function* items<Item>(api: Api, path: string): AsyncGenerator<Item> {
   const first = `${path}${path.includes("?") ? "&" : "?"}page_size=${pageSize}`;
   for (let page = 1; page <= pagesMax; page += 1) {
     const response = await call(api, "GET", `${first}&page=${page}`);
-    // Harbor encodes some empty lists as null.
-    if (response.text.trim() === "null") return;
-    if (!Array.isArray(response.body)) throw new Error(`${api.url}/api/v2.0${path} is not a list`);
-    yield* response.body;
+    yield* itemsIn<Item>(response, api, path);
     if (!response.headers.get("link")?.includes('rel="next"')) return;
   }
   throw new Error(`the list ${api.url}/api/v2.0${path} has more than ${pagesMax} pages`);

@@ -115,3 +115,28 @@ test("a corrupt layer that many images share is read only twice", async (t) => {
   const reported = (await copy()).findings.filter(({ message }) => message.includes(digest));
   deepEqual([reported.length, requests.filter((each) => each.endsWith(digest)).length], [7, 2]);
 });
+
+test("a proxy's 404 or maintenance page is not taken for an empty list", async (t) => {
+  const { copy, replies } = await start(t);
+  for (const [part, subject] of [
+    [/\/artifacts\?/, `repository ${repository}`],
+    [/\/repositories\?/, "content of project shop"],
+    [/\/projects\/shop$/, "content of project shop"],
+  ] as const) {
+    for (const reply of [{ status: 404 }, { status: 200, base64: btoa("<p>Back soon") }]) {
+      for (const path of Object.keys(replies)) if (part.test(path)) replies[path] = reply;
+      deepEqual(linesOf(await copy()), [`missing ${subject}`]);
+    }
+  }
+});
+
+test("an accessory that only Harbor's database shows is copied", async (t) => {
+  const { sides, copy, listed, keep, untagged, registry } = await start(t);
+  listed.splice(listed.indexOf(untagged), 1);
+  keep(untagged);
+  await copy();
+  const unlisted = [`${repository}@${untagged.digest}`];
+  const { copied, findings } = await copyContent(sides, { ...options, unlisted });
+  deepEqual([copied, findings], [1, []]);
+  equal(await registry.resolve(repository, untagged.digest), untagged.digest);
+});

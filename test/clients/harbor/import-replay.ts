@@ -66,6 +66,7 @@ export async function startReplay(t: TestContext) {
     endpoint,
     sampan,
     sides,
+    replies,
     edit,
     empty,
     run: (options: Partial<ImportOptions> = {}, api = sides.sampan.api) =>

@@ -4,7 +4,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { randomImage, seededRandom } from "@sampan/oci/testing";
+import { buildArtifact, buildImage, content, randomImage, seededRandom } from "@sampan/oci/testing";
 import { readDocument } from "@sampan/state";
 import type { ImportReport } from "@sampan/state/harbor";
 import type { Check } from "../client.ts";
@@ -103,7 +103,17 @@ export async function importChecks(site: Site): Promise<Check[]> {
         }
         await expectDenied(disabledRobot);
       },
+      async "has its untagged accessory without a subject copied"() {
+        const layer = content("text/plain", random.bytes(9));
+        const detached = buildArtifact("text/plain", layer, image().manifest);
+        const { digest } = detached.manifest;
+        await harbor.registry.push(`${open}/signatures`, detached, digest);
+        expectComplete(await command.report());
+        await sampan.registry.expectImage(`${open}/signatures`, digest, detached);
+      },
     }),
+    "has a pull policy lifted for one run, which stays on in Sampan": () =>
+      liftPolicies(harbor, sampan, command, projects.strict),
     "has no digest that cannot be pulled": () => expectPulls(sampan, filled),
     async "is cut over while read-only, with its last pushes and revocations"() {
       const [leaver, ci] = [users[2], robots[0]] as [Login, Login];
@@ -139,6 +149,26 @@ export async function importChecks(site: Site): Promise<Check[]> {
     },
   };
   return Object.entries(checks).map(([name, check]) => ({ name, run: check }));
+}
+
+async function liftPolicies(
+  harbor: Server,
+  sampan: Server,
+  command: ReturnType<typeof importCommand>,
+  project: string,
+): Promise<void> {
+  const path = `/projects/${project}`;
+  const setPolicies = (value: string) =>
+    harbor.api.send("PUT", path, {
+      metadata: { enable_content_trust_cosign: value, prevent_vul: value },
+    });
+  await harbor.registry.push(`${project}/unsigned`, buildImage([]), "v1");
+  match((await command.run()).stdout, /pull policy denies it/);
+  await setPolicies("false");
+  equal((await command.report().finally(() => setPolicies("true"))).content.copied, 1);
+  const { metadata } = await sampan.api.read<{ metadata: Record<string, string> }>(path);
+  await harbor.api.send("DELETE", `${path}/repositories/unsigned`);
+  deepEqual([metadata["enable_content_trust_cosign"], metadata["prevent_vul"]], ["true", "true"]);
 }
 
 async function verdictsOf({ api }: Server, project: string): Promise<string[]> {

@@ -23,7 +23,7 @@ export class Findings {
 
   readonly report: Report = (type, subject, message) => {
     this.#all.set(JSON.stringify([type, subject, message]), { type, subject, message });
-    if (type !== "changed") this.#explained.add(subject);
+    if (type === "missing" || type === "conflict") this.#explained.add(subject);
   };
 
   add(findings: readonly Finding[]): void {

@@ -83,6 +83,8 @@ const lateKinds = [
   replicationPolicy,
 ].map(({ name }) => name);
 const finishedKey = "finished";
+/** Set once a run has read Harbor's database. */
+const databaseKey = "database";
 /** An early merge need not report, because the last one retries what was refused. */
 const ignore: Report = () => undefined;
 
@@ -125,7 +127,9 @@ async function prepare(sides: ContentSides, options: ImportOptions): Promise<Run
   const ledger = await openLedger(sampan, source.accounts.source, options);
   const current = await readDocument(sampan);
   const projectSides = { sampan, ledger, harborIds: source.harborIds };
-  const claims = await claimProjects(projectSides, current, options.merge, findings.report);
+  const wanted = { harbor: source.document, merged: options.merge };
+  const claims = await claimProjects(projectSides, current, wanted, findings.report);
+  if (options.database !== null) await ledger.write({ [databaseKey]: "true" });
   const isFinished = ledger.get(finishedKey) !== undefined;
   return {
     ...projectSides,
@@ -264,6 +268,7 @@ function contentOptions({ options }: Run, step: string, projects: readonly strin
   const { concurrency, onProgress } = options;
   return {
     projects,
+    unlisted: options.database?.all("detached accessory").map(({ name }) => name),
     ...(concurrency && { concurrency }),
     onProgress: (progress: ContentProgress) => onProgress(step, progress),
   };
@@ -295,10 +300,15 @@ function waitingOf(run: Run): string[] {
     .map(({ subject }) => subject);
 }
 
-function addRemarks({ findings, options, source }: Run, waiting: readonly string[]): void {
+function addRemarks({ findings, ledger, options, source }: Run, waiting: readonly string[]): void {
   const remark = (subject: string, message: string) => findings.report("changed", subject, message);
   remark("audit log and job history", "they stay in Harbor");
   remark("scan reports", "they stay in Harbor; make new ones with: sampan scan all");
+  if (options.database === null) {
+    remark("untagged accessories", "only --database finds those whose subject is absent");
+    const stale = "one that has changed in Harbor keeps its old value in Sampan; add --database";
+    if (ledger.get(databaseKey)) findings.report("secret", "passwords and secrets", stale);
+  }
   if (waiting.some((subject) => subject.startsWith(webhook.name)))
     remark("webhooks", "Sampan calls a private address only if it is in the setting webhookAllow");
   if (options.finish && !source.isReadOnly)

@@ -4,13 +4,14 @@
 import type { Api } from "../api.ts";
 import { applyChanges } from "../apply.ts";
 import type { Document } from "../document/document.ts";
-import { project, quota } from "../kinds/projects.ts";
+import { project, projectMetadata, quota } from "../kinds/projects.ts";
 import { projectRobot } from "../kinds/robots.ts";
 import { defaultScanner, projectScanner } from "../kinds/scanners.ts";
 import { planChanges } from "../plan.ts";
 import type { Reading } from "../read.ts";
 import type { Report } from "./finding.ts";
 import type { Ledger } from "./ledger.ts";
+import { hasPullPolicy, pullPolicyMessages } from "./pull-policies.ts";
 import {
   absent,
   fingerprintOf,
@@ -87,24 +88,40 @@ export async function planMerge(
   return plan.changes
     .filter(({ kind, action }) => kind !== project.name || action !== "delete")
     .flatMap(splitChange)
-    .filter((change) => mayApply(change, writtenOf(ledger, change), current, options));
+    .filter((change) => mayApply(change, writtenOf(ledger, change), current, options))
+    .filter((change) => !liftsPullPolicy(change) || mayLift(change, options));
+}
+
+function liftsPullPolicy({ kind, before, after }: UnitChange): boolean {
+  return kind === projectMetadata.name && hasPullPolicy(before) && !hasPullPolicy(after);
+}
+
+function mayLift({ subject }: UnitChange, { overwrite, report }: MergeOptions): boolean {
+  if (overwrite) report("changed", subject, pullPolicyMessages.lifted);
+  else report("conflict", subject, pullPolicyMessages.kept);
+  return overwrite;
 }
 
 /**
  * Settles the changes of a run that was killed, and those that were made on both sides. A robot that
- * only looks like Harbor's has a secret of its own, so it stays Sampan's.
+ * only looks like Harbor's has a secret of its own, so it stays Sampan's. So does a private project
+ * that was merged, or Harbor could publish Sampan's own images.
  */
 function adoptEqualUnits(ledger: Ledger, current: Document, desired: Document): Promise<void> {
   const wanted = new Map(unitsOf(desired).map((unit) => [unit.subject, unit.fingerprint]));
   const equal = unitsOf(current).filter((unit) => wanted.get(unit.subject) === unit.fingerprint);
+  const staysSampans = ({ kind, project: name }: (typeof equal)[number]) =>
+    name === undefined ||
+    kind === projectRobot.name ||
+    (kind === project.name && !isPublic(current, name));
   return adopt(
     ledger,
-    equal.filter(
-      (unit) =>
-        writtenOf(ledger, unit) !== null ||
-        (unit.project !== undefined && unit.kind !== projectRobot.name),
-    ),
+    equal.filter((unit) => writtenOf(ledger, unit) !== null || !staysSampans(unit)),
   );
+}
+
+export function isPublic({ projects = [] }: Document, name: string): boolean {
+  return projects.some((each) => each.name === name && each.public);
 }
 
 function mayApply(

@@ -3,11 +3,11 @@
 
 import type { ApiProject } from "@sampan/registry/schema";
 import { type Api, call, list } from "../api.ts";
-import type { Project } from "../document/document.ts";
+import type { Document, Project } from "../document/document.ts";
 import type { Reading } from "../read.ts";
 import type { Report } from "./finding.ts";
 import type { Ledger } from "./ledger.ts";
-import { adopt, forgetProject } from "./merge.ts";
+import { adopt, forgetProject, isPublic } from "./merge.ts";
 import { fingerprintOf, hashOf, unitsOf } from "./units.ts";
 
 export interface Claims {
@@ -27,12 +27,14 @@ export interface ProjectSides {
 const keyOf = (name: string) => `project/${hashOf(name)}`;
 /** The import is about to create the project. */
 const pending = "pending";
+const mergeWarning =
+  "Harbor's members, robots, retention and replication also cover the images that Sampan has there";
 
 /** `merged` names the projects of Sampan that the operator has opened to the import. */
 export async function claimProjects(
   { sampan, ledger, harborIds }: ProjectSides,
   { document, facts }: Reading,
-  merged: readonly string[],
+  { harbor, merged }: { readonly harbor: Document; readonly merged: readonly string[] },
   report: Report,
 ): Promise<Claims> {
   const existing = await list<ApiProject>(sampan, "/projects");
@@ -47,18 +49,17 @@ export async function claimProjects(
     claims.set(name, pair);
     if (stored === pair || (stored === pending && owner === facts.caller && !repositories))
       continue;
-    if (harborId !== undefined && (isUnused || merged.includes(name))) {
-      await forgetProject(ledger, name);
+    const exposes = isPublic(document, name) && !isPublic(harbor, name);
+    if (harborId !== undefined && (isUnused || (merged.includes(name) && !exposes))) {
+      // If only Harbor's project is new, the ledger says which members and robots to withdraw.
+      if (!stored?.endsWith(`:${id}`)) await forgetProject(ledger, name);
       if (isUnused) await adopt(ledger, unitsOf({ projects: [library] }));
+      else report("changed", `project ${name}`, mergeWarning);
       continue;
     }
     claims.delete(name);
     if (!isUnused) otherProjects.push(name);
-    if (harborId === undefined) continue;
-    const message =
-      "Sampan has another project of this name, so nothing of Harbor's is imported; " +
-      `to combine them, add --merge ${name}`;
-    report("conflict", `project ${name}`, message);
+    if (harborId !== undefined) report("conflict", `project ${name}`, conflictOf(name, exposes));
   }
   for (const [name, claim] of claims) {
     if (claim === pending && ledger.get(keyOf(name)) !== undefined)
@@ -66,6 +67,14 @@ export async function claimProjects(
   }
   await ledger.write(Object.fromEntries([...claims].map(([name, claim]) => [keyOf(name), claim])));
   return { projects: new Set(claims.keys()), otherProjects };
+}
+
+function conflictOf(name: string, exposes: boolean): string {
+  const first = exposes ? "make it private, because it is private in Harbor, and " : "";
+  return (
+    "Sampan has another project of this name, so nothing of Harbor's is imported; " +
+    `to combine them, ${first}add --merge ${name}`
+  );
 }
 
 function isDefaultProject({ members = [], quota = "unlimited", ...project }: Project): boolean {

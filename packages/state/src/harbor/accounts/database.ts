@@ -1,4 +1,5 @@
-// Reads from Harbor's PostgreSQL what its API does not return: hashes and encrypted secrets.
+// Reads from Harbor's PostgreSQL what its API does not return: hashes, encrypted secrets, and the
+// accessories that no subject leads to.
 
 import { type Env, errorCode, IoError } from "@sampan/env";
 import { decryptRows } from "./encryption.ts";
@@ -49,6 +50,10 @@ const queries = {
   "preheat instance": "name, auth_data AS value FROM p2p_preheat_instance",
   setting: `k AS name, v AS value FROM properties
     WHERE k IN ('ldap_search_password', 'oidc_client_secret')`,
+  "detached accessory": `own.repository_name || '@' || own.digest AS name, '' AS value
+    FROM artifact own JOIN artifact_accessory link ON link.artifact_id = own.id
+    WHERE NOT EXISTS (SELECT FROM artifact subject
+      WHERE subject.id = link.subject_artifact_id AND subject.repository_id = own.repository_id)`,
 } as const;
 
 /** The number of the migration of Harbor 2.8.0. */

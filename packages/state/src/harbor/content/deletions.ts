@@ -7,7 +7,7 @@ import { type Api, find, get, items } from "../../api.ts";
 import { findArtifact, repositoryPath, subjectOf } from "./listing.ts";
 import type { Run } from "./run.ts";
 
-const message = "Harbor has deleted it, and Sampan keeps it";
+const message = "Harbor has deleted it; Sampan keeps it, and its retention rules count it";
 
 async function* importedPages(
   api: Api,

@@ -64,7 +64,7 @@ async function visitProjects(run: Run, names: readonly string[]): Promise<Conten
 async function* repositoriesOf(run: Run, names: readonly string[]) {
   for (const project of await readProjects(run, names)) {
     const seen = new BoundedSet();
-    for await (const source of listRepositories(run.harbor.api, project.name)) {
+    for await (const source of listRepositories(run, project.name)) {
       seen.add(source.name);
       yield { project, source };
     }

@@ -9,7 +9,7 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
-import { type Api, find } from "../../api.ts";
+import { type Api, call, find, itemsIn } from "../../api.ts";
 import type { Run } from "./run.ts";
 
 export interface HarborRepository {
@@ -92,7 +92,8 @@ async function* pagesById<Item extends { readonly id: number }>(
 ): AsyncGenerator<Item[]> {
   for (let from = 0; ; ) {
     const path = `${pathOf(encodeURIComponent(`=[${from}~]`))}&page_size=${pageSize}`;
-    const page = (await find<Item[] | null>(api, path)) ?? [];
+    // Even a deleted repository has an empty list, so a 404 may come from a proxy.
+    const page = itemsIn<Item>(await call(api, "GET", path), api, path);
     for (const { id } of page) {
       if (!(id >= from)) throw new IoError("protocol", `Harbor did not order ${path} by id`);
       from = id + 1;
@@ -102,12 +103,18 @@ async function* pagesById<Item extends { readonly id: number }>(
   }
 }
 
+/** Reports a list that cannot be read to its end. */
 export async function* listRepositories(
-  api: Api,
+  run: Run,
   project: string,
 ): AsyncGenerator<HarborRepository> {
   const path = `/projects/${project}/repositories?sort=repository_id&q=repository_id`;
-  for await (const page of pagesById<HarborRepository>(api, (range) => path + range)) yield* page;
+  const pages = pagesById<HarborRepository>(run.harbor.api, (range) => path + range);
+  for (;;) {
+    const page = await run.attempt(`content of project ${project}`, () => pages.next());
+    if (page === null || page.done) return;
+    yield* page.value;
+  }
 }
 
 export function findArtifact(
@@ -176,7 +183,8 @@ export async function* listArtifacts(
     run.throwIfEnded();
     yield* withAccessories(page);
   }
-  // Only its tag shows an accessory whose subject is in another repository.
+  // Only the database or a tag shows an accessory whose subject is not in this repository.
+  yield* lookUp(run.unlisted.get(repository) ?? []);
   const tags = await remote.repository(repository).listTags();
   if (tags.ok) yield* lookUp(tags.value);
   else if (tags.error.code !== "not-found") throw new IoError("refused", tags.error.message);

@@ -2,9 +2,9 @@
 
 import type { ApiLabel, ApiProject } from "@sampan/registry/schema";
 import { find, list } from "../../api.ts";
+import { hasPullPolicy, pullPolicyMessages } from "../pull-policies.ts";
 import type { HarborLabel } from "./listing.ts";
 import type { Run } from "./run.ts";
-import { policyRemedy } from "./transfer.ts";
 
 export interface Project {
   readonly name: string;
@@ -21,8 +21,6 @@ interface HarborProject {
   readonly metadata?: Readonly<Record<string, string>>;
 }
 
-const pullPolicies = ["enable_content_trust", "enable_content_trust_cosign", "prevent_vul"];
-
 /** Leaves out the projects that have no content to copy. */
 export async function readProjects(run: Run, names: readonly string[]): Promise<Project[]> {
   const { harbor, sampan } = run;
@@ -34,9 +32,10 @@ export async function readProjects(run: Run, names: readonly string[]): Promise<
   const projects: Project[] = [];
   await run.each(names, async (name) => {
     const source = await find<HarborProject>(harbor.api, `/projects/${name}`);
-    if (source === null) return;
-    const { registry_id, repo_count = 0, metadata } = source;
     const subject = `content of project ${name}`;
+    if (source === null)
+      return run.report("missing", subject, "Harbor no longer returns it; run the import again");
+    const { registry_id, repo_count = 0, metadata } = source;
     // A read could make Harbor fetch from the upstream registry, and Sampan's cache takes no pushes.
     if (registry_id) {
       if (repo_count > 0)
@@ -47,17 +46,8 @@ export async function readProjects(run: Run, names: readonly string[]): Promise<
         );
       return;
     }
-    if (
-      run.pass === "survey" &&
-      repo_count > 0 &&
-      pullPolicies.some((key) => metadata?.[key] === "true")
-    ) {
-      run.report(
-        "changed",
-        subject,
-        `Harbor's pull policy may deny some artifacts; if it does, ${policyRemedy}`,
-      );
-    }
+    if (run.pass === "survey" && repo_count > 0 && hasPullPolicy(metadata))
+      run.report("changed", subject, pullPolicyMessages.mayDeny);
     run.count("repositoriesTotal", repo_count);
     const target = await find<ApiProject>(sampan.api, `/projects/${name}`);
     const own = target && (await labelIds(`scope=p&project_id=${target.project_id}`));

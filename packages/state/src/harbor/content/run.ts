@@ -15,6 +15,8 @@ export type ContentSides = Readonly<
 
 export interface ContentOptions {
   readonly projects: readonly string[];
+  /** The artifacts that Harbor's API does not list, as `REPOSITORY@DIGEST`. */
+  readonly unlisted?: readonly string[] | undefined;
   /** The number of artifacts that are read or copied at once. */
   readonly concurrency?: number;
   readonly signal?: AbortSignal;
@@ -48,6 +50,8 @@ export class Run {
   readonly harbor: ContentSides["harbor"];
   readonly sampan: ContentSides["sampan"];
   readonly signal: AbortSignal | undefined;
+  /** The digests of `unlisted`, by repository. */
+  readonly unlisted = new Map<string, string[]>();
   readonly mounts = createMountCache();
   readonly damagedBlobs = new DamagedBlobs();
   readonly progress: ContentProgress = {
@@ -71,6 +75,11 @@ export class Run {
     this.sampan = sides.sampan;
     this.#options = options;
     this.#slots = new Semaphore(options.concurrency ?? concurrencyDefault);
+    for (const each of options.unlisted ?? []) {
+      const [repository = "", digest = ""] = each.split("@");
+      if (!this.unlisted.has(repository)) this.unlisted.set(repository, []);
+      this.unlisted.get(repository)?.push(digest);
+    }
     this.signal = options.signal;
     // Every request in flight listens.
     if (this.signal !== undefined) setMaxListeners(0, this.signal);

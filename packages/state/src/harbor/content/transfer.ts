@@ -11,6 +11,7 @@ import {
   type RemoteManifest,
   type RemoteRepository,
 } from "@sampan/oci/remote";
+import { pullPolicyMessages } from "../pull-policies.ts";
 import { type Artifact, type BoundedSet, findArtifact, subjectOf } from "./listing.ts";
 import type { Run } from "./run.ts";
 
@@ -34,9 +35,6 @@ export interface Destination {
 const blobsAtOnce = 3;
 /** Harbor's status for a pull that a policy denies. */
 const preconditionFailed = 412;
-
-export const policyRemedy =
-  "switch off the project's signature and vulnerability policies in Harbor for one run of the import";
 
 export async function transfer(run: Run, to: Destination, what: Transfer): Promise<void> {
   const { digest } = what.artifact;
@@ -122,7 +120,7 @@ function isImmutable({ side, status }: CopyFailure): boolean {
 
 function refusal({ side, status, code, message }: CopyFailure): IoError {
   if (side === "source" && status === preconditionFailed) {
-    return new IoError("refused", `Harbor's pull policy denies it; ${policyRemedy}`);
+    return new IoError("refused", pullPolicyMessages.denies);
   }
   const isHarbors = side === "source" || code === "source-incomplete";
   return new IoError(
