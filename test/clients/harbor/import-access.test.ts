@@ -56,7 +56,7 @@ test("--merge publishes neither side's private images, and warns of retention", 
   match(messageOf(merged, "project acme-team"), /retention/);
 
   edit("/projects?page", '"false","retention_id":"2"', '"true","retention_id":"2"');
-  deepEqual(failuresOf(await run()), ["conflict project acme-team"]);
+  match(messageOf(await run(), "project acme-team"), /has its own \(it differs in: public/);
   ok(!(await read()).team?.public);
 });
 

@@ -141,7 +141,9 @@ function mayApply(
   if (overwrite) return true;
 
   const fields =
-    change.action === "update" && change.fields.length > 0 ? ` (${change.fields.join(", ")})` : "";
+    change.action === "update" && change.fields.length > 0
+      ? ` (it differs in: ${change.fields.join(", ")})`
+      : "";
   const verb = (fingerprint: string) => (fingerprint === absent ? "removed" : "changed");
   const edit = `it was ${verb(before)} in Sampan`;
   if (states.includes(after)) report("changed", change.subject, `${edit}${fields}, and stays so`);
