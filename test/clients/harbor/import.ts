@@ -50,10 +50,9 @@ export async function importChecks(site: Site): Promise<Check[]> {
   ];
   const expectDenied = (login: Login) =>
     expectRefusal("skopeo", inspect(login), { says: /unauthorized|denied|invalid username/i });
+  // Any project counts, because the turn of a given one can come minutes later.
   const untilCopying = ({ api }: Server) =>
-    eventually(async () =>
-      ok((await api.read<unknown[]>(`/projects/${team}/repositories`)).length),
-    );
+    eventually(async () => ok((await api.read<unknown[]>("/repositories")).length));
 
   const checks: Record<string, () => Promise<void>> = {
     async "refuses a login that is not an administrator's"() {
