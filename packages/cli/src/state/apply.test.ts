@@ -112,7 +112,7 @@ robots: [{name: ci, permissions: project:list, secret: {file: secret}}]`;
   await writeFile(join(directory, "secret"), "Second-secret-2");
   await sampan(apply, unchanged);
   deepEqual(await logins(secret), [200, 200]);
-  await sampan(`${apply} --rotate-secrets`, /applied 2 changes/);
+  await sampan(`${apply} --rotate-secrets`, /(: secret is set\n.*){2}applied 2 changes/s);
   deepEqual(await logins("Second-secret-2"), [200, 200]);
 });
 

@@ -115,7 +115,9 @@ function detailsOf({ action, fields, before, after }: Change): string[] {
       (each) => (each as Record<string, unknown> | undefined)?.[name],
     );
     if (action === "create" && ["name", "user", "group"].includes(name)) return [];
-    if (maskedText(old) === maskedText(value)) return `${name}: secret is set again`;
+    // The server does not say whether a user or robot has a secret, so there is no old value.
+    const isRotated = action === "update" && old === undefined && shown(value) === "(secret)";
+    if (isRotated || maskedText(old) === maskedText(value)) return `${name}: secret is set`;
     if (!Array.isArray(old) || !Array.isArray(value)) return `${name}: ${describe(old, value)}`;
     const only = (items: unknown[], others: unknown[], verb: string) => {
       const texts = new Set(others.map(maskedText));

@@ -18,7 +18,8 @@ import { CommandFailure } from "../failure.ts";
 import { numberOf, readPem, readSmallFile, rejectUnused } from "../input.ts";
 import { printJson } from "../output.ts";
 import { readSecret } from "../secret-source.ts";
-import { findingsText, printReport, progressText } from "./import-report.ts";
+import { followProgress } from "./import-progress.ts";
+import { findingsText, printReport } from "./import-report.ts";
 
 export interface ImportFlags {
   readonly username?: string;
@@ -49,7 +50,7 @@ export async function runImport(call: Call<ImportFlags>, url: string | undefined
   const concurrency = parseConcurrency(options.concurrency);
   const harbor = await readHarborOptions(call, url);
   if (server.user === null)
-    throw new CommandFailure(`log in to the Sampan at ${server.url} first: sampan login`, 2);
+    throw new CommandFailure(`not logged in to Sampan (${server.url}); run: sampan login URL`, 2);
   const env = createNodeEnv({ service: "cli", log: { level: "warn", format: "pretty" } });
   const database = await readDatabase(env, call);
   const credentials = { username: server.user, password: server.password() };
@@ -57,7 +58,7 @@ export async function runImport(call: Call<ImportFlags>, url: string | undefined
     harbor: connectHarbor(env, harbor),
     sampan: connectSampan(env, { url: server.url, credentials }),
   };
-  const line = createProgressLine(terminal, env.clock);
+  const progress = followProgress(createProgressLine(terminal, env.clock), env.clock);
   const report = await importHarbor(env, sides, {
     database,
     dryRun,
@@ -65,11 +66,11 @@ export async function runImport(call: Call<ImportFlags>, url: string | undefined
     overwrite,
     merge,
     concurrency,
-    onProgress: (step, content) => line.show(progressText(step, content)),
+    onProgress: progress.show,
   })
     .catch(explain)
     .finally(() => {
-      line.close();
+      progress.close();
       for (const side of Object.values(sides)) side.close();
     });
   if (options.json === true) printJson(terminal, { dry_run: dryRun, ...report });
@@ -99,6 +100,8 @@ function parseConcurrency(text: string | undefined): number | undefined {
 }
 
 async function readHarborOptions({ terminal, options }: Call<ImportFlags>, text = "") {
+  if (text === "")
+    throw new CommandFailure("give Harbor's URL as the argument; --url is that of Sampan", 2);
   const url = URL.parse(withScheme(text.trim()));
   // The text is not repeated, because it may contain a password.
   if (url === null || !/^https?:$/.test(url.protocol) || url.username + url.password !== "") {

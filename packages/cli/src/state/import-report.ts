@@ -1,6 +1,6 @@
-// The progress and the report of `sampan import harbor`, as text.
+// The report of `sampan import harbor`, as text.
 
-import type { Finding, ImportOptions, ImportReport } from "@sampan/state/harbor";
+import type { Finding, ImportReport } from "@sampan/state/harbor";
 import { binarySize } from "../admin/client/sizes.ts";
 import { printable, printFacts } from "../output.ts";
 import { asCalledHere } from "../program-name.ts";
@@ -13,13 +13,6 @@ const headings: Readonly<Record<Finding["type"], string>> = {
   conflict: "In conflict, and left alone",
   missing: "Missing",
 };
-
-export function progressText(...[step, content]: Parameters<ImportOptions["onProgress"]>): string {
-  if (content === undefined) return step;
-  const { repositories, repositoriesTotal, artifacts, copied, bytes } = content;
-  const sent = copied > 0 ? `, ${copied} copied (${binarySize(bytes)})` : "";
-  return `${step}: ${repositories} of ${repositoriesTotal} repositories, ${artifacts} artifacts${sent}`;
-}
 
 function section(heading: string, lines: readonly string[]): string {
   if (lines.length === 0) return "";
