@@ -11,6 +11,18 @@ const merge = ["acme-team"];
 const messageOf = ({ findings }: ImportReport, subject: string) =>
   findings.find((each) => each.subject === subject)?.message ?? "";
 
+test("retention gets no schedule while it would count a tag that Harbor has deleted", async (t) => {
+  const { sampan, edit, run, read } = await startReplay(t);
+  const artifacts = `${team}/repositories/group%252Fapp-0/artifacts`;
+  await run();
+  edit(artifacts, '"name":"v0"', '"name":"v1"');
+  deepEqual(failuresOf(await run({ finish: true })), ["missing retention schedule acme-team"]);
+  equal((await read()).team?.retention?.schedule, undefined);
+  await sampan.api.send("DELETE", `${artifacts}/v0/tags/v0`);
+  deepEqual(failuresOf(await run()), []);
+  equal((await read()).team?.retention?.schedule, "0 3 29 2 *");
+});
+
 test("a pull policy that is lifted in Harbor for a run stays on in Sampan", async (t) => {
   const { edit, run, read } = await startReplay(t);
   const on = '"enable_content_trust_cosign":"true","prevent_vul":"true"';

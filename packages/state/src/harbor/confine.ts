@@ -21,6 +21,8 @@ export interface Destination extends Claims {
   readonly users: ReadonlyMap<string, string>;
   /** The addresses of Harbor and Sampan. */
   readonly urls: readonly string[];
+  /** The projects in which Sampan keeps artifacts or tags that Harbor has deleted. */
+  readonly withDeleted: ReadonlySet<string>;
   isImported(subject: string): boolean;
 }
 
@@ -115,10 +117,31 @@ function confineProject(scope: Scope, project: Project): Project {
     ...project,
     scanner: mayUse(scope, `project scanner ${name}`, "scanners", scanner) ? scanner : undefined,
     members: project.members?.flatMap((member) => confineMember(scope, name, member)),
+    retention: confineRetention(scope, project),
     preheat: project.preheat?.filter((policy) =>
       mayUse(scope, `preheat policy ${name}/${policy.name}`, "preheat_instances", policy.instance),
     ),
   };
+}
+
+/** An image that Harbor has deleted could displace a wanted one from a rule's last N. */
+function confineRetention(
+  { current, withDeleted, report }: Scope,
+  { name, retention }: Project,
+): Project["retention"] {
+  const isOnInSampan = named(current.projects, name)?.retention?.schedule !== undefined;
+  if (retention?.schedule === undefined || isOnInSampan || !withDeleted.has(name)) return retention;
+  const countsImages = retention.rules?.some(
+    (rule) => rule.enabled !== false && (rule.last_pushed || rule.last_pulled || rule.last_active),
+  );
+  if (!countsImages) return retention;
+  report(
+    "missing",
+    `retention schedule ${name}`,
+    "it stays off, because images that Harbor has deleted could displace others from the last N; " +
+      "delete them and import again, or check a dry run and set the schedule after the cut-over",
+  );
+  return { ...retention, schedule: undefined };
 }
 
 function confineMember(

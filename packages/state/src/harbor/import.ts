@@ -67,6 +67,7 @@ interface Run extends ProjectSides {
   readonly changes: UnitChange[];
   current: Reading;
   users: ReadonlyMap<string, string>;
+  withDeleted: ReadonlySet<string>;
   isFinished: boolean;
 }
 
@@ -141,6 +142,7 @@ async function prepare(sides: ContentSides, options: ImportOptions): Promise<Run
     changes: [],
     current,
     users: new Map(),
+    withDeleted: new Set(),
     isFinished,
   };
 }
@@ -161,6 +163,7 @@ async function carryOut(env: Env, run: Run) {
   findings.add(copy.findings);
   const compared = await compareContent(sides, contentOptions(run, "comparing", projects));
   findings.addUnexplained(compared.findings);
+  run.withDeleted = compared.withDeleted;
 
   options.onProgress("importing the rules");
   if (options.finish) await run.ledger.write({ [finishedKey]: "true" });
@@ -198,6 +201,7 @@ function desiredOf(run: Run, report: Report): Document {
       ...claims,
       users,
       current: run.current.document,
+      withDeleted: run.withDeleted,
       urls: [...source.urls, run.sampan.url],
       isImported: (subject) => isImported(ledger, { subject }),
     },

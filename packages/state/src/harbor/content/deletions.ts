@@ -37,7 +37,9 @@ export async function reportDeletedReferences(
       const unseen = page.filter((reference) => !seen.has(reference));
       await run.each(unseen, async (reference) => {
         const found = await findArtifact(run.harbor.api, repository, reference);
-        if (found === null) run.report("changed", subjectOf(repository, reference), message);
+        if (found !== null) return;
+        run.report("changed", subjectOf(repository, reference), message);
+        run.withDeleted.add(repository.slice(0, repository.indexOf("/")));
       });
     }
   }

@@ -38,6 +38,8 @@ export interface ContentProgress {
 
 export interface ContentResult extends ContentProgress {
   readonly findings: Finding[];
+  /** The projects with a repository in which Sampan keeps what Harbor has deleted. */
+  readonly withDeleted: ReadonlySet<string>;
 }
 
 const concurrencyDefault = 16;
@@ -52,6 +54,7 @@ export class Run {
   readonly signal: AbortSignal | undefined;
   /** The digests of `unlisted`, by repository. */
   readonly unlisted = new Map<string, string[]>();
+  readonly withDeleted = new Set<string>();
   readonly mounts = createMountCache();
   readonly damagedBlobs = new DamagedBlobs();
   readonly progress: ContentProgress = {
@@ -143,7 +146,7 @@ export class Run {
       const subject = `${total - findingsMax} more repositories, artifacts and tags`;
       findings.push({ type, subject, message: `only the first ${findingsMax} are listed` });
     }
-    return { ...this.progress, findings };
+    return { ...this.progress, findings, withDeleted: this.withDeleted };
   }
 }
 
