@@ -122,6 +122,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "tidb-queries",
       "tidb-files",
       "tidb-locks",
+      "harbor",
       "crash-kv-growth",
       "crash-kv-partition",
       "crash-kv-geo",

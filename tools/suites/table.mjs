@@ -106,9 +106,6 @@ const suites = [
       alone: true,
     }),
   ),
-
-  // The cluster grows from one store to five and shrinks to three under load.
-  { name: "crash-kv-growth", command: `${crash} kv-growth`, ...soakRounds(1) },
   // Writes to the Harbor at HARBOR_URL. Skipped without that variable.
   {
     name: "harbor",
@@ -117,6 +114,9 @@ const suites = [
     soakOnly: true,
     alone: true,
   },
+
+  // The cluster grows from one store to five and shrinks to three under load.
+  { name: "crash-kv-growth", command: `${crash} kv-growth`, ...soakRounds(1) },
   // Round 1 isolates a region's leader, round 2 the placement driver's. Skipped without root.
   { name: "crash-kv-partition", command: `${crash} kv-partition`, ...soakRounds(2) },
   // Three sites are cut off in turn. It checks times, so it runs alone. Skipped without root.
