@@ -22,14 +22,20 @@ function tagsRepository(count: number): string {
   return `library/bench-tags-${count}`;
 }
 
-/** A repository with many tags, and many repositories with one. */
-export async function prepareLists(servers: readonly Running[]): Promise<void> {
+export async function prepareTags(servers: readonly Running[]): Promise<void> {
   for (const server of servers) {
     for (const count of tagsCounts) {
       const name = tagsRepository(count);
       const image = await pushImage(server, name, "v0000", await accessTo(server, name));
       for (let index = 1; index < count; index += 1) await image.tag(numbered("v", index));
     }
+  }
+}
+
+/** A repository with many tags, and many repositories with one. */
+export async function prepareLists(servers: readonly Running[]): Promise<void> {
+  await prepareTags(servers);
+  for (const server of servers) {
     for (let index = 0; index < repositoriesCount; index += 1) {
       const name = `library/${numbered("bench-", index)}`;
       await pushImage(server, name, "v1", await accessTo(server, name));

@@ -9,7 +9,7 @@ import { adminPassword, createSampan } from "../contenders/sampan.ts";
 import { zot } from "../contenders/zot.ts";
 import { type Contender, type Running, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
-import { catalogWork, prepareLists, tagsWorks } from "./lists.ts";
+import { catalogWork, prepareLists, prepareTags, tagsWorks } from "./lists.ts";
 import { loadProgramsMissing } from "./load.ts";
 import { manyGetsWork, memoryWork, prepareManyGets } from "./pulls.ts";
 import { skopeoMissing, skopeoPushWork } from "./skopeo.ts";
@@ -103,14 +103,16 @@ async function measure(servers: Running[], directory: string, options: BenchOpti
   const skopeo = skopeoMissing();
   if (skopeo !== null) console.error(`the push by skopeo is left out: ${skopeo}`);
   // Harbor accepts no token for the catalog, so this would measure its password check.
-  const catalog = needsTokens ? [] : [catalogWork(directory)];
+  const lists: Group = needsTokens
+    ? { prepare: prepareTags, works: tagsWorks(directory) }
+    : { prepare: prepareLists, works: [...tagsWorks(directory), catalogWork(directory)] };
   const groups: Group[] = [
     { works: manifests() },
     { first: authed, works: needsTokens ? [] : manifests(", Sampan with a token") },
     { works: [putWork(file), firstGetWork(file), getWork(file)] },
     { prepare: prepareManyGets, works: [manyGetsWork(directory), memoryWork(directory)] },
     { works: skopeo === null ? [skopeoPushWork(directory)] : [] },
-    { prepare: prepareLists, works: [...tagsWorks(directory), ...catalog] },
+    lists,
   ];
   for (const { first = ours, prepare: prepareGroup, works } of groups) {
     const chosen = works.filter(({ name }) => name.includes(options.only));
