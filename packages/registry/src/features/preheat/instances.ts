@@ -5,6 +5,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { Actor } from "../../jobs/actor.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { nextNumber } from "../../meta/settings.ts";
+import { findProjectById } from "../projects/projects.store.ts";
 import { putRecord } from "../replication/records.store.ts";
 import { builtIn, type Instance } from "./instance.core.ts";
 import {
@@ -72,8 +73,10 @@ export function deleteInstance(store: Store, { id, name }: Instance, by: Actor):
   return runTransaction<null, PreheatFailure>(store, async (transaction) => {
     await transaction.lock([changeLockKey()]);
     if ((await findInstance(transaction, id)) === null) return ok(null);
-    const user = (await listPolicies(transaction, null)).find((each) => each.instanceId === id);
-    if (user !== undefined) {
+    for (const user of await listPolicies(transaction, null)) {
+      if (user.instanceId !== id) continue;
+      // The policies of a deleted project are removed in the background.
+      if ((await findProjectById(transaction, user.projectId)) === null) continue;
       const policy = `policy ${user.name} of project ${user.project}`;
       const message = `preheat instance ${name} is used by ${policy}; change or delete it first`;
       return err({ code: "precondition", message });
