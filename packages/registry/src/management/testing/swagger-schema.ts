@@ -18,7 +18,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   NativeReportSummary: ["coverage", "error"],
   SecuritySummary: ["not_covered_cnt"],
   WebhookTargetObject: ["has_auth_header", "has_secret", "backlog", "dropped", "last_error"],
-  UserResp: ["auth_source", "disabled"],
+  UserResp: ["auth_source", "disabled", "imported_from"],
   // The older audit log format is a subset of the newer one.
   AuditLog: ["operation_description", "operation_result"],
 };
