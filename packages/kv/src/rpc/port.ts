@@ -4,7 +4,7 @@
 
 import type { Server as PageServer } from "node:http";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
-import { createServer as createTlsServer, type Server as TlsServer, TLSSocket } from "node:tls";
+import { createServer as createTlsServer, TLSSocket, type Server as TlsServer } from "node:tls";
 import { type Clock, errorMessage, IoError } from "@sampan/env";
 
 /** Contents of PEM files. */
