@@ -27,6 +27,7 @@ import {
   hasLookAlike,
   insertUser,
   leavesAdministrator,
+  lineUpForUserId,
   moveEmail,
   putUser,
   type User,
@@ -100,6 +101,7 @@ function findOrCreate(
 ): Promise<Result<User, UserImportFailure>> {
   const { username: name, origin } = given;
   return runTransaction<User, UserCreationFailure>(store, async (transaction, attempt) => {
+    await lineUpForUserId(transaction, attempt);
     const named = await findUser(transaction, name);
     if (named?.imported?.origin === origin) return ok(named);
     const same = id === undefined ? null : await findExternalUser(transaction, id);

@@ -17,6 +17,7 @@ import {
   findUserById,
   insertUser,
   isExternal,
+  lineUpForUserId,
   listUsers,
   moveEmail,
   nameIn,
@@ -120,6 +121,7 @@ export function saveExternalUser(
   save: ExternalUserSave,
 ): Promise<Result<ExternalUser, ExternalSaveFailure | CommitFailure>> {
   return runTransaction<ExternalUser, ExternalSaveFailure>(store, async (transaction, attempt) => {
+    await lineUpForUserId(transaction, attempt);
     const known = await findExternalUser(transaction, save.id);
     if (known !== null && isOtherPerson(known, save)) {
       return err({ code: "other-person", account: known.name });

@@ -23,6 +23,7 @@ import {
 } from "../logins/access-tokens.store.ts";
 import { addMember, listMemberships } from "../members/members.store.ts";
 import { createProject } from "../projects/projects.store.ts";
+import { saveExternalUser } from "./external-users.store.ts";
 import { deleteUser } from "./user-removal.store.ts";
 import { changeUser, createUser, findLogin, findUserById, listUsers } from "./users.store.ts";
 
@@ -151,6 +152,17 @@ test("a user name cannot be an address that another user takes concurrently", ()
     const eve = person("new@example.com", "eve@example.com");
     assert.equal(failure(await createUser(racing, eve)), "user-exists");
     assert.deepEqual(await faults(meta), []);
+  }));
+
+test("a first external login succeeds if another new user takes its id", () =>
+  withMeta({}, async ({ store }) => {
+    let takenId = 0;
+    const racing = overlapped(store, async () => {
+      takenId = value(await createUser(store, person("bob"))).id;
+    });
+    const id = { provider: "ldap", issuer: "directory", subject: "ann" } as const;
+    const saved = await saveExternalUser(racing, { ...person("ann"), id, groupIds: [] });
+    assert.equal(value(saved).id, takenId + 1);
   }));
 
 for (const committed of [true, false]) {

@@ -230,9 +230,15 @@ export function createUser(
   store: Store,
   creation: UserCreation,
 ): Promise<Result<User, UserCreationFailure | CommitFailure>> {
-  return runTransaction<User, UserCreationFailure>(store, (transaction, attempt) =>
-    insertUser(transaction, attempt, creation),
-  );
+  return runTransaction<User, UserCreationFailure>(store, async (transaction, attempt) => {
+    await lineUpForUserId(transaction, attempt);
+    return insertUser(transaction, attempt, creation);
+  });
+}
+
+/** Call it before the first read of a transaction that may call `insertUser`. */
+export function lineUpForUserId(transaction: Transaction, attempt: Attempt): Promise<void> {
+  return lineUpForNumber(transaction, userSequence, attempt);
 }
 
 /**
@@ -244,7 +250,6 @@ export async function insertUser(
   attempt: Attempt,
   creation: UserCreation,
 ): Promise<Result<User, UserCreationFailure>> {
-  await lineUpForNumber(transaction, userSequence, attempt);
   const value = await transaction.get(userKey(creation.name));
   const found = value === null ? null : decodeRecord(value);
   if (found !== null) {
