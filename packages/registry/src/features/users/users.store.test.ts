@@ -155,10 +155,10 @@ test("a user name cannot be an address that another user takes concurrently", ()
   }));
 
 test("a first external login succeeds if another new user takes its id", () =>
-  withMeta({}, async ({ store }) => {
+  withMeta({}, async ({ store, calm }) => {
     let takenId = 0;
     const racing = overlapped(store, async () => {
-      takenId = value(await createUser(store, person("bob"))).id;
+      takenId = value(await createUser(calm, person("bob"))).id;
     });
     const id = { provider: "ldap", issuer: "directory", subject: "ann" } as const;
     const saved = await saveExternalUser(racing, { ...person("ann"), id, groupIds: [] });
