@@ -25,7 +25,7 @@ import {
 
 /** A unit's entry in the ledger. */
 interface Written {
-  /** The fingerprints that the import may have left. While a change is under way, there are two. */
+  /** The fingerprints that the import may have left. During a change, there are two. */
   readonly states: readonly string[];
   readonly secrets?: string | undefined;
 }
