@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { workspaceRoot } from "../workspace.ts";
 
-interface HashBookModule {
-  readonly HashBook: { readonly prototype: { matches: () => boolean } };
+interface SignedHashesModule {
+  readonly SignedHashes: { readonly prototype: { matches: () => boolean } };
 }
 
 interface ClaimsModule {
@@ -20,9 +20,9 @@ async function load(name: string): Promise<unknown> {
 
 const check = process.env["CRASH_WITHOUT_CHECK"];
 if (check === "hashes") {
-  const { HashBook } = (await load("hash-book.js")) as HashBookModule;
+  const { SignedHashes } = (await load("signed-hashes.js")) as SignedHashesModule;
   // Every piece matches the supernode's signed hash.
-  HashBook.prototype.matches = () => true;
+  SignedHashes.prototype.matches = () => true;
 } else if (check === "tickets") {
   const { Claims } = (await load("claims.js")) as ClaimsModule;
   const { keep } = Claims.prototype;

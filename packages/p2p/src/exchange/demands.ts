@@ -3,7 +3,7 @@
 
 import type { Demand, MeshEvent, PeerNumber, PieceRun, SwarmNumber } from "../core/index.ts";
 import type { PeerSession } from "./peer-session.ts";
-import type { Proofs } from "./proofs.ts";
+import type { PieceVerifier } from "./piece-verifier.ts";
 
 /** Maximum unfinished ranges. With more, the whole blob is downloaded. */
 const runsMax = 256;
@@ -12,7 +12,7 @@ const noPieces: PieceRun = { first: 0, count: 0 };
 
 export interface DemandsDeps {
   readonly swarm: SwarmNumber;
-  readonly proofs: Pick<Proofs, "mayGive">;
+  readonly verifier: Pick<PieceVerifier, "mayShare">;
   readonly sessions: ReadonlyMap<PeerNumber, PeerSession>;
   readonly tell: (event: MeshEvent) => void;
 }
@@ -91,7 +91,7 @@ export class Demands {
   /** A withheld piece is unfinished, because a supernode must read it to sign its hash. */
   #isFinished({ first, count }: PieceRun): boolean {
     for (let piece = first; piece < first + count; piece++) {
-      if (!this.#deps.proofs.mayGive(piece)) return false;
+      if (!this.#deps.verifier.mayShare(piece)) return false;
     }
     return true;
   }

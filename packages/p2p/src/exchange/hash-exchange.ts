@@ -3,14 +3,14 @@
 
 import type { PeerNumber, PieceIndex, SwarmNumber } from "../core/index.ts";
 import type { MessageOf } from "../wire/messages.ts";
-import { hashBytes, type SignedHashes } from "./hash-book.ts";
+import { hashBytes, type HashBatch } from "./signed-hashes.ts";
 import type { PeerSession } from "./peer-session.ts";
-import type { Proofs } from "./proofs.ts";
+import type { PieceVerifier } from "./piece-verifier.ts";
 
 export interface HashExchangeDeps {
   readonly swarm: SwarmNumber;
   readonly pieces: number;
-  readonly proofs: Proofs;
+  readonly verifier: PieceVerifier;
   readonly sessions: ReadonlyMap<PeerNumber, PeerSession>;
   /** On a supernode, computes a requested hash if the piece is stored. Null on an agent. */
   readonly lacking: ((piece: PieceIndex) => void) | null;
@@ -27,7 +27,7 @@ export class HashExchange {
   /** Sends the piece's signed hash, unless the peer has it or there is none. */
   tell(session: PeerSession, piece: PieceIndex): void {
     if (session.knowsHash.has(piece)) return;
-    const batch = this.#deps.proofs.batch(piece);
+    const batch = this.#deps.verifier.batch(piece);
     if (batch === null) return;
     session.peer.link.send({ type: "hashes", channel: this.#deps.swarm, ...batch });
     markKnown(session, batch);
@@ -35,7 +35,7 @@ export class HashExchange {
 
   /** Handles hashes from a peer. Returns false if they are forged. */
   heard(session: PeerSession, message: MessageOf<"hashes">): boolean {
-    if (!this.#deps.proofs.add(message)) return false;
+    if (!this.#deps.verifier.add(message)) return false;
     markKnown(session, message);
     return true;
   }
@@ -54,10 +54,10 @@ export class HashExchange {
 
   /** Called when a piece or its hash is available. Responds to pending requests for the hash. */
   answer(piece: PieceIndex): void {
-    const { lacking, proofs } = this.#deps;
+    const { lacking, verifier } = this.#deps;
     const requesters = this.#requesters.get(piece);
     if (requesters === undefined) return;
-    if (proofs.batch(piece) === null) {
+    if (verifier.batch(piece) === null) {
       lacking?.(piece);
       return;
     }
@@ -83,7 +83,7 @@ export class HashExchange {
   }
 }
 
-function markKnown(session: PeerSession, { first, hashes }: Omit<SignedHashes, "signature">): void {
+function markKnown(session: PeerSession, { first, hashes }: Omit<HashBatch, "signature">): void {
   const count = hashes.byteLength / hashBytes;
   for (let piece = first; piece < first + count; piece++) session.knowsHash.add(piece);
 }

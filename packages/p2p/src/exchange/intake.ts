@@ -12,7 +12,7 @@ import type { MeshEvent, PeerNumber, PieceIndex, SwarmNumber } from "../core/ind
 import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { HashExchange } from "./hash-exchange.ts";
 import type { ArrivedPiece } from "./peer-session.ts";
-import type { Proofs } from "./proofs.ts";
+import type { PieceVerifier } from "./piece-verifier.ts";
 
 /** A piece whose signed hash takes longer than this is discarded and requested again. */
 const hashWaitMs = 10_000;
@@ -20,7 +20,7 @@ const hashWaitMs = 10_000;
 export interface IntakeDeps {
   readonly swarm: SwarmNumber;
   readonly held: HeldBlob;
-  readonly proofs: Proofs;
+  readonly verifier: PieceVerifier;
   readonly hashExchange: HashExchange;
   readonly isOnDemand: () => boolean;
   readonly tell: (event: MeshEvent) => void;
@@ -52,13 +52,13 @@ export class Intake {
 
   take(arrived: ArrivedPiece): void {
     const { session, piece, content } = arrived;
-    const { proofs } = this.#deps;
+    const { verifier } = this.#deps;
     if (!this.#isWanted(piece)) {
       this.#deps.end(arrived);
       return;
     }
     const isTrusted = session.peer.link.role === "supernode" && !this.#deps.isOnDemand();
-    if (isTrusted && !proofs.hasHash(piece)) {
+    if (isTrusted && !verifier.hasHash(piece)) {
       void this.#store(arrived, null);
       return;
     }
@@ -107,12 +107,12 @@ export class Intake {
   /** Returns false if the signed hash has not arrived. The caller then still owns the piece. */
   #verify(arrived: ArrivedPiece, hash: Uint8Array): boolean {
     const { session, piece } = arrived;
-    const { proofs, end } = this.#deps;
+    const { verifier, end } = this.#deps;
     if (!this.#isWanted(piece)) {
       end(arrived);
       return true;
     }
-    const matches = proofs.matches(piece, hash);
+    const matches = verifier.matches(piece, hash);
     if (matches === true) void this.#store(arrived, hash);
     if (matches === false) {
       end(arrived);

@@ -117,7 +117,7 @@ export class Listener {
   /** Aborts a request without a ticket or for a withheld piece. The mesh sees it as a pass. */
   #take(swarm: Swarm, { peer, mayReceive }: PeerSession, { piece }: MessageOf<"take">): void {
     const about = { swarm: swarm.number, peer: peer.number };
-    if (mayReceive && swarm.proofs.mayGive(piece)) {
+    if (mayReceive && swarm.verifier.mayShare(piece)) {
       this.#deps.tell({ type: "take", ...about, piece });
       return;
     }

@@ -23,9 +23,9 @@ import type {
 } from "./exchange.ts";
 import { HashExchange } from "./hash-exchange.ts";
 import { Intake } from "./intake.ts";
-import { LateHashes } from "./late-hashes.ts";
+import { HashQueue } from "./hash-queue.ts";
 import type { ArrivedPiece, PeerSession, TransferHost } from "./peer-session.ts";
-import { Proofs } from "./proofs.ts";
+import { PieceVerifier } from "./piece-verifier.ts";
 import { Readers } from "./readers.ts";
 import type { TrafficMetrics } from "./traffic-metrics.ts";
 
@@ -50,7 +50,7 @@ export class Swarm implements Membership, TransferHost {
   readonly held: HeldBlob;
   readonly sessions = new Map<PeerNumber, PeerSession>();
   readonly complete: Promise<boolean>;
-  readonly proofs: Proofs;
+  readonly verifier: PieceVerifier;
   readonly hashes: HashExchange;
   readonly intake: Intake;
   ticket: Uint8Array | null;
@@ -63,7 +63,7 @@ export class Swarm implements Membership, TransferHost {
   /** Readers that are waiting for the signed hash of a stored piece. */
   readonly #confirming = new Readers();
   readonly #demands: Demands;
-  readonly #lateHashes: LateHashes;
+  readonly #hashQueue: HashQueue;
   readonly #leaving = new AbortController();
   /** Messages queued while no supernode was in the swarm. */
   readonly #unasked = new Map<TrackerMessage["type"], TrackerMessage>();
@@ -84,21 +84,21 @@ export class Swarm implements Membership, TransferHost {
     this.complete = new Promise((resolve) => {
       this.#settleComplete = resolve;
     });
-    this.proofs = new Proofs(held, blob.shared, deps);
+    this.verifier = new PieceVerifier(held, blob.shared, deps);
     this.hashes = new HashExchange({
       swarm: number,
       pieces: held.have.length,
-      proofs: this.proofs,
+      verifier: this.verifier,
       sessions: this.sessions,
-      lacking: deps.signer === null ? null : (piece) => this.#hashLate(piece),
+      lacking: deps.signer === null ? null : (piece) => this.#queueHash(piece),
     });
-    this.#lateHashes = new LateHashes(env, held, (piece) => this.hashes.answer(piece));
-    const { proofs, sessions } = this;
-    this.#demands = new Demands({ swarm: number, proofs, sessions, tell: deps.tell });
+    this.#hashQueue = new HashQueue(env, held, (piece) => this.hashes.answer(piece));
+    const { verifier, sessions } = this;
+    this.#demands = new Demands({ swarm: number, verifier, sessions, tell: deps.tell });
     this.intake = new Intake(env, {
       swarm: number,
       held,
-      proofs: this.proofs,
+      verifier: this.verifier,
       hashExchange: this.hashes,
       isOnDemand: () => this.isOnDemand,
       tell: deps.tell,
@@ -168,7 +168,7 @@ export class Swarm implements Membership, TransferHost {
   async confirm({ first, count }: PieceRun, signal: AbortSignal): Promise<void> {
     for (let piece = first; piece < first + count; piece++) {
       if (this.#hasLeft) throw this.#leaving.signal.reason;
-      if (this.proofs.withheld.has(piece)) await this.#confirming.wait(piece, signal);
+      if (this.verifier.withheld.has(piece)) await this.#confirming.wait(piece, signal);
     }
   }
 
@@ -187,18 +187,18 @@ export class Swarm implements Membership, TransferHost {
     if (this.#hasLeft) throw leftError();
     const hash = this.#isHashNeeded ? createHash("sha256").update(content).digest() : null;
     const isAuthoritative = this.#deps.signer !== null || hash === null;
-    const matches = isAuthoritative ? true : this.proofs.matches(piece, hash);
+    const matches = isAuthoritative ? true : this.verifier.matches(piece, hash);
     if (matches === false) {
       throw new IoError("corrupt", `piece ${piece} from upstream does not match its signed hash`);
     }
     if (this.held.have.has(piece)) return;
-    if (matches === null) this.proofs.withhold(piece);
+    if (matches === null) this.verifier.withhold(piece);
     await this.use(this.held.write(piece, content, hash));
     this.count("source", content.byteLength);
     this.#stored(piece, null);
     // Signed hashes may have arrived during the write.
-    if (matches === null) this.#setFree();
-    if (this.proofs.withheld.has(piece)) this.hashes.ask([piece]);
+    if (matches === null) this.#shareConfirmed();
+    if (this.verifier.withheld.has(piece)) this.hashes.ask([piece]);
     this.hashes.answer(piece);
   }
 
@@ -229,11 +229,11 @@ export class Swarm implements Membership, TransferHost {
 
   /** Announces the shareable pieces to those of `peers` that may see them. */
   tellHave(peers: Iterable<PeerNumber>, pieces: readonly PieceIndex[]): void {
-    const givable = pieces.filter((piece) => this.proofs.mayGive(piece));
-    if (givable.length === 0) return;
+    const shareable = pieces.filter((piece) => this.verifier.mayShare(piece));
+    if (shareable.length === 0) return;
     for (const number of peers) {
       const session = this.sessions.get(number);
-      if (session?.informed === true) this.#sendHave(session, givable);
+      if (session?.informed === true) this.#sendHave(session, shareable);
     }
   }
 
@@ -255,20 +255,20 @@ export class Swarm implements Membership, TransferHost {
     if (session.peer.link.role !== "supernode") return;
     for (const trackerMessage of this.#unasked.values()) this.askSupernode(trackerMessage);
     this.#unasked.clear();
-    this.hashes.ask([...this.proofs.withheld, ...this.intake.waiting]);
+    this.hashes.ask([...this.verifier.withheld, ...this.intake.waiting]);
   }
 
   /** Announces all shareable pieces to an authorized peer. */
   inform(session: PeerSession): void {
     session.informed = true;
-    this.#sendHave(session, [...this.proofs.givable()]);
+    this.#sendHave(session, [...this.verifier.shareable()]);
   }
 
   /** Returns false if the hashes are forged. */
   hashesCame(session: PeerSession, message: MessageOf<"hashes">): boolean {
     if (!this.hashes.heard(session, message)) return false;
     this.intake.verifyWaiting();
-    this.#setFree();
+    this.#shareConfirmed();
     return true;
   }
 
@@ -323,14 +323,14 @@ export class Swarm implements Membership, TransferHost {
   }
 
   /** Hashes a piece that was stored without a hash. */
-  #hashLate(piece: PieceIndex): void {
+  #queueHash(piece: PieceIndex): void {
     if (this.#hasLeft || !this.held.have.has(piece) || this.held.hash(piece) !== null) return;
-    void this.use(this.#lateHashes.want(piece));
+    void this.use(this.#hashQueue.want(piece));
   }
 
   /** Shares the pieces from the source that signed hashes confirm. A mismatch deletes the blob. */
-  #setFree(): void {
-    const free = this.proofs.confirmed();
+  #shareConfirmed(): void {
+    const free = this.verifier.confirmed();
     if (free !== null) {
       this.#share(free);
       return;
@@ -346,7 +346,7 @@ export class Swarm implements Membership, TransferHost {
   }
 
   #storedFrom({ session: { peer }, piece, content }: ArrivedPiece): void {
-    this.proofs.setFree(piece);
+    this.verifier.release(piece);
     this.#confirming.wake(piece);
     this.count(peer.link.role === "supernode" ? "supernode" : "peer", content.byteLength);
     this.#stored(piece, peer.number);
@@ -389,7 +389,7 @@ export class Swarm implements Membership, TransferHost {
       this.#end(new IoError("spoilt", message));
       return;
     }
-    this.#share(this.proofs.setAllFree());
+    this.#share(this.verifier.releaseAll());
     this.#settleComplete(true);
   }
 
@@ -433,7 +433,7 @@ export class Swarm implements Membership, TransferHost {
     }
     this.#leaving.abort(reason);
     this.intake.close();
-    this.#lateHashes.stop();
+    this.#hashQueue.stop();
     this.#deps.left(this);
     this.#readers.failAll(reason);
     this.#confirming.failAll(reason);

@@ -4,7 +4,7 @@ import { createSimulatedWorld } from "@sampan/env/simulated";
 import { computeDigest, pieceCount } from "@sampan/oci/model";
 import { PieceSet } from "../core/index.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
-import { LateHashes } from "./late-hashes.ts";
+import { HashQueue } from "./hash-queue.ts";
 
 test("once the swarm is left nothing more is hashed", async () => {
   const { env } = createSimulatedWorld(1);
@@ -26,7 +26,7 @@ test("once the swarm is left nothing more is hashed", async () => {
     forget: () => undefined,
   };
   const found: number[] = [];
-  const hashes = new LateHashes(env, held, (piece) => {
+  const hashes = new HashQueue(env, held, (piece) => {
     found.push(piece);
     if (piece === 2) hashes.stop();
   });

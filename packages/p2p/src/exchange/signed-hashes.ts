@@ -7,7 +7,7 @@ import type { Verifier } from "../identity/identity.ts";
 
 export const hashBytes = 32;
 
-export interface SignedHashes {
+export interface HashBatch {
   readonly first: PieceIndex;
   readonly hashes: Uint8Array;
   readonly signature: Uint8Array;
@@ -19,19 +19,19 @@ interface Blob {
   readonly pieces: number;
 }
 
-export class HashBook {
+export class SignedHashes {
   readonly #blob: Blob;
   readonly #verifier: Verifier;
-  readonly #batches: (SignedHashes | undefined)[];
+  readonly #batches: (HashBatch | undefined)[];
 
   constructor(blob: Blob, verifier: Verifier) {
     this.#blob = blob;
     this.#verifier = verifier;
-    this.#batches = new Array<SignedHashes | undefined>(blob.pieces);
+    this.#batches = new Array<HashBatch | undefined>(blob.pieces);
   }
 
   /** Returns the batch that contains this piece's hash, or null if it has not arrived. */
-  batch(piece: PieceIndex): SignedHashes | null {
+  batch(piece: PieceIndex): HashBatch | null {
     return this.#batches[piece] ?? null;
   }
 
@@ -47,7 +47,7 @@ export class HashBook {
    * Verifies a batch from a peer and stores a copy. A batch with no new hashes is not verified.
    * Returns false if the batch is malformed or its signature is invalid.
    */
-  add(batch: SignedHashes): boolean {
+  add(batch: HashBatch): boolean {
     const { first, hashes, signature } = batch;
     const count = hashes.byteLength / hashBytes;
     if (count < 1 || !Number.isInteger(count) || first + count > this.#blob.pieces) return false;
@@ -59,7 +59,7 @@ export class HashBook {
   }
 
   /** Stores a batch without verifying it, such as one that this node signed. */
-  store(batch: SignedHashes): void {
+  store(batch: HashBatch): void {
     const count = batch.hashes.byteLength / hashBytes;
     for (let piece = batch.first; piece < batch.first + count; piece++) {
       this.#batches[piece] ??= batch;

@@ -5,15 +5,15 @@ import { pieceCount } from "@sampan/oci/model";
 import { type PieceIndex, PieceSet } from "../core/index.ts";
 import type { Signer, Verifier } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
-import { HashBook, hashBytes, type SignedHashes } from "./hash-book.ts";
+import { SignedHashes, hashBytes, type HashBatch } from "./signed-hashes.ts";
 
 /** Maximum piece hashes that a supernode signs in one batch. */
 const signedPiecesMax = 64;
 
-export class Proofs {
+export class PieceVerifier {
   readonly #held: HeldBlob;
   readonly #signer: Signer | null;
-  readonly #book: HashBook;
+  readonly #signed: SignedHashes;
   /** Pieces that are stored but may not be shared yet. */
   readonly #withheld: PieceSet;
 
@@ -25,19 +25,19 @@ export class Proofs {
     const { digest, bytes } = held;
     this.#held = held;
     this.#signer = keys.signer;
-    this.#book = new HashBook({ digest, bytes, pieces: pieceCount(bytes) }, keys.verifier);
+    this.#signed = new SignedHashes({ digest, bytes, pieces: pieceCount(bytes) }, keys.verifier);
     this.#withheld = new PieceSet(held.have.length);
     if (shared) return;
     // A piece stored without a hash came from a supernode and was never withheld.
     for (const piece of held.have) if (held.hash(piece) !== null) this.#withheld.add(piece);
   }
 
-  mayGive(piece: PieceIndex): boolean {
+  mayShare(piece: PieceIndex): boolean {
     return this.#held.have.has(piece) && !this.#withheld.has(piece);
   }
 
   /** Returns the pieces that may be shared now. */
-  givable(): PieceSet {
+  shareable(): PieceSet {
     const pieces = this.#held.have.copy();
     for (const piece of this.#withheld) pieces.delete(piece);
     return pieces;
@@ -52,12 +52,12 @@ export class Proofs {
     this.#withheld.add(piece);
   }
 
-  setFree(piece: PieceIndex): void {
+  release(piece: PieceIndex): void {
     this.#withheld.delete(piece);
   }
 
   /** Releases and returns all withheld pieces, after the digest is verified. */
-  setAllFree(): readonly PieceIndex[] {
+  releaseAll(): readonly PieceIndex[] {
     const free = [...this.#withheld];
     for (const piece of free) this.#withheld.delete(piece);
     return free;
@@ -68,7 +68,7 @@ export class Proofs {
     const free: PieceIndex[] = [];
     for (const piece of this.#withheld) {
       const hash = this.#held.hash(piece);
-      const matches = hash === null ? null : this.#book.matches(piece, hash);
+      const matches = hash === null ? null : this.#signed.matches(piece, hash);
       if (matches === false) return null;
       if (matches === true) free.push(piece);
     }
@@ -78,32 +78,32 @@ export class Proofs {
 
   /** Returns true if the piece's signed hash has arrived. */
   hasHash(piece: PieceIndex): boolean {
-    return this.#book.batch(piece) !== null;
+    return this.#signed.batch(piece) !== null;
   }
 
   /** Returns null if the signed hash has not arrived. */
   matches(piece: PieceIndex, hash: Uint8Array): boolean | null {
-    return this.#book.matches(piece, hash);
+    return this.#signed.matches(piece, hash);
   }
 
   /** Returns false if the batch is forged. */
-  add(batch: SignedHashes): boolean {
-    return this.#book.add(batch);
+  add(batch: HashBatch): boolean {
+    return this.#signed.add(batch);
   }
 
   /**
    * Returns the signed batch that covers a piece, or null. A supernode signs on first use and
    * includes the stored pieces that follow.
    */
-  batch(piece: PieceIndex): SignedHashes | null {
-    return this.#book.batch(piece) ?? this.#sign(piece);
+  batch(piece: PieceIndex): HashBatch | null {
+    return this.#signed.batch(piece) ?? this.#sign(piece);
   }
 
-  #sign(first: PieceIndex): SignedHashes | null {
+  #sign(first: PieceIndex): HashBatch | null {
     if (this.#signer === null) return null;
     const run: Uint8Array[] = [];
     for (let piece = first; run.length < signedPiecesMax; piece++) {
-      const isOurs = this.mayGive(piece) && this.#book.batch(piece) === null;
+      const isOurs = this.mayShare(piece) && this.#signed.batch(piece) === null;
       const hash = isOurs ? this.#held.hash(piece) : null;
       if (hash === null) break;
       run.push(hash);
@@ -116,7 +116,7 @@ export class Proofs {
     const { digest, bytes } = this.#held;
     const signature = this.#signer.hashes({ digest, bytes, first, hashes });
     const batch = { first, hashes, signature };
-    this.#book.store(batch);
+    this.#signed.store(batch);
     return batch;
   }
 }

@@ -7,7 +7,7 @@ import { pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 
-export class LateHashes {
+export class HashQueue {
   readonly #env: Env;
   readonly #held: HeldBlob;
   readonly #found: (piece: PieceIndex) => void;
