@@ -25,6 +25,8 @@ export interface ListOptions {
   readonly s3: S3Options;
   /** A listing with more files is refused. */
   readonly filesMax: number;
+  /** Selects files by their path. The others do not count towards `filesMax`. */
+  readonly include?: ((path: string) => boolean) | undefined;
 }
 
 type Page = Result<readonly { readonly path: string; readonly url: string }[], Refusal>;
@@ -32,7 +34,7 @@ type Page = Result<readonly { readonly path: string; readonly url: string }[], R
 /** Returns every file or a refusal, never a part of the list. The files are sorted by path. */
 export async function listFiles(
   directory: FileRequest,
-  { origin, s3, filesMax }: ListOptions,
+  { origin, s3, filesMax, include }: ListOptions,
   signal: AbortSignal,
 ): Promise<Result<ListedFile[], Refusal>> {
   const refuse = (status: number, cause: string) =>
@@ -46,6 +48,7 @@ export async function listFiles(
     if (!page.ok) return page;
     if (++count > pagesMax) return refuse(413, `more than ${pagesMax} directories or pages`);
     for (const { path, url } of page.value) {
+      if (include?.(path) === false) continue;
       if (!path.split("/").every(isSafeName)) return refuse(502, unsafeName(path));
       files.set(path, { path, file: { ...directory, url } });
       if (files.size > filesMax) return refuse(413, `more than ${filesMax} files`);
