@@ -127,7 +127,8 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const fileDeps = { access: fileAccess, downloads, hasSupernode };
   const files = createSwarmFiles(env, { ...fileDeps, origin: deps.origin ?? null });
   const filesFromSwarm = createSwarmFiles(env, { ...fileDeps, origin: null });
-  const mirror = createMirror(env, { access, manifests, downloads, source, hasSupernode }, options);
+  const mirrorDeps = { access, manifests, downloads, source, store, hasSupernode };
+  const mirror = createMirror(env, mirrorDeps, options);
   const loader = createAgentLoader(env, { access, fileAccess, manifests, downloads });
   const preheat = new PreheatWorker(env, loader);
 

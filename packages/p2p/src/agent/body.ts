@@ -1,17 +1,25 @@
 // Streams a blob to a container runtime: from the supernode's inline content, or from the piece
 // store as pieces arrive, or from the upstream registry if that fails. The fallback resumes at the
 // current offset, so the runtime sees one continuous stream. This is a hot path.
+//
+// The last chunk of a whole blob is sent only after the digest is verified, so a response with
+// wrong content never completes.
 
 import { type Env, errorCode, IoError } from "@sampan/env";
+import { createDigester, type Digest, digestAlgorithm } from "@sampan/oci/model";
+import type { Membership } from "../exchange/exchange.ts";
+import type { PieceStore } from "../pieces/piece-store.ts";
 import type { Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Downloads } from "./downloads.ts";
 import type { Permission } from "./permissions.ts";
 import { type RangeRead, verifyCached } from "./range-reads.ts";
+import { orAborted } from "./signals.ts";
 
 export interface BodyDeps {
   readonly downloads: Pick<Downloads, "open" | "close">;
   readonly source: Pick<Source, "read">;
+  readonly store: Pick<PieceStore, "find">;
   readonly hasSupernode: () => boolean;
 }
 
@@ -21,6 +29,8 @@ export interface BodyRequest extends RangeRead {
 }
 
 const chunkBytes = 256 * 1024;
+/** Large chunks cost less CPU time but more memory, so only a blob's first long reads get them. */
+const large = { chunkBytes: 2 * 1024 * 1024, rangeBytesMin: 32 * 1024 * 1024, readersMax: 2 };
 /** If no data arrives for this long, the agent bypasses the swarm and reads the source. */
 const stallMs = 5_000;
 /**
@@ -70,7 +80,51 @@ export async function* readBody(
       fields,
     );
   }
-  yield* readDirect(deps, { ...request, range: { start: position, end: range.end } }, signal);
+  const rest = readDirect(deps, { ...request, range: { start: position, end: range.end } }, signal);
+  yield* isWhole(request) ? verifyRest(deps, request, position, rest) : rest;
+}
+
+function isWhole({ range, permission }: BodyRequest): boolean {
+  return range.end - range.start === permission.bytes;
+}
+
+function mismatch(digest: Digest): IoError {
+  return new IoError("spoilt", `digest mismatch: the content does not match ${digest}`);
+}
+
+/** Verifies a response whose first `sent` bytes came from the piece store. */
+async function* verifyRest(
+  { store }: BodyDeps,
+  { range, wanted: { digest } }: BodyRequest,
+  sent: number,
+  rest: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  const digester = createDigester(digestAlgorithm(digest));
+  if (sent > 0) {
+    const held = await store.find(digest);
+    try {
+      if (held?.bytes !== range.end) throw new IoError("forgotten", `${digest} left the cache`);
+      const buffer = Buffer.allocUnsafe(chunkBytes);
+      for (let at = 0; at < sent; at += chunkBytes) {
+        digester.update(await held.read(at, Math.min(at + chunkBytes, sent), buffer));
+      }
+    } finally {
+      held?.release();
+    }
+  }
+  let position = sent;
+  for await (const chunk of rest) {
+    digester.update(chunk);
+    position += chunk.length;
+    if (position === range.end && digester.finish() !== digest) throw mismatch(digest);
+    yield chunk;
+  }
+}
+
+async function requireVerified({ complete, held }: Membership): Promise<void> {
+  if (!(await complete)) throw new IoError("spoilt", `cannot verify the digest of ${held.digest}`);
+  // `complete` settles only once, and a piece may have been replaced since.
+  if (!(await held.prove())) throw mismatch(held.digest);
 }
 
 async function* readStored(
@@ -83,7 +137,9 @@ async function* readStored(
   const download = await downloads.open(wanted, permission, request);
   try {
     await verifyCached(clock, download.membership, { range, timeoutMs: supernodeStallMs }, signal);
-    const bufferBytes = Math.min(chunkBytes, range.end - range.start);
+    const rangeBytes = range.end - range.start;
+    const isLarge = rangeBytes >= large.rangeBytesMin && download.readers <= large.readersMax;
+    const bufferBytes = isLarge ? large.chunkBytes : Math.min(chunkBytes, rangeBytes);
     let into = Buffer.allocUnsafe(bufferBytes);
     let other = Buffer.allocUnsafe(bufferBytes);
     for (let start = range.start; start < range.end; ) {
@@ -96,8 +152,11 @@ async function* readStored(
           `${wanted.registry} did not prove that it has ${wanted.digest}`,
         );
       }
-      yield chunk;
       start += chunk.length;
+      if (start === range.end && isWhole(request)) {
+        await orAborted(requireVerified(download.membership), signal);
+      }
+      yield chunk;
       [into, other] = [other, into];
     }
   } finally {

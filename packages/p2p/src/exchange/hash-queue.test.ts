@@ -1,29 +1,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { computeDigest, pieceCount } from "@sampan/oci/model";
-import { PieceSet } from "../core/index.ts";
-import type { HeldBlob } from "../pieces/piece-store.ts";
+import { computeDigest } from "@sampan/oci/model";
 import { HashQueue } from "./hash-queue.ts";
 
 test("once the swarm is left nothing more is hashed", async () => {
   const { env } = createSimulatedWorld(1);
   const content = Buffer.alloc(1024 * 1024);
   let reads = 0;
-  const held: HeldBlob = {
+  const held = {
     digest: computeDigest(content),
     bytes: content.length,
-    have: PieceSet.full(pieceCount(content.length)),
-    proved: true,
-    read: async (start, end) => {
+    read: async (start: number, end: number) => {
       reads += 1;
       return content.subarray(start, end);
     },
-    hash: () => null,
     write: async () => undefined,
-    prove: async () => true,
-    release: () => undefined,
-    forget: () => undefined,
   };
   const found: number[] = [];
   const hashes = new HashQueue(env, held, (piece) => {

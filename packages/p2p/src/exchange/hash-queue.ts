@@ -1,35 +1,32 @@
-// Computes, on request, the hashes of pieces that a supernode stored without one. It hashes one
+// Computes, on request, the hashes of pieces that were stored without one. It hashes one
 // piece at a time, so any number of requests uses the memory of one piece.
 
 import { createHash } from "node:crypto";
 import { type Env, errorMessage } from "@sampan/env";
-import { pieceRange } from "@sampan/oci/model";
+import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 
+type Blob = Pick<HeldBlob, "digest" | "bytes" | "read" | "write">;
+
 export class HashQueue {
   readonly #env: Env;
-  readonly #held: HeldBlob;
+  readonly #held: Blob;
   readonly #found: (piece: PieceIndex) => void;
   readonly #wanted = new Set<PieceIndex>();
-  #isRunning = false;
+  #running: Promise<void> | null = null;
 
-  constructor(env: Env, held: HeldBlob, found: (piece: PieceIndex) => void) {
+  constructor(env: Env, held: Blob, found: (piece: PieceIndex) => void) {
     this.#env = env;
     this.#held = held;
     this.#found = found;
   }
 
-  /** Resolves when the queue is empty, or immediately if another call is processing it. */
-  async want(piece: PieceIndex): Promise<void> {
+  /** Resolves when the queue is empty. */
+  want(piece: PieceIndex): Promise<void> {
     this.#wanted.add(piece);
-    if (this.#isRunning) return;
-    this.#isRunning = true;
-    for (const next of this.#wanted) {
-      await this.#work(next);
-      this.#wanted.delete(next);
-    }
-    this.#isRunning = false;
+    this.#running ??= this.#run();
+    return this.#running;
   }
 
   /** Clears the queue. The piece being hashed still completes. */
@@ -37,12 +34,21 @@ export class HashQueue {
     this.#wanted.clear();
   }
 
+  async #run(): Promise<void> {
+    const buffer = Buffer.allocUnsafe(pieceBytes(this.#held.bytes));
+    for (const piece of this.#wanted) {
+      await this.#hash(piece, buffer);
+      this.#wanted.delete(piece);
+    }
+    this.#running = null;
+  }
+
   /** On failure, the requesting peer times out and downloads the piece elsewhere. */
-  async #work(piece: PieceIndex): Promise<void> {
+  async #hash(piece: PieceIndex, buffer: Buffer): Promise<void> {
     const { bytes, digest } = this.#held;
     const { start, end } = pieceRange(bytes, piece);
     try {
-      const content = await this.#held.read(start, end);
+      const content = await this.#held.read(start, end, buffer);
       const hash = createHash("sha256").update(content).digest();
       await this.#held.write(piece, content, hash);
       this.#found(piece);

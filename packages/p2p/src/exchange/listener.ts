@@ -100,6 +100,12 @@ export class Listener {
       case "ask-hashes":
         if (session.mayLearn) swarm.hashes.asked(session, message);
         break;
+      case "ask-digest":
+        void swarm.use(swarm.digestVerifier.respond(session));
+        break;
+      case "signed-digest":
+        swarm.digestVerifier.receive(session, message.signature);
+        break;
       case "want":
         this.#want(swarm, session, message);
         break;

@@ -14,6 +14,7 @@ import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { Link } from "../wire/link.ts";
 import type { MessageOf, PeerAddress } from "../wire/messages.ts";
 import { Demands } from "./demands.ts";
+import { DigestVerifier } from "./digest-verifier.ts";
 import type {
   ExchangeDeps,
   Membership,
@@ -51,6 +52,7 @@ export class Swarm implements Membership, TransferHost {
   readonly sessions = new Map<PeerNumber, PeerSession>();
   readonly complete: Promise<boolean>;
   readonly verifier: PieceVerifier;
+  readonly digestVerifier: DigestVerifier;
   readonly hashes: HashExchange;
   readonly intake: Intake;
   ticket: Uint8Array | null;
@@ -69,6 +71,8 @@ export class Swarm implements Membership, TransferHost {
   readonly #unasked = new Map<TrackerMessage["type"], TrackerMessage>();
   #settleComplete: (proved: boolean) => void = () => undefined;
   #proving = false;
+  /** True from the last piece until the next lost one. */
+  #wasFull = false;
   #uses = 0;
   #released = false;
 
@@ -94,6 +98,14 @@ export class Swarm implements Membership, TransferHost {
     });
     this.#hashQueue = new HashQueue(env, held, (piece) => this.hashes.answer(piece));
     const { verifier, sessions } = this;
+    this.digestVerifier = new DigestVerifier(env.clock, {
+      ...deps,
+      swarm: number,
+      held,
+      sessions,
+      hashQueue: this.#hashQueue,
+      signal: this.#leaving.signal,
+    });
     this.#demands = new Demands({ swarm: number, verifier, sessions, tell: deps.tell });
     this.intake = new Intake(env, {
       swarm: number,
@@ -239,9 +251,10 @@ export class Swarm implements Membership, TransferHost {
 
   /** Verifies the whole digest once every piece is stored. */
   prove(): void {
+    this.#wasFull = true;
     if (this.#proving || this.#hasLeft) return;
     this.#proving = true;
-    void this.use(this.held.prove()).then(
+    void this.use(this.digestVerifier.verify()).then(
       (proved) => this.#proved(proved),
       (error: unknown) => this.#notProved(error),
     );
@@ -301,6 +314,8 @@ export class Swarm implements Membership, TransferHost {
 
   lost(piece: PieceIndex): void {
     this.#deps.tell({ type: "lost", swarm: this.number, piece });
+    // The store drops all corrupt pieces of a complete blob at once.
+    if (this.#wasFull) this.#reportMissing();
   }
 
   async use<Value>(work: Promise<Value>): Promise<Value> {
@@ -353,6 +368,7 @@ export class Swarm implements Membership, TransferHost {
   }
 
   #stored(piece: PieceIndex, from: PeerNumber | null): void {
+    this.digestVerifier.stored(piece);
     this.#deps.tell({ type: "stored", swarm: this.number, piece, from });
     const wasUrgent = this.#readers.oldest === piece;
     this.#readers.wake(piece);
@@ -409,13 +425,13 @@ export class Swarm implements Membership, TransferHost {
       this.#end(error);
       return;
     }
-    for (
-      let piece = have.firstMissing();
-      piece < have.length;
-      piece = have.firstMissing(piece + 1)
-    ) {
-      this.lost(piece);
-    }
+    this.#reportMissing();
+  }
+
+  #reportMissing(): void {
+    const { have } = this.held;
+    this.#wasFull = false;
+    for (let piece = 0; piece < have.length; piece++) if (!have.has(piece)) this.lost(piece);
   }
 
   #sendHave({ peer }: PeerSession, pieces: readonly PieceIndex[]): void {

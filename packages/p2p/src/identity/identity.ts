@@ -60,6 +60,9 @@ export interface PieceHashes {
   readonly hashes: Uint8Array;
 }
 
+/** The hashes of all pieces of a blob whose digest a supernode has verified. */
+export type VerifiedBlob = Omit<PieceHashes, "first">;
+
 export type TicketFault = "malformed" | "forged" | "expired" | "other-node" | "other-digest";
 
 /** Verifies signatures. Every node has one. */
@@ -71,6 +74,7 @@ export interface Verifier {
     now: number,
   ): Result<Ticket, TicketFault>;
   hashes(hashes: PieceHashes, signature: Uint8Array): boolean;
+  digest(blob: VerifiedBlob, signature: Uint8Array): boolean;
   /** Reads a ticket's opening without verifying it. Returns 0 if the ticket is malformed. */
   openingOf(ticket: Uint8Array): number;
 }
@@ -81,6 +85,7 @@ export const clockSkewMs = 30_000;
 export interface Signer {
   ticket(ticket: Ticket): Uint8Array;
   hashes(hashes: PieceHashes): Uint8Array;
+  digest(blob: VerifiedBlob): Uint8Array;
   /** Returns 32 bytes that all supernodes of the cluster, and only they, can compute. */
   keyedHash(content: Uint8Array): Uint8Array;
 }

@@ -1,11 +1,12 @@
-// Signs and verifies tickets and piece hashes with the cluster's Ed25519 key.
+// Signs and verifies tickets, piece hashes and digests with the cluster's Ed25519 key.
 //
 //   ticket   expires u48 (ms since the epoch) · node 16 bytes · opening u32 · sure u8
 //            · digest (text) · signature 64 bytes
 //   hashes   only the signature; the signed fields are sent separately
+//   digest   the same for all piece hashes of a blob, which the receiver has computed itself
 //
 // Numbers are big-endian. Each kind is signed with its own prefix, so a signature of one kind is
-// never valid for the other.
+// never valid for another.
 
 import {
   createHash,
@@ -29,6 +30,7 @@ import {
 
 const ticketPrefix = "sampan ticket 2\0";
 const hashesPrefix = "sampan piece hashes 1\0";
+const digestPrefix = "sampan verified digest 1\0";
 const keyedHashPrefix = "sampan keyed hash 1\0";
 const expiresBytes = 6;
 const nodeBytes = 16;
@@ -46,7 +48,8 @@ export function createSigner(key: string): Signer {
       const content = ticketContent(ticket);
       return Buffer.concat([content, sign(null, withPrefix(ticketPrefix, content), privateKey)]);
     },
-    hashes: (hashes) => sign(null, hashesContent(hashes), privateKey),
+    hashes: (hashes) => sign(null, hashesContent(hashesPrefix, hashes), privateKey),
+    digest: (blob) => sign(null, hashesContent(digestPrefix, { ...blob, first: 0 }), privateKey),
     // Ed25519 signatures are deterministic.
     keyedHash: (content) => {
       const signature = sign(null, withPrefix(keyedHashPrefix, content), privateKey);
@@ -68,7 +71,9 @@ export function createVerifier(key: string): Verifier {
       const fault = faultOf(ticket, expected, now);
       return fault === null ? ok(ticket) : err(fault);
     },
-    hashes: (hashes, signature) => good.has(hashesContent(hashes), signature),
+    hashes: (hashes, signature) => good.has(hashesContent(hashesPrefix, hashes), signature),
+    digest: (blob, signature) =>
+      good.has(hashesContent(digestPrefix, { ...blob, first: 0 }), signature),
     openingOf: (ticket) => readTicket(ticket.subarray(0, -signatureBytes))?.opening ?? 0,
   };
 }
@@ -109,11 +114,11 @@ function readTicket(content: Uint8Array): Ticket | null {
   };
 }
 
-function hashesContent({ digest, bytes, first, hashes }: PieceHashes): Buffer {
+function hashesContent(prefix: string, { digest, bytes, first, hashes }: PieceHashes): Buffer {
   const numbers = Buffer.alloc(6 + 4);
   numbers.writeUIntBE(bytes, 0, 6);
   numbers.writeUInt32BE(first, 6);
-  return withPrefix(hashesPrefix, numbers, Buffer.from(`${digest}\0`), hashes);
+  return withPrefix(prefix, numbers, Buffer.from(`${digest}\0`), hashes);
 }
 
 function withPrefix(prefix: string, ...parts: Uint8Array[]): Buffer {

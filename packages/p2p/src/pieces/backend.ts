@@ -3,6 +3,7 @@
 
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import type { DataFile } from "./piece-store.ts";
 
 /** Methods throw IoError `disk-full` or `io`. */
 export interface Backend {
@@ -21,12 +22,27 @@ export interface Space {
   /** The marks that an earlier process recorded, by piece. See piece-mark.ts. */
   readonly found: ReadonlyMap<PieceIndex, Uint8Array>;
   readonly foundProved: boolean;
+  readonly file: DataFile | null;
   read(into: Uint8Array, position: number): Promise<void>;
   write(content: Uint8Array, position: number): Promise<void>;
   /** Once this resolves, the piece survives a crash of the process. */
   recordPiece(piece: PieceIndex, mark: Uint8Array): Promise<void>;
   recordVerified(): Promise<void>;
+  stamp(): Stamp;
+  /** Makes the data read-only. */
+  freeze(): Promise<void>;
+  /** Replaces read-only data, which may have hard links, with a writable copy. */
+  thaw(): Promise<void>;
   close(): Promise<void>;
+}
+
+/** Values that change when the data is written. */
+export interface Stamp {
+  /** The size and the modification time, which the file's owner can set back. */
+  readonly modified: string;
+  /** The status change time of read-only data, or else 0. A new or removed link also changes it. */
+  readonly changed: number;
+  readonly links: number;
 }
 
 /** A blob left by an earlier process. */

@@ -2,18 +2,36 @@
 // Nothing is synced. Data lost in a power failure is detected and downloaded again. This is a hot
 // path.
 
-import type { FileHandle } from "node:fs/promises";
+import { constants, fstatSync } from "node:fs";
+import { chmod, chown, copyFile, type FileHandle, open, rename, rm } from "node:fs/promises";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
-import type { Space } from "./backend.ts";
+import type { Space, Stamp } from "./backend.ts";
 import { type Journal, pieceRecord, verifiedRecord } from "./journal.ts";
+import type { DataFile } from "./piece-store.ts";
+
+export const fileMode = 0o600;
+const frozenMode = 0o444;
+/** The suffix of a data file's copy until it is complete. */
+export const copySuffix = ".copy";
+
+/** Returns true if a data file may be, or may have been, in a user's hands. */
+export function isFrozen({ mode, nlink }: { mode: number; nlink: number }): boolean {
+  return nlink > 1 || (mode & constants.S_IWUSR) === 0;
+}
 
 export class FileSpace implements Space {
   readonly found: ReadonlyMap<PieceIndex, Uint8Array>;
   readonly foundProved: boolean;
   readonly #digest: Digest;
-  readonly #data: FileHandle;
+  readonly #bytes: number;
+  readonly #path: string;
+  #data: FileHandle;
+  /** True if `#data` must not be written. */
+  #isFrozen: boolean;
+  /** Earlier data files, whose descriptors may still be in use. */
+  readonly #replaced: FileHandle[] = [];
   readonly #journal: FileHandle;
   #journalEnd: number;
   /**
@@ -28,15 +46,22 @@ export class FileSpace implements Space {
 
   constructor(
     digest: Digest,
-    files: { readonly data: FileHandle; readonly journal: FileHandle },
+    files: { readonly path: string; readonly data: FileHandle; readonly journal: FileHandle },
     recorded: Journal,
   ) {
     this.#digest = digest;
+    this.#bytes = recorded.bytes;
+    this.#path = files.path;
     this.#data = files.data;
+    this.#isFrozen = isFrozen(fstatSync(files.data.fd));
     this.#journal = files.journal;
     this.#journalEnd = recorded.end;
     this.found = recorded.pieces;
     this.foundProved = recorded.proved;
+  }
+
+  get file(): DataFile {
+    return { fd: this.#data.fd, path: this.#path };
   }
 
   async read(into: Uint8Array, position: number): Promise<void> {
@@ -54,10 +79,50 @@ export class FileSpace implements Space {
   }
 
   write(content: Uint8Array, position: number): Promise<void> {
-    const write = () => writeAll(this.#data, content, position);
-    const written = this.#writing.then(() => explained(`write ${this.#digest}`, write));
-    this.#writing = written.catch(() => undefined);
-    return written;
+    return this.#inTurn("write", () => writeAll(this.#data, content, position));
+  }
+
+  stamp(): Stamp {
+    const { size, mtimeMs, ctimeMs, nlink } = fstatSync(this.#data.fd);
+    return { modified: `${size} ${mtimeMs}`, changed: this.#isFrozen ? ctimeMs : 0, links: nlink };
+  }
+
+  async freeze(): Promise<void> {
+    const { size, uid } = fstatSync(this.#data.fd);
+    // The piece hashes reveal neither appended bytes nor a new owner.
+    if (size !== this.#bytes || uid !== fstatSync(this.#journal.fd).uid) await this.thaw();
+    await this.#inTurn("protect", async () => {
+      const { atime, mode, mtimeMs } = await this.#data.stat();
+      // File times are coarse, so a write just after the last piece could otherwise go unnoticed.
+      if (!this.#isFrozen) await this.#data.utimes(atime, new Date(mtimeMs - 1000));
+      if ((mode & 0o7777) !== frozenMode) await this.#data.chmod(frozenMode);
+      this.#isFrozen = true;
+    });
+  }
+
+  thaw(): Promise<void> {
+    return this.#inTurn("copy", async () => {
+      if (!this.#isFrozen) return;
+      // The path of a deleted blob may belong to a new download.
+      const { nlink, uid, gid } = await this.#journal.stat();
+      if (nlink === 0) {
+        throw new IoError("forgotten", `${this.#digest} was deleted`);
+      }
+      const copy = this.#path + copySuffix;
+      try {
+        await copyFile(this.#path, copy, constants.COPYFILE_FICLONE);
+        // A copy may inherit the owner.
+        await chown(copy, uid, gid);
+        await chmod(copy, fileMode);
+        await rename(copy, this.#path);
+      } finally {
+        await rm(copy, { force: true });
+      }
+      this.#replaced.push(this.#data);
+      this.#data = await open(this.#path, "r+");
+      this.#isFrozen = false;
+      await this.#data.truncate(this.#bytes);
+    });
   }
 
   recordPiece(piece: PieceIndex, mark: Uint8Array): Promise<void> {
@@ -71,11 +136,17 @@ export class FileSpace implements Space {
   async close(): Promise<void> {
     await explained(`close ${this.#digest}`, async () => {
       try {
-        await this.#data.close();
+        await Promise.all([this.#data, ...this.#replaced].map((file) => file.close()));
       } finally {
         await this.#journal.close();
       }
     });
+  }
+
+  #inTurn(verb: string, work: () => Promise<void>): Promise<void> {
+    const done = this.#writing.then(() => explained(`${verb} ${this.#digest}`, work));
+    this.#writing = done.catch(() => undefined);
+    return done;
   }
 
   #append(record: Buffer): Promise<void> {

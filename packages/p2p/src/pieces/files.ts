@@ -10,19 +10,18 @@
 // at the next start. The journal's mtime is the time of last use.
 
 import { constants } from "node:fs";
-import { mkdir, open, readdir, readFile, stat, statfs, unlink, utimes } from "node:fs/promises";
+import { chmod, mkdir, open, readdir, readFile, stat, statfs, unlink, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import { type Env, errorCode } from "@sampan/env";
-import type { Digest } from "@sampan/oci/model";
+import { type Digest, pieceCount } from "@sampan/oci/model";
 import { parseSwarmId } from "../wire/file-id.ts";
 import type { Backend, BlobSummary, Space } from "./backend.ts";
-import { explained, FileSpace, writeAll } from "./file-space.ts";
+import { copySuffix, explained, FileSpace, fileMode, isFrozen, writeAll } from "./file-space.ts";
 import { journalHeader, parseJournal } from "./journal.ts";
 import { createPieceCache, type PieceStoreOptions } from "./piece-cache.ts";
 import type { PieceStore } from "./piece-store.ts";
 
 const openFlags = constants.O_RDWR | constants.O_CREAT;
-const fileMode = 0o600;
 
 export interface FilePiecesOptions extends PieceStoreOptions {
   /** A directory used only by the store. It is created if missing; its parent must exist. */
@@ -73,8 +72,16 @@ async function openSpace(
       await writeAll(journal, header, 0);
       recorded = { bytes: blob.bytes, pieces: new Map(), proved: false, end: header.byteLength };
     }
-    const data = await open(pathOf(directory, blob.digest, "data"), openFlags, fileMode);
-    return new FileSpace(blob.digest, { data, journal }, recorded);
+    const path = pathOf(directory, blob.digest, "data");
+    const found = await absentAsNull(stat(path));
+    let isReadOnly = found !== null && isFrozen(found);
+    if (isReadOnly && recorded.pieces.size < pieceCount(blob.bytes)) {
+      // The missing pieces need a writable file. The recorded ones will fail their checks.
+      await unlink(path);
+      isReadOnly = false;
+    }
+    const data = await open(path, isReadOnly ? "r" : openFlags, fileMode);
+    return new FileSpace(blob.digest, { path, data, journal }, recorded);
   } catch (error) {
     await journal.close();
     throw error;
@@ -86,7 +93,11 @@ async function openSpace(
  * leaves unrelated files alone.
  */
 async function sweep(directory: string): Promise<BlobSummary[]> {
-  const digests = new Set((await readdir(directory)).map(digestOf));
+  const names = await readdir(directory);
+  for (const name of names) {
+    if (name.endsWith(`.data${copySuffix}`)) await unlink(join(directory, name));
+  }
+  const digests = new Set(names.map(digestOf));
   const found: { readonly blob: BlobSummary; readonly usedMs: number }[] = [];
   for (const digest of digests) {
     if (digest === null) continue;
@@ -123,6 +134,8 @@ async function makeDirectory(directory: string): Promise<void> {
     await mkdir(directory, { mode: 0o700 });
   } catch (error) {
     if (errorCode(error) !== "EEXIST") throw error;
+    // Hard-linked files are readable by everyone, so the directory must keep other users out.
+    if (((await stat(directory)).mode & 0o007) !== 0) await chmod(directory, 0o700);
   }
 }
 

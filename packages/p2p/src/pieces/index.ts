@@ -1,5 +1,6 @@
 // Public API of the piece stores.
 
+export { DigestCheck } from "./digest-check.ts";
 export { type FilePiecesOptions, openFilePieces } from "./files.ts";
 export { readInventory } from "./inventory.ts";
 export { createMemoryPieces, type MemoryPieces } from "./memory.ts";
@@ -8,6 +9,7 @@ export type {
   CachedBlob,
   /** @deprecated Use `CachedBlob`. */
   CachedBlob as KeptBlob,
+  DataFile,
   HeldBlob,
   PieceStore,
 } from "./piece-store.ts";

@@ -52,8 +52,10 @@ export function parseJournal(file: Buffer): Journal | null {
   for (let at = recordBytes; at < end; at += recordBytes) {
     const record = file.subarray(at, at + recordBytes);
     const piece = record.readUInt32BE();
-    if (piece === provedMark) proved = true;
-    else if (!record.equals(zeros)) pieces.set(piece, record.subarray(4));
+    if (record.equals(zeros)) continue;
+    // A piece that was replaced after the verification is not covered by it.
+    proved = piece === provedMark;
+    if (!proved) pieces.set(piece, record.subarray(4));
   }
   return { bytes, pieces, proved, end };
 }

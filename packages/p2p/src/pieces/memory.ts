@@ -73,6 +73,7 @@ function memorySpace(blob: MemoryBlob): Space {
   return {
     found: new Map(blob.marks),
     foundProved: blob.proved,
+    file: null,
     async read(into, position): Promise<void> {
       into.set(blob.content.subarray(position, position + into.byteLength));
     },
@@ -81,10 +82,14 @@ function memorySpace(blob: MemoryBlob): Space {
     },
     async recordPiece(piece, mark): Promise<void> {
       blob.marks.set(piece, mark.slice());
+      blob.proved = false;
     },
     async recordVerified(): Promise<void> {
       blob.proved = true;
     },
+    stamp: () => ({ modified: "", links: 1, changed: 0 }),
+    async freeze(): Promise<void> {},
+    async thaw(): Promise<void> {},
     async close(): Promise<void> {},
   };
 }

@@ -3,9 +3,9 @@
 
 import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { type Digest, pieceBytes } from "@sampan/oci/model";
-import type { PieceIndex, PieceSet } from "../core/index.ts";
+import type { PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
 import type { Backend, BlobSummary } from "./backend.ts";
-import type { CachedBlob, HeldBlob, PieceStore } from "./piece-store.ts";
+import type { CachedBlob, DataFile, HeldBlob, PieceStore } from "./piece-store.ts";
 import { StoredBlob } from "./stored-blob.ts";
 
 export interface PieceStoreOptions {
@@ -248,8 +248,27 @@ class Use implements HeldBlob {
     return this.#blob.proved;
   }
 
+  get file(): DataFile | null {
+    return this.#blob.file;
+  }
+
+  async check(pieces: PieceRun): Promise<void> {
+    this.#requireOpen();
+    await this.#blob.check(pieces);
+  }
+
+  async writeWith(piece: PieceIndex, mark: Uint8Array, write: (fd: number) => Promise<void>): Promise<void> {
+    this.#requireOpen();
+    await this.#blob.writeWith(piece, mark, write);
+  }
+
+  async expose(): Promise<void> {
+    this.#requireOpen();
+    await this.#blob.expose();
+  }
+
   async read(start: number, end: number, into?: Uint8Array): Promise<Uint8Array> {
-    this.#check();
+    this.#requireOpen();
     return await this.#blob.read(start, end, into);
   }
 
@@ -258,15 +277,24 @@ class Use implements HeldBlob {
   }
 
   async write(piece: PieceIndex, content: Uint8Array, hash: Uint8Array | null): Promise<void> {
-    this.#check();
+    this.#requireOpen();
     await this.#blob.write(piece, content, hash);
   }
 
   async prove(): Promise<boolean> {
-    this.#check();
+    this.#requireOpen();
     const right = await this.#blob.prove();
     if (!right) this.#owner.forget();
     return right;
+  }
+
+  advanceDigest(): void {
+    this.#blob.advanceDigest();
+  }
+
+  async markVerified(): Promise<void> {
+    this.#requireOpen();
+    await this.#blob.markVerified();
   }
 
   release(): void {
@@ -279,7 +307,7 @@ class Use implements HeldBlob {
     this.#owner.forget();
   }
 
-  #check(): void {
+  #requireOpen(): void {
     if (this.#released) throw new IoError("forgotten", `${this.digest} was already released`);
   }
 }

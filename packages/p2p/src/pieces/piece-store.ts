@@ -1,9 +1,10 @@
 // Contract of the piece cache of an agent or a supernode. files.ts implements it on disk and
 // memory.ts in memory; both pass conformance.ts. The writer is responsible for a piece's validity.
-// The store records its hash or checksum and verifies it again after a restart.
+// The store records its hash or checksum and verifies it again after a restart, or if the file of a
+// complete blob changes.
 
 import type { Digest } from "@sampan/oci/model";
-import type { PieceIndex, PieceSet } from "../core/index.ts";
+import type { PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
 
 /** Methods throw IoError `disk-full` (nothing is lost), `corrupt`, `io` or `forgotten`. */
 export interface PieceStore {
@@ -29,6 +30,12 @@ export interface CachedBlob {
   readonly inUse: boolean;
 }
 
+/** The file that holds a blob, with each piece at its offset. */
+export interface DataFile {
+  readonly fd: number;
+  readonly path: string;
+}
+
 /** A handle to a blob. One blob may have many handles. */
 export interface HeldBlob {
   readonly digest: Digest;
@@ -37,6 +44,20 @@ export interface HeldBlob {
   readonly have: PieceSet;
   /** True if the whole digest was verified. This survives a restart. */
   readonly proved: boolean;
+  /**
+   * Null if the blob is in memory. A repair may replace the file, so get it for each operation.
+   * Every descriptor stays open until `release`.
+   */
+  readonly file: DataFile | null;
+  /** Checks pieces as `read` does, for a caller that reads `file` itself. */
+  check(pieces: PieceRun): Promise<void>;
+  /** Like `write`, but the callback writes the piece to `file`. For `mark`, see piece-mark.ts. */
+  writeWith(piece: PieceIndex, mark: Uint8Array, write: (fd: number) => Promise<void>): Promise<void>;
+  /**
+   * Checks a complete blob and makes `file` read-only, so that it can be hard-linked. The store
+   * never writes to that file again. Call it before and after adding a link.
+   */
+  expose(): Promise<void>;
   /**
    * Reads bytes [start, end), which must be in stored pieces, into the start of `into` (which must
    * be large enough) or into a new buffer. Throws `corrupt` if a piece from an earlier process
@@ -55,6 +76,10 @@ export interface HeldBlob {
    * false. A file has no digest, so it passes once it is complete.
    */
   prove(): Promise<boolean>;
+  /** Hashes the stored start of the blob in the background, which leaves less for `prove`. */
+  advanceDigest(): void;
+  /** Records that a complete blob's piece hashes are known to be those of its digest. */
+  markVerified(): Promise<void>;
   /** Closes this handle. A blob without handles may be evicted. */
   release(): void;
   /** Deletes the blob. Open handles keep working until they are released. */

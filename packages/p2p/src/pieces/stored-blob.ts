@@ -3,15 +3,17 @@
 //
 // Crash safety: a piece is recorded with its mark after its bytes are written, so a killed process
 // loses only the pieces in flight. A power failure may keep a record but lose the bytes, so each
-// recovered piece is checked before its first read.
+// recovered piece is checked before its first read. The same applies after the file of a complete
+// blob has changed, for example through a hard link.
 
 import { assert, IoError, type Log } from "@sampan/env";
-import { type Digest, pieceCount, pieceIndexAt, pieceRange } from "@sampan/oci/model";
-import { type PieceIndex, PieceSet } from "../core/index.ts";
+import { type Digest, pieceBytes, pieceCount, pieceIndexAt, pieceRange } from "@sampan/oci/model";
+import { type PieceIndex, type PieceRun, PieceSet } from "../core/index.ts";
 import { isFileId } from "../wire/file-id.ts";
-import type { Space } from "./backend.ts";
+import type { Space, Stamp } from "./backend.ts";
 import { DigestCheck } from "./digest-check.ts";
 import { checksumMark, isHash, isMarkOf, markBytes } from "./piece-mark.ts";
+import type { DataFile } from "./piece-store.ts";
 
 export class StoredBlob {
   readonly digest: Digest;
@@ -22,10 +24,16 @@ export class StoredBlob {
   readonly #space: Space;
   /** The marks of the pieces in `have`. */
   readonly #marks: Uint8Array;
-  /** Pieces from an earlier process that have not been checked yet. */
-  readonly #unchecked: PieceSet;
+  /** Pieces that must match their marks before they are read. A change replaces the set. */
+  #unchecked: PieceSet;
+  /** The file's stamp when that set was made. Null while pieces are being written. */
+  #stamp: Stamp | null = null;
+  /** The stamp after the last `expose`. */
+  #exposed: Stamp | null = null;
+  /** A spare buffer for those checks. */
+  #buffer: WeakRef<Buffer> | null = null;
   readonly #writes = new Map<PieceIndex, Promise<void>>();
-  readonly #digestCheck: DigestCheck | null;
+  #digestCheck: DigestCheck | null;
   #working = 0;
   #closed = false;
   /** True after a digest mismatch. Further reads then fail. */
@@ -44,7 +52,33 @@ export class StoredBlob {
     }
     this.#unchecked = this.have.copy();
     this.proved = space.foundProved && this.have.isFull;
-    this.#digestCheck = isFileId(blob.digest) ? null : this.#newDigestCheck();
+    this.#digestCheck = this.#newDigestCheck();
+    if (this.have.isFull) this.#stamp = space.stamp();
+  }
+
+  get file(): DataFile | null {
+    return this.#space.file;
+  }
+
+  check({ first, count }: PieceRun): Promise<void> {
+    return this.#work(async () => {
+      this.#noticeChange();
+      await this.#checkRun(first, first + count);
+    });
+  }
+
+  expose(): Promise<void> {
+    return this.#work(async () => {
+      const now = this.#space.stamp();
+      const last = this.#exposed;
+      // A new or removed link explains a new status time. Reads still hash the file after one.
+      const isIntact =
+        now.modified === last?.modified && (now.changed === last.changed || now.links !== last.links);
+      if (!isIntact) this.#noticeChange();
+      await this.#checkRun(0, this.have.length);
+      await this.#space.freeze();
+      this.#exposed = this.#space.stamp();
+    });
   }
 
   read(start: number, end: number, into?: Uint8Array): Promise<Uint8Array> {
@@ -66,32 +100,42 @@ export class StoredBlob {
     const { start, end } = pieceRange(this.bytes, piece);
     assert(content.byteLength === end - start, `piece ${piece} must have ${end - start} bytes`);
     assert(hash === null || hash.byteLength === markBytes, "a piece hash must be a SHA-256");
-    const isNews = hash !== null && this.hash(piece) === null;
-    if (this.have.has(piece) && !isNews) return Promise.resolve();
-    const inFlight = this.#writes.get(piece);
-    if (inFlight !== undefined) return inFlight;
-    const write = this.#work(async () => {
-      const mark = hash ?? checksumMark(content);
-      await this.#space.write(content, start);
-      await this.#space.recordPiece(piece, mark);
-      this.#marks.set(mark, piece * markBytes);
-      this.have.add(piece);
-    }).finally(() => this.#writes.delete(piece));
-    this.#writes.set(piece, write);
-    return write;
+    return this.#store(piece, hash ?? checksumMark(content), () => this.#space.write(content, start));
+  }
+
+  writeWith(piece: PieceIndex, mark: Uint8Array, write: (fd: number) => Promise<void>): Promise<void> {
+    const { file } = this;
+    assert(file !== null, "the blob must be in a file");
+    return this.#store(piece, mark, () => write(file.fd));
+  }
+
+  advanceDigest(): void {
+    if (!this.proved) this.#digestCheck?.advance();
+  }
+
+  markVerified(): Promise<void> {
+    return this.#work(async () => {
+      this.#requireAll();
+      if (!this.proved) await this.#space.recordVerified();
+      this.#requireAll();
+      this.proved = true;
+      this.#digestCheck = this.#newDigestCheck();
+    });
   }
 
   /** Returns whether the content matches the digest. */
   prove(): Promise<boolean> {
     return this.#work(async () => {
       if (this.proved) return true;
-      this.#refuseWrong();
-      if (!this.have.isFull) throw this.#missing(this.have.firstMissing());
+      this.#requireAll();
+      const check = this.#digestCheck;
       // A file has no digest. Its pieces were checked against their signed hashes.
-      this.#wrong = this.#digestCheck !== null && !(await this.#digestCheck.verdict());
+      const matches = check === null || (await check.matches());
+      // A piece was replaced meanwhile, or another caller has finished.
+      if (check !== this.#digestCheck) return await this.prove();
+      this.#wrong = !matches;
       if (this.#wrong) return false;
-      if (!this.proved) await this.#space.recordVerified();
-      this.proved = true;
+      await this.markVerified();
       return true;
     });
   }
@@ -105,6 +149,24 @@ export class StoredBlob {
     }
     this.#closed = true;
     await this.#space.close();
+  }
+
+  #store(piece: PieceIndex, mark: Uint8Array, write: () => Promise<void>): Promise<void> {
+    const addsHash = isHash(mark) && this.hash(piece) === null;
+    if (this.have.has(piece) && !addsHash) return Promise.resolve();
+    const inFlight = this.#writes.get(piece);
+    if (inFlight !== undefined) return inFlight;
+    const stored = this.#work(async () => {
+      if (!this.have.has(piece)) await write();
+      await this.#space.recordPiece(piece, mark);
+      // A verified blob only gains hashes, so it stays verified.
+      if (this.proved) await this.#space.recordVerified();
+      this.#marks.set(mark, piece * markBytes);
+      this.have.add(piece);
+      if (this.have.isFull) this.#stamp ??= this.#space.stamp();
+    }).finally(() => this.#writes.delete(piece));
+    this.#writes.set(piece, stored);
+    return stored;
   }
 
   async #work<T>(body: () => Promise<T>): Promise<T> {
@@ -127,34 +189,72 @@ export class StoredBlob {
       throw new IoError("forgotten", `digest mismatch in cached blob ${this.digest}`);
   }
 
-  async #readChecked(into: Uint8Array, position: number): Promise<void> {
+  #requireAll(): void {
     this.#refuseWrong();
-    const end = position + into.byteLength;
-    for (let at = position; at < end; ) {
-      const piece = pieceIndexAt(this.bytes, at);
-      await this.#check(piece);
-      at = pieceRange(this.bytes, piece).end;
+    if (!this.have.isFull) throw this.#missing(this.have.firstMissing());
+  }
+
+  #noticeChange(): void {
+    if (this.#stamp === null) return;
+    const stamp = this.#space.stamp();
+    if (stamp.modified === this.#stamp.modified && stamp.changed === this.#stamp.changed) return;
+    this.#stamp = stamp;
+    this.#unchecked = this.have.copy();
+  }
+
+  async #readChecked(into: Uint8Array, position: number): Promise<void> {
+    if (into.byteLength === 0) return;
+    const end = pieceIndexAt(this.bytes, position + into.byteLength - 1) + 1;
+    // The read is repeated if the file changed before or during it.
+    for (let before: PieceSet | null = null; before !== this.#unchecked; this.#noticeChange()) {
+      before = this.#unchecked;
+      await this.#checkRun(pieceIndexAt(this.bytes, position), end);
+      await this.#space.read(into, position);
     }
-    await this.#space.read(into, position);
+  }
+
+  async #checkRun(first: PieceIndex, end: PieceIndex): Promise<void> {
+    this.#refuseWrong();
+    const wasFull = this.have.isFull;
+    for (let piece = first; piece < end; piece++) {
+      while (this.#unchecked.has(piece)) await this.#check(piece);
+    }
+    const missing = this.have.firstMissing(first);
+    if (missing >= end) return;
+    // Find the other corrupt pieces too, so that one repair replaces them all.
+    if (wasFull) for (const piece of this.#unchecked) await this.#check(piece);
+    throw this.#missing(missing);
   }
 
   async #check(piece: PieceIndex): Promise<void> {
-    const mark = this.#mark(piece);
-    if (mark === null) throw this.#missing(piece);
-    if (!this.#unchecked.has(piece)) return;
+    const unchecked = this.#unchecked;
     const { start, end } = pieceRange(this.bytes, piece);
-    const content = Buffer.allocUnsafe(end - start);
+    const buffer = this.#buffer?.deref() ?? Buffer.allocUnsafe(pieceBytes(this.bytes));
+    this.#buffer = null;
+    const content = buffer.subarray(0, end - start);
     await this.#space.read(content, start);
     // Another reader may have checked the piece meanwhile, and it may have been replaced.
-    if (!this.#unchecked.delete(piece)) return await this.#check(piece);
-    if (isMarkOf(mark, content)) return;
+    const mark = unchecked.has(piece) ? this.#mark(piece) : null;
+    const isIntact = mark === null || isMarkOf(mark, content);
+    this.#buffer = new WeakRef(buffer);
+    if (isIntact) unchecked.delete(piece);
+    else await this.#dropCorrupt(piece);
+  }
+
+  async #dropCorrupt(piece: PieceIndex): Promise<void> {
+    await this.#space.thaw();
+    if (!this.#unchecked.has(piece)) return;
+    // A copy is a change too: it may contain later writes through a link.
+    this.#noticeChange();
+    this.#stamp = null;
+    this.#unchecked.delete(piece);
     this.have.delete(piece);
     this.proved = false;
+    this.#digestCheck = this.#newDigestCheck();
     this.#log.warn("a cached piece is corrupt; it will be downloaded again", {
       digest: this.digest,
       piece,
     });
-    throw this.#missing(piece);
   }
 
   #mark(piece: PieceIndex): Uint8Array | null {
@@ -166,15 +266,12 @@ export class StoredBlob {
     return new IoError("corrupt", `piece ${piece} of ${this.digest} is missing or corrupt`);
   }
 
-  #newDigestCheck(): DigestCheck {
+  #newDigestCheck(): DigestCheck | null {
+    if (isFileId(this.digest)) return null;
     return new DigestCheck({
       digest: this.digest,
       bytes: this.bytes,
-      readyEnd: (position) => {
-        if (this.#closed || this.#onIdle !== null || position >= this.bytes) return position;
-        const piece = pieceIndexAt(this.bytes, position);
-        return this.have.has(piece) ? pieceRange(this.bytes, piece).end : position;
-      },
+      has: (piece) => this.#onIdle === null && this.have.has(piece),
       read: (into, position) => this.#work(() => this.#readChecked(into, position)),
     });
   }

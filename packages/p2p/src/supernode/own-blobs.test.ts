@@ -27,6 +27,12 @@ function ownBlob(digest: Digest, content: Uint8Array, hashes: Map<number, Uint8A
       if (hash !== null) hashes.set(piece, hash.slice());
       have.add(piece);
     },
+    file: null,
+    check: async () => undefined,
+    writeWith: async () => assert.fail("the blob has no file"),
+    expose: async () => assert.fail("the blob has no file"),
+    advanceDigest: () => undefined,
+    markVerified: async () => undefined,
     prove: async () => true,
     release: () => undefined,
     forget: () => undefined,

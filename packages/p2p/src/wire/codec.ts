@@ -146,6 +146,8 @@ const forms: Forms<ControlMessage> = {
     bytes: u32,
     content: bytes(dataBytesMax),
   }),
+  "ask-digest": form(56, { channel }),
+  "signed-digest": form(57, { channel, signature }),
   want: form(55, { channel, first: piece, count: u32, only: flag }),
 
   seek: form(50, { channel }),

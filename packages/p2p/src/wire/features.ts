@@ -21,6 +21,8 @@ export const allFeatures = [
   "pull-reports",
   /** A supernode sends its `upstreams` to an agent. */
   "upstreams",
+  /** A supernode signs that a list of piece hashes belongs to a digest. */
+  "signed-digest",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

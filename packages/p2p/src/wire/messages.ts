@@ -233,6 +233,10 @@ export type Message =
    * Receivers delete the blob unless they have verified its digest.
    */
   | { readonly type: "void"; readonly channel: Channel }
+  /** An agent has every piece, and requests `signed-digest` from a supernode. */
+  | { readonly type: "ask-digest"; readonly channel: Channel }
+  /** The signature of a `VerifiedBlob`. It is empty if the supernode cannot verify the digest. */
+  | { readonly type: "signed-digest"; readonly channel: Channel; readonly signature: Uint8Array }
 
   // Tracker messages between an agent and a supernode, about a swarm that both have entered.
   | { readonly type: "seek"; readonly channel: Channel }

@@ -7,7 +7,7 @@ import { type Env, IoError, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { type Digest, pieceCount } from "@sampan/oci/model";
 import { type PieceIndex, PieceSet } from "@sampan/p2p/core";
-import type { HeldBlob, PieceStore } from "@sampan/p2p/pieces";
+import { type DataFile, DigestCheck, type HeldBlob, type PieceStore } from "@sampan/p2p/pieces";
 import type { Source } from "@sampan/p2p/source";
 import type { BlobStore } from "@sampan/registry/blobs";
 import { locateBlob } from "@sampan/registry/meta";
@@ -59,7 +59,7 @@ export function createOwnPieces(env: Env, deps: OwnBlobsDeps): PieceStore {
   const openOwn = async (digest: Digest, bytes: number | null): Promise<HeldBlob | null> => {
     const blobFile = await locate(deps, digest);
     if (blobFile === null || (bytes !== null && blobFile.bytes !== bytes)) return null;
-    return new OwnBlob(env, { digest, bytes: blobFile.bytes, file: await open(blobFile.path) });
+    return new OwnBlob(env, { digest, ...blobFile, file: await open(blobFile.path) });
   };
   return {
     open: async (digest, bytes) => {
@@ -126,6 +126,8 @@ class OwnBlob implements HeldBlob {
   readonly have: PieceSet;
   /** The registry verified the digest during the push. */
   readonly proved = true;
+  readonly file: DataFile;
+  readonly #digestCheck: DigestCheck;
   readonly #env: Env;
   readonly #file: FileHandle;
   readonly #hashes = new Map<PieceIndex, Uint8Array>();
@@ -133,13 +135,19 @@ class OwnBlob implements HeldBlob {
 
   constructor(
     env: Env,
-    blob: { readonly digest: Digest; readonly bytes: number; readonly file: FileHandle },
+    blob: BlobFile & { readonly digest: Digest; readonly file: FileHandle },
   ) {
     this.digest = blob.digest;
     this.bytes = blob.bytes;
     this.have = new PieceSet(pieceCount(blob.bytes));
     this.#env = env;
     this.#file = blob.file;
+    this.file = { fd: blob.file.fd, path: blob.path };
+    this.#digestCheck = new DigestCheck({
+      ...blob,
+      has: (piece) => this.#hashes.has(piece),
+      read: (into, position) => fill(blob.file, into, position),
+    });
   }
 
   async read(start: number, end: number, into?: Uint8Array): Promise<Uint8Array> {
@@ -157,9 +165,29 @@ class OwnBlob implements HeldBlob {
     this.have.add(piece);
   }
 
-  async prove(): Promise<boolean> {
-    return true;
+  async check(): Promise<void> {}
+
+  async writeWith(): Promise<void> {
+    throw new IoError("io", `cannot write ${this.digest}: the file belongs to the registry`);
   }
+
+  async expose(): Promise<void> {
+    throw new IoError("io", `cannot link ${this.digest}: the file belongs to the registry`);
+  }
+
+  /**
+   * The file may have been damaged since the push. Agents rely on this check only if every piece
+   * has a hash; otherwise they compute the digest themselves.
+   */
+  async prove(): Promise<boolean> {
+    return this.#hashes.size < this.have.length || (await this.#digestCheck.matches());
+  }
+
+  advanceDigest(): void {
+    this.#digestCheck.advance();
+  }
+
+  async markVerified(): Promise<void> {}
 
   release(): void {
     if (this.#released) return;

@@ -96,6 +96,8 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     ticket: bytes,
   },
   void: { type: "void", channel },
+  "ask-digest": { type: "ask-digest", channel },
+  "signed-digest": { type: "signed-digest", channel, signature: bytes },
   want: { type: "want", channel, first: piece, count: 2, only: true },
   seek: { type: "seek", channel },
   peers: {
