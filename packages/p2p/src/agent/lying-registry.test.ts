@@ -86,8 +86,8 @@ test("a malicious registry's clients cannot read what a lone node cached for oth
     const asOwner = { headers: { authorization: "Bearer good" } };
     const one = cluster.agent("a");
     ok((await one.get(digest, asOwner)).body.equals(content));
-    // Its clients get only the content that it serves itself.
-    for (let time = 0; time < 3; time++) ok((await one.get(digest, fromLiar)).body.equals(others));
+    // Its clients get only the content that it serves itself, which fails the digest check.
+    for (let time = 0; time < 3; time++) await rejects(one.get(digest, fromLiar));
     source.putBlob("mirror/app", content);
     const sent = source.sentBytes;
     const mirror = { path: `/v2/mirror/app/blobs/${digest}?ns=mirror.example` };

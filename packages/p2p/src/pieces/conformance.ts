@@ -229,6 +229,16 @@ function checkRestarts(check: Check): void {
     },
   );
 
+  check("a replaced piece needs a new digest check, also after a restart", async (world) => {
+    const blob = sampleBlob(1);
+    await (await fill(world.store, blob)).prove();
+    await world.damage(blob.digest, 7);
+    const held = await found(await world.restart(), blob.digest);
+    await assert.rejects(held.read(0, 1), { code: "corrupt" });
+    await writePiece(held, sampleBlob(2), 0);
+    assert.equal(await (await found(await world.restart(), blob.digest)).prove(), false);
+  });
+
   check("a blob whose last pieces come after a restart is proved whole", async (world) => {
     const blob = sampleBlob(1);
     const held = await world.store.open(blob.digest, blob.content.byteLength);

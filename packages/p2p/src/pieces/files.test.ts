@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { appendFile, mkdtemp, open, readdir, rm, truncate, writeFile } from "node:fs/promises";
+import { appendFile, chmod, link, readFile, stat, mkdtemp, open, readdir, rm, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -99,6 +99,46 @@ test("startup deletes blobs with a missing or torn journal and leaves other file
     await again.close();
   });
 });
+
+for (const restarts of [false, true]) {
+  test(`a change through a hard link is repaired in a copy (restart: ${restarts})`, async () => {
+    await inDirectory(async (directory) => {
+      const options = { directory: join(directory, "pieces"), bytesMax: 2 ** 30 };
+      const blob = sampleBlob(1);
+      const output = join(directory, "output");
+      let store = await openFilePieces(env, options);
+      let held = await store.open(blob.digest, blob.content.byteLength);
+      for (let piece = 0; piece < 5; piece++) await writePiece(held, blob, piece);
+      await held.prove();
+      await held.expose();
+      const path = held.file?.path ?? "";
+      await link(path, output);
+      assert.equal((await stat(output)).mode & 0o777, 0o444);
+      assert.ok(blob.content.equals(await held.read(0, held.bytes)));
+
+      const edited = Buffer.from(blob.content).fill(0, 0, 70_000);
+      await chmod(output, 0o644);
+      await writeFile(output, edited);
+      if (restarts) {
+        await store.close();
+        store = await openFilePieces(env, options);
+        held = await store.open(blob.digest, held.bytes);
+      }
+      await assert.rejects(held.read(0, 1), { code: "corrupt" });
+      assert.deepEqual([[...held.have], held.proved], [[2, 3, 4], false]);
+      for (const piece of [0, 1]) await writePiece(held, blob, piece);
+      assert.equal(await held.prove(), true);
+      assert.ok(edited.equals(await readFile(output)));
+
+      await held.expose();
+      await chmod(path, 0o644);
+      await appendFile(path, "more");
+      await held.expose();
+      assert.ok(blob.content.equals(await readFile(path)));
+      await store.close();
+    });
+  });
+}
 
 test("a journal record for a piece out of range is ignored", async () => {
   await inDirectory(async (directory) => {

@@ -9,20 +9,26 @@ import type { Refusal, Source } from "./source.ts";
 export interface OriginLimit {
   registries(source: Source): Source;
   files(source: FileSource): FileSource;
+  /** Returns true if the limit has delayed a read in the last second. */
+  isThrottled(): boolean;
 }
 
 type Read = Result<AsyncIterable<Uint8Array>, Refusal>;
 
 /** `rate` is in bytes per second, or null for no limit. Only content counts, not metadata. */
 export function createOriginLimit(clock: Clock, rate: number | null): OriginLimit {
-  if (rate === null) return { registries: (source) => source, files: (source) => source };
+  if (rate === null) {
+return { registries: (source) => source, files: (source) => source, isThrottled: () => false };}
   const bucket = new TokenBucket(clock, rate);
+  let delayedUntil = Number.NEGATIVE_INFINITY;
 
   async function* pace(chunks: AsyncIterable<Uint8Array>, signal: AbortSignal) {
     for await (const chunk of chunks) {
       bucket.spend(chunk.length);
       const waitMs = bucket.debtMs();
-      if (waitMs > 0) await clock.sleep(waitMs, signal);
+      if (waitMs > 0) {
+delayedUntil = clock.monotonic() + waitMs;
+await clock.sleep(waitMs, signal);}
       yield chunk;
     }
   }
@@ -31,6 +37,7 @@ export function createOriginLimit(clock: Clock, rate: number | null): OriginLimi
   };
 
   return {
+    isThrottled: () => clock.monotonic() - delayedUntil < 1_000,
     registries: (source) => ({
       ...source,
       read: async (wanted, range, signal) =>

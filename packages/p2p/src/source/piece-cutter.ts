@@ -9,6 +9,8 @@ export interface PieceRun {
   readonly bytes: number;
   readonly first: PieceIndex;
   readonly count: number;
+  /** Called with the size of each chunk. */
+  readonly onChunk?: (bytes: number) => void;
 }
 
 /** Passes the pieces to `take` in order. `chunks` must start at the first piece's first byte. */
@@ -23,6 +25,7 @@ export async function cutIntoPieces(
   let piece = run.first;
   let filled = 0;
   for await (const chunk of chunks) {
+    run.onChunk?.(chunk.length);
     for (let at = 0; at < chunk.length; ) {
       const { start, end } = rangeOf(piece);
       const part = chunk.subarray(at, at + (end - start) - filled);

@@ -2,16 +2,23 @@
 
 import type { PieceIndex } from "../core/index.ts";
 
-/** One source read of the pieces from `first` up to `end`. */
-export interface Cursor {
+/** The pieces from `first` up to, but not including, `end`. */
+export interface Span {
   readonly first: PieceIndex;
   readonly end: PieceIndex;
+}
+
+/** One source read. */
+export interface Cursor extends Span {
   /** Monotonic time at which the read began. */
   readonly startedMs: number;
   /** The piece being read. */
   next: PieceIndex;
   /** True if the read must stop after that piece. */
   isCut: boolean;
+  receivedBytes: number;
+  /** The time spent hashing and writing pieces. */
+  storingMs: number;
 }
 
 /** A piece that a running read will reach within this time is not worth another request. */
@@ -21,7 +28,7 @@ export class ReadCursors {
   readonly #cursors = new Set<Cursor>();
 
   open(first: PieceIndex, end: PieceIndex, nowMs: number): Cursor {
-    const cursor = { first, end, startedMs: nowMs, next: first, isCut: false };
+    const cursor = { first, end, startedMs: nowMs, next: first, isCut: false, receivedBytes: 0, storingMs: 0 };
     this.#cursors.add(cursor);
     return cursor;
   }
@@ -38,9 +45,9 @@ export class ReadCursors {
     }
   }
 
-  /** True if a read has this piece ahead of it. */
-  covers(piece: PieceIndex): boolean {
-    return this.#some(({ next, end }) => next <= piece && piece < end);
+  /** True if a read, other than `except`, has this piece ahead of it. */
+  covers(piece: PieceIndex, except?: Cursor): boolean {
+    return this.#some((cursor) => cursor !== except && cursor.next <= piece && piece < cursor.end);
   }
 
   isReading(piece: PieceIndex): boolean {

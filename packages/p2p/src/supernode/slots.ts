@@ -31,7 +31,7 @@ export class Slots {
 
   /** Waits for a slot, runs `work`, and frees the slot. */
   async use<Value>(key: string, work: () => Promise<Value>): Promise<Value> {
-    if (this.#hasRoom(key)) this.#take(key);
+    if (this.hasRoom(key)) this.#take(key);
     else await new Promise<void>((start) => this.#waiting.push({ key, start }));
     try {
       return await work();
@@ -40,7 +40,8 @@ export class Slots {
     }
   }
 
-  #hasRoom(key: string): boolean {
+  /** Returns true if `use` would start its work at once. */
+  hasRoom(key: string): boolean {
     const { allMax, eachMax } = this.#options;
     return this.#takenCount < allMax && (this.#taken.get(key) ?? 0) < eachMax;
   }
@@ -55,7 +56,7 @@ export class Slots {
     const left = (this.#taken.get(key) ?? 0) - 1;
     if (left > 0) this.#taken.set(key, left);
     else this.#taken.delete(key);
-    const index = this.#waiting.findIndex((waiting) => this.#hasRoom(waiting.key));
+    const index = this.#waiting.findIndex((waiting) => this.hasRoom(waiting.key));
     const [next] = index === -1 ? [] : this.#waiting.splice(index, 1);
     if (next === undefined) return;
     this.#take(next.key);

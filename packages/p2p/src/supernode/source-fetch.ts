@@ -2,7 +2,7 @@
 // shares each piece as it arrives. An interrupted read resumes with a range request and the latest
 // client's credential. Pieces that members still have, after an eviction, a restart or a failover,
 // come from them instead. Pieces that a reader is waiting for are read out of order by a second
-// request, and the main read skips them.
+// request, and the main read skips them. A slow main read gets help from parallel-reads.ts.
 
 import { type Env, errorMessage } from "@sampan/env";
 import { pieceBytes, pieceRange } from "@sampan/oci/model";
@@ -10,9 +10,11 @@ import { type PieceIndex, type PieceRun, PieceSet } from "../core/index.ts";
 import type { Membership } from "../exchange/exchange.ts";
 import { cutIntoPieces } from "../source/piece-cutter.ts";
 import type { Source } from "../source/source.ts";
+import { isFileId } from "../wire/file-id.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Callers } from "./callers.ts";
-import { type Cursor, ReadCursors } from "./read-cursors.ts";
+import { ParallelReads } from "./parallel-reads.ts";
+import { type Cursor, ReadCursors, type Span } from "./read-cursors.ts";
 import { Slots } from "./slots.ts";
 
 const retryMsMin = 250;
@@ -37,6 +39,12 @@ const wantedPollMs = 50;
 /** A wanted run of this size at the end of the blob is a resumed pull. */
 const resumedBytesMin = 1024 * 1024;
 
+/** A parallel range without data for this long is dropped: the source queues or ignores it. */
+const firstByteMs = 3_000;
+
+/** Only the main read is needed to complete the blob. The others may fail without effect. */
+type ReadKind = "main" | "wanted" | "parallel";
+
 /** Ends a read that has reached the pieces of another read. */
 const overtaken = new Error("another read has taken the next piece");
 
@@ -46,6 +54,7 @@ export interface SourceFetchDeps {
   readonly reads: Slots;
   readonly membership: Membership;
   readonly callers: Callers;
+  readonly isThrottled?: (() => boolean) | undefined;
 }
 
 export class SourceFetch {
@@ -59,9 +68,12 @@ export class SourceFetch {
   readonly #wantedReads = new Slots(wantedReads);
   /** The wanted runs that are queued or being read, as `first+count`. */
   readonly #wanted = new Set<string>();
-  /** Whether the source supports range requests. Null until a wanted run needs to know. */
+  /** Whether the source supports range requests. Null until a second read needs to know. */
   #ranges: Promise<boolean> | null = null;
   #failures = 0;
+  #receivedBytes = 0;
+  /** True if the source rejected the latest request, as after a signed URL has expired. */
+  #isRefused = false;
   /** Bytes received from members at the last check, and the monotonic time they last grew. */
   #given = { bytes: 0, at: Number.NEGATIVE_INFINITY };
   #isRunning = false;
@@ -133,7 +145,7 @@ export class SourceFetch {
       }
       const before = have.count;
       const failed = await reads.use(caller.registry.toLowerCase(), () => {
-        return this.#read(this.#missingFrom(lacking), signal);
+        return this.#read("main", this.#missingFrom(lacking), signal);
       });
       if (have.count > before) this.#failures = 0;
       if (!failed) continue;
@@ -194,7 +206,7 @@ export class SourceFetch {
       if (!(await this.#supportsRanges(caller, signal))) return;
       const span = { first: piece, end };
       const failed = await reads.express.use(caller.registry.toLowerCase(), () => {
-        return this.#read(this.#missingFrom(span), signal);
+        return this.#read("wanted", this.#missingFrom(span), signal);
       });
       if (failed) return;
     }
@@ -229,36 +241,80 @@ export class SourceFetch {
   }
 
   /** Reads one run of missing pieces. Returns true if the read was interrupted. */
-  async #read({ first, end }: Span, signal: AbortSignal): Promise<boolean> {
+  async #read(kind: ReadKind, { first, end }: Span, signal: AbortSignal): Promise<boolean> {
     const { held } = this.#deps.membership;
     const caller = this.#caller;
     if (caller === null || signal.aborted || first === end) return false;
     const cursor = this.#cursors.open(first, end, this.#env.clock.monotonic());
     // A read that is stopped wastes its bytes in flight, which are fewest just after it began.
     const tailBytes = held.bytes - pieceRange(held.bytes, first).start;
-    if (end === held.have.length && tailBytes >= resumedBytesMin) this.#cursors.cutBefore(cursor);
+    const isResumed = end === held.have.length && tailBytes >= resumedBytesMin;
+    // A file's URL may have expired by the time that the stopped read continues.
+    if (isResumed && kind !== "parallel" && !isFileId(held.digest)) this.#cursors.cutBefore(cursor);
+    const ended = new AbortController();
     try {
-      if (!held.proved) return await this.#readUpstream(caller, cursor, signal);
+      if (kind === "parallel") return await this.#readParallel(caller, cursor, signal);
+      if (kind === "main" && !held.proved) {
+        void this.#parallelReads(caller, cursor, signal, ended.signal).run();
+      }
+      if (!held.proved) return await this.#readUpstream(kind, caller, cursor, signal);
       await this.#takeHeld(cursor);
       return false;
     } catch (error) {
       if (signal.aborted || error === overtaken) return false;
       const what = { digest: held.digest, registry: caller.registry, error: errorMessage(error) };
-      this.#env.log.warn("back-to-source read was interrupted; will retry", what);
+      const level = kind === "parallel" ? "debug" : "warn";
+      this.#env.log[level]("back-to-source read was interrupted; will retry", what);
       return true;
     } finally {
+      ended.abort();
       this.#cursors.close(cursor);
     }
   }
 
-  /** Returns true if the source asked for a delay. */
-  async #readUpstream(caller: BlobRequest, cursor: Cursor, signal: AbortSignal): Promise<boolean> {
+  #parallelReads(caller: BlobRequest, main: Cursor, signal: AbortSignal, ended: AbortSignal): ParallelReads {
+    const { isThrottled, membership, reads } = this.#deps;
+    const registry = caller.registry.toLowerCase();
+    const isBarred = (): boolean => {
+      const isGone = signal.aborted || this.#caller === null;
+      return isGone || this.isDelayed || this.isGivenByMembers || isThrottled?.() === true;
+    };
+    const deps = {
+      main,
+      pieceBytes: pieceBytes(membership.held.bytes),
+      receivedBytes: () => this.#receivedBytes,
+      isFree: (piece: PieceIndex) => this.#isLeftTo(main, piece),
+      supportsRanges: () => this.#supportsRanges(caller, signal),
+      hasRoom: () => reads.hasRoom(registry) && !isBarred(),
+      read: async (span: Span) => !(await reads.use(registry, () => this.#read("parallel", span, signal))),
+    };
+    return new ParallelReads(this.#env.clock, deps, ended);
+  }
+
+  /** Returns true if the piece is missing and no other read will reach it. */
+  #isLeftTo(cursor: Cursor, piece: PieceIndex): boolean {
+    return !this.#deps.membership.held.have.has(piece) && !this.#cursors.covers(piece, cursor);
+  }
+
+  async #readParallel(caller: BlobRequest, cursor: Cursor, signal: AbortSignal): Promise<boolean> {
+    const late = new AbortController();
+    const timer = this.#env.clock.timer(firstByteMs, () => {
+      if (cursor.receivedBytes === 0) late.abort();
+    });
+    const either = AbortSignal.any([signal, late.signal]);
+    return await this.#readUpstream("parallel", caller, cursor, either).finally(() => timer.cancel());
+  }
+
+  /** Returns true if the source asked for a delay, or rejected a read other than the main one. */
+  async #readUpstream(kind: ReadKind, caller: BlobRequest, cursor: Cursor, signal: AbortSignal): Promise<boolean> {
     const { callers, membership, source } = this.#deps;
     const { bytes, digest } = membership.held;
     const { first, end } = cursor;
     const range = { start: pieceRange(bytes, first).start, end: pieceRange(bytes, end - 1).end };
     const read = await source.read(caller, range, signal);
+    this.#isRefused = !read.ok && read.error.status < 429;
     if (!read.ok) {
+      if (kind !== "main") return true;
       // The credential is still valid, so the read is retried with it.
       if (source.isDelayed?.(caller)) return true;
       callers.refused(caller);
@@ -268,7 +324,11 @@ export class SourceFetch {
       return false;
     }
     this.readFrom.add(caller.registry);
-    await cutIntoPieces(read.value, { bytes, first, count: end - first }, (_, content) => {
+    const onChunk = (chunkBytes: number): void => {
+      cursor.receivedBytes += chunkBytes;
+      this.#receivedBytes += chunkBytes;
+    };
+    await cutIntoPieces(read.value, { bytes, first, count: end - first, onChunk }, (_, content) => {
       return this.#store(cursor, content);
     });
     return false;
@@ -277,14 +337,25 @@ export class SourceFetch {
   /** Stores the cursor's piece. Throws `overtaken` if another read has taken the next one. */
   async #store(cursor: Cursor, content: Uint8Array): Promise<void> {
     const { membership } = this.#deps;
+    const startedMs = this.#env.clock.monotonic();
     await membership.fromSource(cursor.next, content);
+    cursor.storingMs += this.#env.clock.monotonic() - startedMs;
     const next = cursor.next + 1;
     // Pieces from members do not end a read: they are scattered, and each would cost a request.
     const isRead = this.#readHere.has(next) && membership.held.have.has(next);
     this.#readHere.add(cursor.next);
     const mustStop = isRead || cursor.isCut || this.#cursors.isReading(next);
-    if (next < cursor.end && mustStop) throw overtaken;
+    if (next < cursor.end && mustStop && !this.#isIrreplaceable(cursor)) throw overtaken;
     cursor.next = next;
+  }
+
+  /** Returns true if the read must run through other reads' pieces to reach missing ones. */
+  #isIrreplaceable(cursor: Cursor): boolean {
+    if (!this.#isRefused) return false;
+    for (let piece = cursor.next + 1; piece < cursor.end; piece++) {
+      if (this.#isLeftTo(cursor, piece)) return true;
+    }
+    return false;
   }
 
   /**
@@ -308,10 +379,4 @@ export class SourceFetch {
     const { source, sent } = this.#deps.membership.traffic;
     return source - sent > aheadBytesMax;
   }
-}
-
-/** The pieces from `first` up to, but not including, `end`. */
-interface Span {
-  readonly first: PieceIndex;
-  readonly end: PieceIndex;
 }

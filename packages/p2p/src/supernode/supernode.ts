@@ -58,6 +58,8 @@ export interface SupernodeDeps {
   readonly source: Source;
   /** The origin of files. Without it, the supernode distributes only blobs. */
   readonly files?: FileSource;
+  /** Returns true while the origin limit slows down reads, so that more of them would not help. */
+  readonly isThrottled?: () => boolean;
   /** Keeps the unsent reports of pulls for the next start. */
   readonly unsentPulls?: UnsentPulls | undefined;
 }

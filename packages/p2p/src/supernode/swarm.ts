@@ -19,6 +19,7 @@ import type { ReceivedBytes, SwarmStatus } from "./status.ts";
 export interface SwarmDeps {
   readonly source: Source;
   readonly reads: Slots;
+  readonly isThrottled?: (() => boolean) | undefined;
   readonly membership: Membership;
   /** Creates the supernode's own ticket, which lets it download pieces from members. */
   readonly createTicket: (trust: Trust) => Uint8Array;

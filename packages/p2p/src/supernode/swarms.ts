@@ -29,7 +29,7 @@ const sweepMs = 2_000;
 /** Limits on concurrent source reads. Each uses the memory of one piece. */
 const readsMax = { allMax: 64, eachMax: 8 } as const;
 
-export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived"> {
+export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "isThrottled"> {
   readonly source: Source;
   readonly files?: FileSource;
   readonly pieces: PieceStore;
@@ -157,6 +157,7 @@ export class Swarms {
       opening,
       onReceived,
       reads: this.#reads,
+      isThrottled: this.#deps.isThrottled,
       createTicket: (trust) => createTicket(digest, trust),
     });
     this.#open.set(digest, swarm);

@@ -110,6 +110,7 @@ export async function openSupernode(
       signer,
       verifier,
       unsentPulls,
+      isThrottled: originLimit.isThrottled,
       files: originLimit.files(files),
       dialer: createDialer(env, identity, introduction),
       ...(compose === null ? outside : compose(outside)),

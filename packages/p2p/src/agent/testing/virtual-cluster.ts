@@ -11,7 +11,7 @@ import { createKeys } from "../../exchange/testing/keys.ts";
 import { createMemoryFileSource } from "../../files/index.ts";
 import { createMemoryPieces, type MemoryPieces } from "../../pieces/index.ts";
 import { createMemorySource } from "../../source/index.ts";
-import { createMemoryNetwork } from "../../wire/index.ts";
+import { createMemoryNetwork, type Feature } from "../../wire/index.ts";
 import type { Agent } from "../agent.ts";
 import type { UpstreamLists } from "../supernode-upstreams.ts";
 import { type Got, get } from "./node.ts";
@@ -48,8 +48,8 @@ export class VirtualCluster {
   }
 
   /** `others` lists the addresses of the other supernodes. */
-  supernode(name = "supernode", others: readonly string[] = []): VirtualSupernode {
-    return this.#track(runSupernode(this.#env(name), this, { name, others }));
+  supernode(name = "supernode", others: readonly string[] = [], features?: readonly Feature[]): VirtualSupernode {
+    return this.#track(runSupernode(this.#env(name), this, { name, others, features }));
   }
 
   /** `pieces` is the cache left by an earlier agent. */
