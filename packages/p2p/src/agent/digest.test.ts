@@ -97,7 +97,10 @@ test("a response that continues from the registry is verified from its first byt
       };
       if (served === wrong) await rejects(agent.get(digest));
       else ok((await agent.get(digest)).body.equals(content));
-      equal(cluster.source.asked.at(-1), `read ${4 * pieceBytes(content.length)}-${content.length}`);
+      equal(
+        cluster.source.asked.at(-1),
+        `read ${4 * pieceBytes(content.length)}-${content.length}`,
+      );
     });
   }
 });

@@ -3,9 +3,9 @@
 
 import type { PeerNumber, PieceIndex, SwarmNumber } from "../core/index.ts";
 import type { MessageOf } from "../wire/messages.ts";
-import { hashBytes, type HashBatch } from "./signed-hashes.ts";
 import type { PeerSession } from "./peer-session.ts";
 import type { PieceVerifier } from "./piece-verifier.ts";
+import { type HashBatch, hashBytes } from "./signed-hashes.ts";
 
 export interface HashExchangeDeps {
   readonly swarm: SwarmNumber;

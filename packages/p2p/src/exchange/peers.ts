@@ -274,7 +274,9 @@ export class Peers {
     if (asked === undefined) {
       swarm.sessions.set(peer.number, session);
       session.informed = session.mayLearn;
-      const have = session.mayLearn ? swarm.verifier.shareable() : new PieceSet(swarm.held.have.length);
+      const have = session.mayLearn
+        ? swarm.verifier.shareable()
+        : new PieceSet(swarm.held.have.length);
       this.#sendEnter(swarm, peer, have);
     } else if (session.mayLearn) {
       swarm.inform(session);

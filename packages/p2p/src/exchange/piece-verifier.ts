@@ -5,7 +5,7 @@ import { pieceCount } from "@sampan/oci/model";
 import { type PieceIndex, PieceSet } from "../core/index.ts";
 import type { Signer, Verifier } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
-import { SignedHashes, hashBytes, type HashBatch } from "./signed-hashes.ts";
+import { type HashBatch, hashBytes, SignedHashes } from "./signed-hashes.ts";
 
 /** Maximum piece hashes that a supernode signs in one batch. */
 const signedPiecesMax = 64;

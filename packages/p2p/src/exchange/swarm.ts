@@ -23,8 +23,8 @@ import type {
   TrackerMessage,
 } from "./exchange.ts";
 import { HashExchange } from "./hash-exchange.ts";
-import { Intake } from "./intake.ts";
 import { HashQueue } from "./hash-queue.ts";
+import { Intake } from "./intake.ts";
 import type { ArrivedPiece, PeerSession, TransferHost } from "./peer-session.ts";
 import { PieceVerifier } from "./piece-verifier.ts";
 import { Readers } from "./readers.ts";

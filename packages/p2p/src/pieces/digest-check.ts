@@ -2,7 +2,13 @@
 
 import { createHash, type Hash } from "node:crypto";
 import { IoError } from "@sampan/env";
-import { type Digest, digestAlgorithm, digestHex, pieceIndexAt, pieceRange } from "@sampan/oci/model";
+import {
+  type Digest,
+  digestAlgorithm,
+  digestHex,
+  pieceIndexAt,
+  pieceRange,
+} from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 
 /** Bytes hashed per event-loop tick, which takes about a millisecond. */
@@ -57,7 +63,11 @@ export class DigestCheck {
       const start = this.#hashedBytes;
       let end = start;
       const endMax = Math.min(start + sliceBytes, bytes);
-      for (let piece = pieceIndexAt(bytes, start); end < endMax && this.#source.has(piece); piece++) {
+      for (
+        let piece = pieceIndexAt(bytes, start);
+        end < endMax && this.#source.has(piece);
+        piece++
+      ) {
         end = Math.min(pieceRange(bytes, piece).end, endMax);
       }
       if (end === start) return;

@@ -10,7 +10,17 @@
 // at the next start. The journal's mtime is the time of last use.
 
 import { constants } from "node:fs";
-import { chmod, mkdir, open, readdir, readFile, stat, statfs, unlink, utimes } from "node:fs/promises";
+import {
+  chmod,
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  stat,
+  statfs,
+  unlink,
+  utimes,
+} from "node:fs/promises";
 import { join } from "node:path";
 import { type Env, errorCode } from "@sampan/env";
 import { type Digest, pieceCount } from "@sampan/oci/model";

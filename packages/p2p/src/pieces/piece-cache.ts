@@ -257,7 +257,11 @@ class Use implements HeldBlob {
     await this.#blob.check(pieces);
   }
 
-  async writeWith(piece: PieceIndex, mark: Uint8Array, write: (fd: number) => Promise<void>): Promise<void> {
+  async writeWith(
+    piece: PieceIndex,
+    mark: Uint8Array,
+    write: (fd: number) => Promise<void>,
+  ): Promise<void> {
     this.#requireOpen();
     await this.#blob.writeWith(piece, mark, write);
   }

@@ -52,7 +52,11 @@ export interface HeldBlob {
   /** Checks pieces as `read` does, for a caller that reads `file` itself. */
   check(pieces: PieceRun): Promise<void>;
   /** Like `write`, but the callback writes the piece to `file`. For `mark`, see piece-mark.ts. */
-  writeWith(piece: PieceIndex, mark: Uint8Array, write: (fd: number) => Promise<void>): Promise<void>;
+  writeWith(
+    piece: PieceIndex,
+    mark: Uint8Array,
+    write: (fd: number) => Promise<void>,
+  ): Promise<void>;
   /**
    * Checks a complete blob and makes `file` read-only, so that it can be hard-linked. The store
    * never writes to that file again. Call it before and after adding a link.

@@ -73,7 +73,8 @@ export class StoredBlob {
       const last = this.#exposed;
       // A new or removed link explains a new status time. Reads still hash the file after one.
       const isIntact =
-        now.modified === last?.modified && (now.changed === last.changed || now.links !== last.links);
+        now.modified === last?.modified &&
+        (now.changed === last.changed || now.links !== last.links);
       if (!isIntact) this.#noticeChange();
       await this.#checkRun(0, this.have.length);
       await this.#space.freeze();
@@ -100,10 +101,16 @@ export class StoredBlob {
     const { start, end } = pieceRange(this.bytes, piece);
     assert(content.byteLength === end - start, `piece ${piece} must have ${end - start} bytes`);
     assert(hash === null || hash.byteLength === markBytes, "a piece hash must be a SHA-256");
-    return this.#store(piece, hash ?? checksumMark(content), () => this.#space.write(content, start));
+    return this.#store(piece, hash ?? checksumMark(content), () =>
+      this.#space.write(content, start),
+    );
   }
 
-  writeWith(piece: PieceIndex, mark: Uint8Array, write: (fd: number) => Promise<void>): Promise<void> {
+  writeWith(
+    piece: PieceIndex,
+    mark: Uint8Array,
+    write: (fd: number) => Promise<void>,
+  ): Promise<void> {
     const { file } = this;
     assert(file !== null, "the blob must be in a file");
     return this.#store(piece, mark, () => write(file.fd));

@@ -18,7 +18,8 @@ type Read = Result<AsyncIterable<Uint8Array>, Refusal>;
 /** `rate` is in bytes per second, or null for no limit. Only content counts, not metadata. */
 export function createOriginLimit(clock: Clock, rate: number | null): OriginLimit {
   if (rate === null) {
-return { registries: (source) => source, files: (source) => source, isThrottled: () => false };}
+    return { registries: (source) => source, files: (source) => source, isThrottled: () => false };
+  }
   const bucket = new TokenBucket(clock, rate);
   let delayedUntil = Number.NEGATIVE_INFINITY;
 
@@ -27,8 +28,9 @@ return { registries: (source) => source, files: (source) => source, isThrottled:
       bucket.spend(chunk.length);
       const waitMs = bucket.debtMs();
       if (waitMs > 0) {
-delayedUntil = clock.monotonic() + waitMs;
-await clock.sleep(waitMs, signal);}
+        delayedUntil = clock.monotonic() + waitMs;
+        await clock.sleep(waitMs, signal);
+      }
       yield chunk;
     }
   }

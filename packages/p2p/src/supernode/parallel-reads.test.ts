@@ -30,7 +30,9 @@ async function pull({ isShared = false, ranges = true, refuse }: Registry) {
         for await (const chunk of chunks) {
           for (let at = 0; at < chunk.length; at += 10_000) {
             const part = chunk.subarray(at, at + 10_000);
-            await clock.sleep((part.length / content.length) * aloneMs * (isShared ? seen.open : 1));
+            await clock.sleep(
+              (part.length / content.length) * aloneMs * (isShared ? seen.open : 1),
+            );
             yield part;
           }
         }

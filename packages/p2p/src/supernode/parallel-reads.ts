@@ -76,7 +76,11 @@ export class ParallelReads {
   /** Measures the total speed, in pieces per millisecond. */
   async #sample(): Promise<{ readonly rate: number; readonly needsMore: boolean }> {
     const { main, pieceBytes, receivedBytes, hasRoom } = this.#deps;
-    const start = { ms: this.#clock.monotonic(), bytes: receivedBytes(), storingMs: main.storingMs };
+    const start = {
+      ms: this.#clock.monotonic(),
+      bytes: receivedBytes(),
+      storingMs: main.storingMs,
+    };
     await this.#sleep(sampleMs);
     const ms = Math.max(this.#clock.monotonic() - start.ms, 1);
     const rate = (receivedBytes() - start.bytes) / pieceBytes / ms;

@@ -28,7 +28,15 @@ export class ReadCursors {
   readonly #cursors = new Set<Cursor>();
 
   open(first: PieceIndex, end: PieceIndex, nowMs: number): Cursor {
-    const cursor = { first, end, startedMs: nowMs, next: first, isCut: false, receivedBytes: 0, storingMs: 0 };
+    const cursor = {
+      first,
+      end,
+      startedMs: nowMs,
+      next: first,
+      isCut: false,
+      receivedBytes: 0,
+      storingMs: 0,
+    };
     this.#cursors.add(cursor);
     return cursor;
   }

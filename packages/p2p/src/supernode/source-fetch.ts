@@ -272,7 +272,12 @@ export class SourceFetch {
     }
   }
 
-  #parallelReads(caller: BlobRequest, main: Cursor, signal: AbortSignal, ended: AbortSignal): ParallelReads {
+  #parallelReads(
+    caller: BlobRequest,
+    main: Cursor,
+    signal: AbortSignal,
+    ended: AbortSignal,
+  ): ParallelReads {
     const { isThrottled, membership, reads } = this.#deps;
     const registry = caller.registry.toLowerCase();
     const isBarred = (): boolean => {
@@ -286,7 +291,8 @@ export class SourceFetch {
       isFree: (piece: PieceIndex) => this.#isLeftTo(main, piece),
       supportsRanges: () => this.#supportsRanges(caller, signal),
       hasRoom: () => reads.hasRoom(registry) && !isBarred(),
-      read: async (span: Span) => !(await reads.use(registry, () => this.#read("parallel", span, signal))),
+      read: async (span: Span) =>
+        !(await reads.use(registry, () => this.#read("parallel", span, signal))),
     };
     return new ParallelReads(this.#env.clock, deps, ended);
   }
@@ -302,11 +308,18 @@ export class SourceFetch {
       if (cursor.receivedBytes === 0) late.abort();
     });
     const either = AbortSignal.any([signal, late.signal]);
-    return await this.#readUpstream("parallel", caller, cursor, either).finally(() => timer.cancel());
+    return await this.#readUpstream("parallel", caller, cursor, either).finally(() =>
+      timer.cancel(),
+    );
   }
 
   /** Returns true if the source asked for a delay, or rejected a read other than the main one. */
-  async #readUpstream(kind: ReadKind, caller: BlobRequest, cursor: Cursor, signal: AbortSignal): Promise<boolean> {
+  async #readUpstream(
+    kind: ReadKind,
+    caller: BlobRequest,
+    cursor: Cursor,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const { callers, membership, source } = this.#deps;
     const { bytes, digest } = membership.held;
     const { first, end } = cursor;

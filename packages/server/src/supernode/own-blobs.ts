@@ -133,10 +133,7 @@ class OwnBlob implements HeldBlob {
   readonly #hashes = new Map<PieceIndex, Uint8Array>();
   #released = false;
 
-  constructor(
-    env: Env,
-    blob: BlobFile & { readonly digest: Digest; readonly file: FileHandle },
-  ) {
+  constructor(env: Env, blob: BlobFile & { readonly digest: Digest; readonly file: FileHandle }) {
     this.digest = blob.digest;
     this.bytes = blob.bytes;
     this.have = new PieceSet(pieceCount(blob.bytes));

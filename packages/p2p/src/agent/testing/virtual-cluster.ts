@@ -48,7 +48,11 @@ export class VirtualCluster {
   }
 
   /** `others` lists the addresses of the other supernodes. */
-  supernode(name = "supernode", others: readonly string[] = [], features?: readonly Feature[]): VirtualSupernode {
+  supernode(
+    name = "supernode",
+    others: readonly string[] = [],
+    features?: readonly Feature[],
+  ): VirtualSupernode {
     return this.#track(runSupernode(this.#env(name), this, { name, others, features }));
   }
 
