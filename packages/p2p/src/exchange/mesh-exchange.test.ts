@@ -420,6 +420,12 @@ async function lyingBlob(node: TestNode, blob: TestBlob): Promise<HeldBlob> {
     hash: (piece) => held.hash(piece),
     write: (...piece) => held.write(...piece),
     prove: () => held.prove(),
+    file: null,
+    check: async () => undefined,
+    writeWith: async () => undefined,
+    expose: async () => undefined,
+    advanceDigest: () => undefined,
+    markVerified: async () => undefined,
     release: () => held.release(),
     forget: () => held.forget(),
   };
