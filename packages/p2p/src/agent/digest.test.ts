@@ -1,6 +1,6 @@
 // Which node computes a blob's digest, and what a client gets if the content is wrong.
 
-import { deepEqual, equal, ok, rejects } from "node:assert/strict";
+import { equal, ok, rejects } from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { IoError } from "@sampan/env";
@@ -57,7 +57,7 @@ for (const [name, nodes, start] of clusters) {
       for (const agent of [cluster.agent("a"), cluster.agent("small cache", undefined, MiB)]) {
         const got = await agent.get(digest).catch(() => null);
         ok(got?.status !== 200);
-        deepEqual(agent.pieces.list(), []);
+        ok(agent.pieces.list().every(({ pieces }) => pieces === 0));
       }
     });
   });

@@ -20,7 +20,7 @@ function putBoth({ source }: VirtualCluster, clock: Clock, ms: number): { liarRe
   const { read } = source;
   const counted = { liarReads: 0 };
   source.read = async (wanted, range, signal) => {
-    if (wanted.registry === "evil.example") counted.liarReads++;
+    if (wanted.registry === "evil.example" && range.start === 0) counted.liarReads++;
     const given = await read(wanted, range, signal);
     return given.ok ? { ok: true, value: slow(given.value, clock, ms) } : given;
   };

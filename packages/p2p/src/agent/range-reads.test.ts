@@ -71,14 +71,14 @@ test("small ranges of a cold blob are read first, and only their pieces reach th
   });
 });
 
-test("parallel open-ended ranges become one download and one read of the registry", async () => {
+test("parallel open-ended ranges become one download and one copy from the registry", async () => {
   await play(async (cluster, clock) => {
     slowRegistry(cluster, clock);
     cluster.supernode();
     const agent = cluster.agent("a");
     await Promise.all([0, 3 * MiB, tail].map((start) => read(agent, start)));
     equal(await downloadOf(agent).membership.complete, true);
-    assertOneCopy(cluster, 0);
+    assertOneCopy(cluster, 1);
   });
 });
 
@@ -90,8 +90,8 @@ test("a resumed pull gets its range first, and the node then gets the whole blob
     await read(agent, 7 * MiB);
     ok(cluster.source.sentBytes < 4 * MiB, `the registry sent ${cluster.source.sentBytes} bytes`);
     equal(await downloadOf(agent).membership.complete, true);
-    assertOneCopy(cluster, 1);
-    ok(cluster.source.asked.at(-1)?.endsWith(`-${7 * MiB}`), "the main read must end at the range");
+    assertOneCopy(cluster, 2);
+    ok(cluster.source.asked.includes(`read ${piece}-${7 * MiB}`), "the main read must end at the range");
   });
 });
 

@@ -6,7 +6,7 @@
 
 import type { Clock } from "@sampan/env";
 import type { PieceIndex } from "../core/index.ts";
-import type { Cursor, Span } from "./read-cursors.ts";
+import type { Cursor, ReadCursors, Span } from "./read-cursors.ts";
 
 /** The number of connections doubles, up to this limit, while the speed grows by `gainMin`. */
 const connectionsMax = 8;
@@ -23,6 +23,7 @@ const storingShareMax = 0.3;
 
 export interface ParallelReadsDeps {
   readonly main: Cursor;
+  readonly cursors: ReadCursors;
   readonly pieceBytes: number;
   /** Returns the bytes that all reads of the blob have received. */
   readonly receivedBytes: () => number;
@@ -75,7 +76,7 @@ export class ParallelReads {
 
   /** Measures the total speed, in pieces per millisecond. */
   async #sample(): Promise<{ readonly rate: number; readonly needsMore: boolean }> {
-    const { main, pieceBytes, receivedBytes, hasRoom } = this.#deps;
+    const { main, cursors, pieceBytes, receivedBytes, hasRoom } = this.#deps;
     const start = {
       ms: this.#clock.monotonic(),
       bytes: receivedBytes(),
@@ -88,7 +89,8 @@ export class ParallelReads {
     const isSourceSlow = rate > 0 && main.storingMs - start.storingMs < storingShareMax * ms;
     const isLong = this.#freeEnd() - main.next > rate * remainingMsMin;
     const mayGrow = this.#target < this.#limit && !this.#signal.aborted && hasRoom();
-    return { rate, needsMore: isSourceSlow && isLong && mayGrow };
+    const isQueued = cursors.isWaitingSince(start.ms);
+    return { rate, needsMore: isSourceSlow && isLong && mayGrow && !isQueued };
   }
 
   #startRanges(): void {

@@ -58,6 +58,11 @@ export class ReadCursors {
     return this.#some((cursor) => cursor !== except && cursor.next <= piece && piece < cursor.end);
   }
 
+  /** True if a read that began by this time has received nothing. */
+  isWaitingSince(ms: number): boolean {
+    return this.#some(({ receivedBytes, startedMs }) => receivedBytes === 0 && startedMs <= ms);
+  }
+
   isReading(piece: PieceIndex): boolean {
     return this.#some(({ next, end }) => next === piece && piece < end);
   }

@@ -286,6 +286,7 @@ export class SourceFetch {
     };
     const deps = {
       main,
+      cursors: this.#cursors,
       pieceBytes: pieceBytes(membership.held.bytes),
       receivedBytes: () => this.#receivedBytes,
       isFree: (piece: PieceIndex) => this.#isLeftTo(main, piece),
