@@ -21,6 +21,7 @@ import { benchKvWire } from "./kv/wire.ts";
 import { benchKvYcsb } from "./kv/ycsb.ts";
 import { benchFiles } from "./p2p/files.ts";
 import { benchIdleAgent } from "./p2p/idle.ts";
+import { benchLargeFile } from "./p2p/large.ts";
 import { benchLinks } from "./p2p/links.ts";
 import { benchOneNode } from "./p2p/one.ts";
 import { benchSimulatedSwarm } from "./p2p/simulated.ts";
@@ -57,6 +58,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   p2p: benchSwarm,
   "p2p-files": benchFiles,
   "p2p-idle": benchIdleAgent,
+  "p2p-large": benchLargeFile,
   "p2p-one": benchOneNode,
   "p2p-simulated": benchSimulatedSwarm,
   "p2p-small": benchSmall,
@@ -92,9 +94,13 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   kv-wire        the store's protobuf codec, in frames of 128 requests
   kv-ycsb        YCSB workloads A to F on a standalone node, with go-ycsb
   links          P2P connections: throughput, CPU time, and memory of 5,000 idle ones
-  p2p            one blob to N nodes at once over shaped links (needs root); peers: aria2, curl
+  p2p            one blob to N nodes at once over shaped links (needs root); peers: aria2, curl,
+                 dragonfly (--only pull, started or dfget; SAMPAN_BENCH_LOGS=DIR keeps the logs)
   p2p-files      one file to 8 nodes, with and without compression (needs root); peers: curl
   p2p-idle       memory and CPU time of an idle agent
+  p2p-large      one large file to one node over an unlimited link (needs root), compared with 0.2.0,
+                 and with Dragonfly if BENCH_DRAGONFLY is a folder with dfdaemon, dfget and scheduler;
+                 peers: 0.2.0, dragonfly, none (--only first, cached, link or pull)
   p2p-one        one blob of 1 GB to one node over 1 Gbit/s, compared with curl (needs root)
   p2p-simulated  swarms of 1,000 to 10,000 nodes with faults, compared with the lower bound
   p2p-small      1 KB through an agent; a supernode with 5,000 nodes, and 1,000 concurrent requests
@@ -110,9 +116,11 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --peers a,b  also measure these programs, in the same rounds
   --rounds N   number of rounds; the results are medians (3)
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,
-               kv-ycsb, management, p2p-files, p2p-simulated, p2p-small, portal, replication, scan and tidb
+               kv-ycsb, management, p2p, p2p-files, p2p-large, p2p-simulated, p2p-small, portal,
+               replication, scan and tidb
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50)
+  --size MIB   for p2p-large: file size (1024); it needs four times as much disk space
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
   --artifacts N  for backup, retention, deletion and harbor-import: number of artifacts
                (100000; deletion: 5000; harbor-import: 2000)
@@ -129,7 +137,7 @@ function readArguments() {
         rounds: { type: "string", default: "3" },
         only: { type: "string", default: "" },
         nodes: { type: "string" },
-        size: { type: "string", default: "100" },
+        size: { type: "string" },
         rate: { type: "string", default: "50" },
         images: { type: "string", default: "1000" },
         "image-size": { type: "string", default: "1024" },
@@ -152,7 +160,7 @@ const bench = benches[name];
 const rounds = Number(values.rounds);
 const swarm = {
   nodes: Number(values.nodes ?? (name === "p2p-files" ? 8 : 16)),
-  bytes: Number(values.size) * 1e6,
+  bytes: name === "p2p-large" ? Number(values.size ?? 1024) * 2 ** 20 : Number(values.size ?? 100) * 1e6,
   rate: Number(values.rate) * 1e6,
 };
 const replication = {

@@ -109,14 +109,18 @@ export function cpuSeconds(pid: number): number {
   return secondsInStat(pid, 11);
 }
 
+export function mainThreadCpuSeconds(pid: number): number {
+  return secondsInStat(`${pid}/task/${pid}`, 11);
+}
+
 /** User and system CPU seconds of a process's children that have exited. */
 export function childrenCpuSeconds(pid: number = process.pid): number {
   return secondsInStat(pid, 13);
 }
 
 /** Adds the user time in the field `first`, counted from the state, and the system time after it. */
-function secondsInStat(pid: number, first: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+function secondsInStat(task: number | string, first: number): number {
+  const stat = readFileSync(`/proc/${task}/stat`, "utf8");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[first]) + Number(fields[first + 1])) / ticksPerSecond;
 }

@@ -1,14 +1,20 @@
-// A program that serves unchanging files over HTTP, with ranges: `file-server HOST PORT FILE…`.
+// A program that serves unchanging files over HTTP, with ranges: `file-server HOST PORT BLOBS_JSON`.
+// A path ends with the name of a file or, as in a registry, with its digest.
 
 import { createReadStream, statSync } from "node:fs";
 import { createServer } from "node:http";
 import { basename } from "node:path";
 import { pipeline } from "node:stream";
+import type { Blob } from "./way.ts";
 
-const [host, port, ...files] = process.argv.slice(2);
+const [host, port, json = "[]"] = process.argv.slice(2);
+const blobs: readonly Blob[] = JSON.parse(json);
+/** Large reads leave the CPU to the programs that are measured. */
+const highWaterMark = 1024 * 1024;
 
 createServer((request, response) => {
-  const file = files.find((each) => `/${basename(each)}` === request.url);
+  const name = basename(request.url ?? "");
+  const file = blobs.find((blob) => [basename(blob.file), `sha256:${blob.hash}`].includes(name))?.file;
   if (file === undefined) {
     response.writeHead(request.url === "/" ? 200 : 404).end();
     return;
@@ -23,5 +29,6 @@ createServer((request, response) => {
     "accept-ranges": "bytes",
     "content-length": end - start + 1,
   });
-  pipeline(createReadStream(file, { start, end }), response, () => undefined);
+  if (request.method === "HEAD") response.end();
+  else pipeline(createReadStream(file, { start, end, highWaterMark }), response, () => undefined);
 }).listen(Number(port), host);

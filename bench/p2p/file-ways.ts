@@ -1,8 +1,7 @@
-// Two ways to distribute a file from a web server: `sampan get` through each node's agent, and curl.
-// The supernode runs on the server's host, so that host's link carries all that leaves the source.
+// Ways to distribute a file from a web server: dfget through each node's agent, and curl. The
+// supernode runs on the server's host, so that host's link carries all that leaves the source.
 
-import { closeSync, openSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { sampanProgram } from "../contenders/sampan.ts";
 import { direct } from "./direct.ts";
@@ -14,59 +13,90 @@ import { type Blob, finished, type Scene, type Way } from "./way.ts";
 const serverPort = 8080;
 const supernodePort = 8002;
 /** Each host has its own network namespace, so these addresses are free on all of them. */
-const mirror = "127.0.0.1:4001";
+export const mirror = "127.0.0.1:4001";
 const admin = "127.0.0.1:4002";
 
-export function throughSwarm(name: string, peerCompression: boolean): Way {
+/** A P2P system with a daemon on each node and a dfget. */
+export interface FileSharing extends Pick<Way, "name" | "missing"> {
+  start(scene: Scene): Promise<Daemons>;
+}
+
+export interface Daemons {
+  /** The processes on the source's host, apart from the web server. */
+  readonly originPids: readonly number[];
+  readonly nodePids: readonly number[];
+  /** Downloads the file and returns the path of the output. */
+  dfget(node: Host, blob: Blob, flags?: readonly string[]): Promise<string>;
+}
+
+export interface SampanFilesOptions {
+  readonly program?: string;
+  readonly settings?: Readonly<Record<string, string>>;
+  readonly dfgetFlags?: readonly string[];
+}
+
+/** Makes dfget fail instead of reading from the source. */
+export const swarmOnly = ["--agent", mirror, "--disable-back-to-source"];
+
+export function sampanFiles(name: string, options: SampanFilesOptions = {}): FileSharing {
+  const { program = sampanProgram, dfgetFlags = [] } = options;
   return {
     name,
     missing: direct.missing,
-    async prepare(scene) {
-      const { star, directory, blob, warmUps } = scene;
-      await startFileServer(scene);
+    async start(scene) {
+      const { star, directory } = scene;
       const supernode = `${star.origin.address}:${supernodePort}`;
-      const shared = {
-        SAMPAN_PEER_COMPRESSION: String(peerCompression),
-        SAMPAN_ADMIN_LISTEN: admin,
-      };
       const start = async (host: Host, node: string, args: readonly string[], settings: object) => {
-        const log = openSync(
-          join(process.env["SAMPAN_BENCH_LOGS"] ?? directory, `${node}.log`),
-          "w",
-        );
-        const env = { ...process.env, ...shared, ...settings, SAMPAN_DATA: join(directory, node) };
-        host.spawn(process.execPath, [sampanProgram, ...args], {
-          env,
-          stdio: ["ignore", log, log],
+        const pid = scene.start(host, node, [process.execPath, program, ...args], {
+          SAMPAN_ADMIN_LISTEN: admin,
+          SAMPAN_DATA: join(directory, node),
+          SAMPAN_PLAIN_HTTP: `${star.origin.address}:${serverPort}`,
+          ...options.settings,
+          ...settings,
         });
-        closeSync(log);
         await untilAnswers(host, `http://${admin}/readyz`);
+        return pid;
       };
-      await start(star.origin, "supernode", ["serve", "supernode"], {
+      const supernodePid = await start(star.origin, "supernode", ["serve", "supernode"], {
         SAMPAN_SUPERNODE_LISTEN: supernode,
         SAMPAN_SUPERNODE_ADDRESS: supernode,
       });
-      const joining = [
-        "agent",
-        "join",
-        supernode,
-        "--token",
-        joinToken(join(directory, "supernode")),
-      ];
-      await Promise.all(
-        star.nodes.map((node, index) =>
-          start(node, `agent-${index}`, joining, { SAMPAN_LISTEN: mirror }),
-        ),
+      const token = joinToken(join(directory, "supernode"), program);
+      const joining = ["agent", "join", supernode, "--token", token];
+      const agents = star.nodes.map((node, index) =>
+        start(node, `agent-${index}`, joining, { SAMPAN_LISTEN: mirror }),
       );
-      const get = async (node: Host, wanted: Blob): Promise<string> => {
-        const output = outputOf(scene, node, wanted);
-        const args = ["get", urlOf(scene, wanted), "--output", output];
-        const route = ["--agent", mirror, "--disable-back-to-source"];
-        await finished(node.spawn(process.execPath, [sampanProgram, ...args, ...route], {}));
-        return output;
+      return {
+        originPids: [supernodePid],
+        nodePids: await Promise.all(agents),
+        async dfget(node, blob, flags = []) {
+          const output = outputOf(scene, node, blob);
+          const dfget = join(dirname(program), "dfget.cjs");
+          const args = [dfget, urlOf(scene, blob), "--output", output, ...dfgetFlags, ...flags];
+          await finished(node.spawn(process.execPath, args, {}));
+          return output;
+        },
       };
-      for (const warmUp of warmUps) await Promise.all(star.nodes.map((node) => get(node, warmUp)));
-      return { fetch: (node) => get(node, blob) };
+    },
+  };
+}
+
+/** Starts the web server and the daemons, and downloads the warm-up files on every node. */
+export async function startSharing(sharing: FileSharing, scene: Scene): Promise<Daemons> {
+  await startFileServer(scene);
+  const daemons = await sharing.start(scene);
+  for (const warmUp of scene.warmUps) {
+    await Promise.all(scene.star.nodes.map((node) => daemons.dfget(node, warmUp)));
+  }
+  return daemons;
+}
+
+export function withDfget(sharing: FileSharing): Way {
+  return {
+    ...sharing,
+    async prepare(scene) {
+      const daemons = await startSharing(sharing, scene);
+      return { fetch: (node) => daemons.dfget(node, scene.blob) };
     },
   };
 }
@@ -87,19 +117,17 @@ export const directDownload: Way = {
   },
 };
 
-async function startFileServer({ star: { origin }, blob, warmUps }: Scene): Promise<void> {
+async function startFileServer({ star: { origin }, blob, warmUps, start }: Scene): Promise<void> {
   const program = fileURLToPath(new URL("file-server.js", import.meta.url));
-  const files = [blob, ...warmUps].map(({ file }) => file);
-  origin.spawn(process.execPath, [program, origin.address, String(serverPort), ...files], {
-    stdio: ["ignore", "ignore", "inherit"],
-  });
+  const args = [origin.address, String(serverPort), JSON.stringify([blob, ...warmUps])];
+  start(origin, "file-server", [process.execPath, program, ...args]);
   await untilAnswers(origin, `http://${origin.address}:${serverPort}/`);
 }
 
-function urlOf({ star }: Scene, { file }: Blob): string {
+export function urlOf({ star }: Scene, { file }: Blob): string {
   return `http://${star.origin.address}:${serverPort}/${basename(file)}`;
 }
 
-function outputOf({ directory }: Scene, node: Host, { file }: Blob): string {
+export function outputOf({ directory }: Scene, node: Host, { file }: Blob): string {
   return join(directory, `${basename(file)}-at-${node.address}`);
 }

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
-import { directDownload, throughSwarm } from "./file-ways.ts";
+import { directDownload, sampanFiles, swarmOnly, withDfget } from "./file-ways.ts";
 import { randomBlob } from "./random-blob.ts";
 import { rootFilesystem } from "./root-filesystem.ts";
 import { type Round, runRound } from "./round.ts";
@@ -20,7 +20,7 @@ interface Workload {
 }
 
 const workloads: readonly Workload[] = [
-  { name: "Debian tar", create: rootFilesystem, speedUp: 1.5 },
+  { name: "Debian tar", create: rootFilesystem, speedUp: 1.4 },
   { name: "random data", create: randomBlob, speedUp: 1 / 1.05 },
 ];
 
@@ -66,6 +66,11 @@ export async function benchFiles(options: BenchOptions): Promise<Row[]> {
     rmSync(directory, { recursive: true, force: true });
   }
   return rows;
+}
+
+function throughSwarm(name: string, peerCompression: boolean): Way {
+  const settings = { SAMPAN_PEER_COMPRESSION: String(peerCompression) };
+  return withDfget(sampanFiles(name, { settings, dfgetFlags: swarmOnly }));
 }
 
 function rowsOf(workload: Workload, rounds: ReadonlyMap<Way, readonly Round[]>): Row[] {

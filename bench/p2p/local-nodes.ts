@@ -39,8 +39,8 @@ export async function startRegistry(directory: string): Promise<LocalRegistry> {
   }
 }
 
-export function joinToken(data: string): string {
-  const args = [sampanProgram, "supernode", "token", "--json"];
+export function joinToken(data: string, program = sampanProgram): string {
+  const args = [program, "supernode", "token", "--json"];
   const env = { ...process.env, SAMPAN_DATA: data };
   const { status, stderr, stdout } = spawnSync(process.execPath, args, { encoding: "utf8", env });
   if (status !== 0) throw new Error(`no join token: ${stderr}`);

@@ -10,7 +10,7 @@ const repository = "library/bench";
 const registryPort = 8080;
 
 /** Starts the registry, pushes all blobs to `repository` and returns its `host:port`. */
-export async function startOrigin({ star, directory, blob, warmUps }: Scene): Promise<string> {
+export async function startOrigin({ star, directory, blob, warmUps, start }: Scene): Promise<string> {
   const { origin } = star;
   const address = `${origin.address}:${registryPort}`;
   const settings = {
@@ -19,10 +19,7 @@ export async function startOrigin({ star, directory, blob, warmUps }: Scene): Pr
     SAMPAN_ADMIN_PASSWORD: adminPassword,
     SAMPAN_LOG_LEVEL: "error",
   };
-  origin.spawn(process.execPath, [sampanProgram, "up"], {
-    env: { ...process.env, ...settings },
-    stdio: ["ignore", "ignore", "inherit"],
-  });
+  start(origin, "origin", [process.execPath, sampanProgram, "up"], settings);
   await untilAnswers(origin, `http://${address}/v2/`);
   for (const { file, hash } of [blob, ...warmUps]) {
     const upload = `http://${address}/v2/${repository}/blobs/uploads/?digest=sha256:${hash}`;

@@ -1,13 +1,13 @@
 // Runs one round of one distribution method: builds a new network, prepares it, and lets all nodes
 // fetch at once.
 
-import { createHash } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { join } from "node:path";
 import { performance } from "node:perf_hooks";
+import { childrenCpuSeconds } from "../harness/process.ts";
 import { median } from "../harness/result.ts";
-import { directBound, goodput, type Links } from "./bound.ts";
-import { createStar, type Star, sum } from "./star.ts";
+import { directBound, goodput } from "./bound.ts";
+import { verifyCopy } from "./random-blob.ts";
+import { type SceneOptions, withScene } from "./scene.ts";
+import { type Star, sum } from "./star.ts";
 import type { Blob, Ready, Way } from "./way.ts";
 
 /** A pause that excludes the processes' startup work from the measurement. */
@@ -28,41 +28,17 @@ export interface Round {
   readonly nodeMemory: number;
 }
 
-export interface RoundOptions {
-  /** The run's directory, in which the round creates its own. */
-  readonly directory: string;
-  readonly blob: Blob;
-  readonly warmUps: readonly Blob[];
-  readonly links: Links;
-}
-
-export async function runRound(way: Way, options: RoundOptions): Promise<Round> {
-  const { blob, warmUps, links } = options;
-  const directory = mkdtempSync(join(options.directory, `${way.name}-`));
-  const star = createStar(links);
-  const undo = () => {
-    star.remove();
-    rmSync(directory, { recursive: true, force: true });
-  };
-  const interrupt = () => {
-    undo();
-    rmSync(options.directory, { recursive: true, force: true });
-    process.exit(130);
-  };
-  process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
-  try {
-    const ready = await way.prepare({ star, directory, blob, warmUps });
+export function runRound(way: Way, options: SceneOptions): Promise<Round> {
+  return withScene(options, async (scene) => {
+    const ready = await way.prepare(scene);
     await new Promise((resolve) => setTimeout(resolve, quiesceMs));
-    return await fetchAll(star, ready, blob);
-  } finally {
-    process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
-    undo();
-  }
+    return await fetchAll(scene.star, ready, scene.blob);
+  });
 }
 
 async function fetchAll(star: Star, ready: Ready, blob: Blob): Promise<Round> {
   const { origin, nodes } = star;
-  const nodesCpu = () => sum(nodes.map((node) => node.cpuSeconds())) + endedChildrenCpu();
+  const nodesCpu = () => sum(nodes.map((node) => node.cpuSeconds())) + childrenCpuSeconds();
   const before = { sent: origin.sentBytes(), origin: origin.cpuSeconds(), nodes: nodesCpu() };
   const start = performance.now();
   const fetches = nodes.map(async (node, index) => {
@@ -79,21 +55,8 @@ async function fetchAll(star: Star, ready: Ready, blob: Blob): Promise<Round> {
     originMemory: origin.memoryPeak(),
     nodeMemory: Math.max(...nodes.map((node) => node.memoryPeak())),
   };
-  for (const { file } of fetched) if (file !== null) compare(file, blob);
+  for (const { file } of fetched) if (file !== null) await verifyCopy(file, blob);
   return round;
-}
-
-function compare(file: string, blob: Blob): void {
-  const hash = createHash("sha256").update(readFileSync(file)).digest("hex");
-  if (hash !== blob.hash) throw new Error(`${file} differs from the origin's blob`);
-}
-
-/**
- * Returns the CPU seconds of exited child processes, such as `ip` and `curl` (proc_pid_stat(5)).
- */
-function endedChildrenCpu(): number {
-  const fields = readFileSync("/proc/self/stat", "utf8").split(") ")[1]?.split(" ") ?? [];
-  return (Number(fields[13]) + Number(fields[14])) / 100;
 }
 
 async function inTime<T>(work: Promise<T>, seconds: number): Promise<T> {

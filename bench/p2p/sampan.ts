@@ -1,12 +1,9 @@
 // Sampan: `sampan up` at the origin, whose supernode reads the registry's blobs directly, and an
 // agent on every node. Real agents are long-lived, so each is warmed up with other blobs first.
-// SAMPAN_BENCH_LOGS=DIR saves the agents' logs.
 
-import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { sampanProgram } from "../contenders/sampan.ts";
 import { pull, readyToPull, startOrigin, untilAnswers } from "./origin.ts";
-import type { Host } from "./star.ts";
 import { finished, type Ready, type Scene, type Way } from "./way.ts";
 
 const mirror = "127.0.0.1:4001";
@@ -19,12 +16,12 @@ export const sampan: Way = {
     const { star, directory, warmUps } = scene;
     const registry = await startOrigin(scene);
     const token = await joinToken(scene, registry);
-    const logs = process.env["SAMPAN_BENCH_LOGS"] ?? directory;
     const supernode = `${star.origin.address}:${supernodePort}`;
     for (const [index, node] of star.nodes.entries()) {
       const name = `agent-${index}`;
-      const log = join(logs, `${name}.log`);
-      startAgent(node, { directory: join(directory, name), log, registry, supernode, token });
+      const command = [process.execPath, sampanProgram, "agent", "join", supernode, "--token", token];
+      const settings = { SAMPAN_DATA: join(directory, name), SAMPAN_PLAIN_HTTP: registry };
+      scene.start(node, name, command, settings);
     }
     for (const node of star.nodes) await untilAnswers(node, `http://${mirror}/v2/`);
     for (const { hash } of warmUps) {
@@ -37,37 +34,10 @@ export const sampan: Way = {
   },
 };
 
-/** Agents that have fetched nothing yet, as on the new nodes of a cluster that scales up. */
-export const justStarted: Way = {
-  ...sampan,
-  name: "sampan-just-started",
-  prepare: (scene) => sampan.prepare({ ...scene, warmUps: [] }),
-};
-
 async function joinToken({ star, directory }: Scene, registry: string): Promise<string> {
   const settings = { SAMPAN_DATA: join(directory, "origin"), SAMPAN_LISTEN: registry };
   const args = [sampanProgram, "supernode", "token", "--json"];
   const env = { ...process.env, ...settings };
   const output = await finished(star.origin.spawn(process.execPath, args, { env }));
   return JSON.parse(output).token;
-}
-
-interface AgentOptions {
-  readonly directory: string;
-  readonly log: string;
-  readonly registry: string;
-  readonly supernode: string;
-  readonly token: string;
-}
-
-function startAgent(node: Host, options: AgentOptions): void {
-  const { directory, registry, supernode, token } = options;
-  const log = openSync(options.log, "w");
-  const settings = { SAMPAN_DATA: directory, SAMPAN_PLAIN_HTTP: registry };
-  const child = node.spawn(
-    process.execPath,
-    [sampanProgram, "agent", "join", supernode, "--token", token],
-    { env: { ...process.env, ...settings }, stdio: ["ignore", log, log] },
-  );
-  child.once("spawn", () => closeSync(log));
 }

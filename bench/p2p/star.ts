@@ -78,6 +78,7 @@ function addHost(hub: string, index: number, rate: number): Host {
     [name, "up0"],
     [hub, port],
   ] as const) {
+    if (rate === Number.POSITIVE_INFINITY) break;
     const limit = ["rate", `${rate}bit`, "burst", burst, "latency", latency];
     run("tc", ["-n", namespace, "qdisc", "add", "dev", device, "root", "tbf", ...limit]);
   }

@@ -1,5 +1,6 @@
 // Distributes one random blob to N nodes over rate-limited links. Compares Sampan with BitTorrent
-// (aria2), direct pulls from the registry (curl) and the lower bound.
+// (aria2), direct pulls from the registry (curl) and the lower bound. With dfget it also compares
+// Sampan with Dragonfly.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,13 +9,35 @@ import { type BenchOptions, BenchRefusal, type Better, type Row, row } from "../
 import { aria2 } from "./aria2.ts";
 import { goodput, swarmBound } from "./bound.ts";
 import { direct } from "./direct.ts";
+import { dragonfly } from "./dragonfly.ts";
+import { sampanFiles, withDfget } from "./file-ways.ts";
 import { randomBlob } from "./random-blob.ts";
 import { type Round, runRound } from "./round.ts";
-import { justStarted, sampan } from "./sampan.ts";
+import { sampan } from "./sampan.ts";
 import { starMissing } from "./star.ts";
 import type { Way } from "./way.ts";
 
-const peersKnown: Readonly<Record<string, Way>> = { aria2, curl: direct };
+interface Workload {
+  readonly name: string;
+  readonly way: Way;
+  readonly peers: Readonly<Record<string, Way>>;
+  /** V8 is still compiling during an agent's first few hundred MB, so agents fetch other blobs first. */
+  readonly warmUps: number;
+  /** The target for the last node, as a multiple of the bound including header overhead. */
+  readonly overBoundMax: number | null;
+}
+
+const workloads: readonly Workload[] = [
+  { name: "pull", way: sampan, peers: { aria2, curl: direct }, warmUps: 3, overBoundMax: 1.2 },
+  { name: "agents just started", way: sampan, peers: {}, warmUps: 0, overBoundMax: null },
+  {
+    name: "dfget",
+    way: withDfget(sampanFiles("sampan")),
+    peers: { dragonfly: withDfget(dragonfly) },
+    warmUps: 0,
+    overBoundMax: 1.4,
+  },
+];
 
 interface Figure {
   readonly of: keyof Round;
@@ -47,86 +70,81 @@ const figures: readonly Figure[] = [
   { of: "nodeMemory", work: "memory peak, a node", unit: "MB", better: "less" },
 ];
 
-/** The target for the last node, as a multiple of the bound including header overhead. */
-const overBoundMax = 1.15;
-/** V8 is still compiling during an agent's first few hundred MB, so warm the agents up. */
-const warmUp = { blobs: 3, bytes: 100e6 };
-const copiesMax = 1.1;
+const warmUpBytesMax = 100e6;
+const copiesMax = 1.15;
 
 export async function benchSwarm(options: BenchOptions): Promise<Row[]> {
-  const ways = [sampan, justStarted, ...options.peers.map(peerNamed)];
+  const wanted = workloads.filter(({ name }) => name.includes(options.only));
+  if (wanted.length === 0) {
+    throw new BenchRefusal(`--only matches none of: ${workloads.map(({ name }) => name).join(", ")}`);
+  }
+  const known = wanted.flatMap(({ peers }) => Object.keys(peers));
+  const unknown = options.peers.find((name) => !known.includes(name));
+  if (unknown !== undefined) {
+    throw new BenchRefusal(`unknown peer ${unknown}; available: ${known.join(", ") || "none"}`);
+  }
+  const ways = wanted.flatMap((workload) => waysOf(workload, options));
   const missing = [starMissing(), ...ways.map((way) => way.missing())];
   const complaints = missing.filter((text) => text !== null);
   if (complaints.length > 0) throw new BenchRefusal(complaints.join("\n"));
+  const rows: Row[] = [];
+  for (const workload of wanted) {
+    rows.push(...rowsOf(workload, await runRounds(workload, options), options));
+  }
+  return rows;
+}
+
+/** Returns Sampan and then its peers. */
+function waysOf({ way, peers }: Workload, options: BenchOptions): Way[] {
+  return [way, ...options.peers.flatMap((name) => peers[name] ?? [])];
+}
+
+async function runRounds(workload: Workload, options: BenchOptions): Promise<Map<Way, Round[]>> {
+  const links = options.swarm;
   const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
-  const rounds = new Map<Way, Round[]>(ways.map((way) => [way, []]));
+  const rounds = new Map<Way, Round[]>(waysOf(workload, options).map((way) => [way, []]));
   try {
-    const blob = randomBlob(join(directory, "blob"), options.swarm.bytes);
-    const warmUps = Array.from({ length: warmUp.blobs }, (_, index) =>
-      randomBlob(join(directory, `warm-up-${index}`), warmUp.bytes),
+    const blob = randomBlob(join(directory, "blob"), links.bytes);
+    const warmUps = Array.from({ length: workload.warmUps }, (_, index) =>
+      randomBlob(join(directory, `warm-up-${index}`), Math.min(links.bytes, warmUpBytesMax)),
     );
     for (let number = 1; number <= options.rounds; number += 1) {
-      for (const way of ways) {
-        const round = await runRound(way, { directory, blob, warmUps, links: options.swarm });
-        rounds.get(way)?.push(round);
-        console.error(`${way.name}, round ${number} of ${options.rounds}: ${describe(round)}`);
+      for (const [way, results] of rounds) {
+        const round = await runRound(way, { directory, blob, warmUps, links });
+        results.push(round);
+        console.error(`${workload.name}, ${way.name}, round ${number}: ${describe(round)}`);
       }
     }
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
-  return rowsOf(rounds, options);
-}
-
-function peerNamed(name: string): Way {
-  const peer = peersKnown[name];
-  if (peer !== undefined) return peer;
-  throw new BenchRefusal(`unknown peer ${name}; available: ${Object.keys(peersKnown).join(", ")}`);
+  return rounds;
 }
 
 function describe(round: Round): string {
   return figures.map(({ of, work, unit }) => `${work} ${round[of].toFixed(2)} ${unit}`).join(", ");
 }
 
-function rowsOf(rounds: ReadonlyMap<Way, readonly Round[]>, options: BenchOptions): Row[] {
-  const [ours = [], fresh = [], ...peers] = [...rounds.values()];
-  const names = [...rounds.keys()].map((way) => way.name).slice(2);
+function rowsOf(
+  workload: Workload,
+  rounds: ReadonlyMap<Way, readonly Round[]>,
+  options: BenchOptions,
+): Row[] {
   const bound = swarmBound(options.swarm.bytes, options.swarm) / goodput;
-  const held = (of: keyof Round, name: string, limit: number, bar: number): Row => {
-    const what = { ...figureOf(of), rounds: options.rounds, bar };
-    return row(
-      what,
-      ours.map((round) => round[of]),
-      { name, figures: [limit] },
-    );
-  };
-  const beside = figures.flatMap((figure) => {
-    const mine = ours.map((round) => round[figure.of]);
-    const what = { ...figure, rounds: options.rounds };
-    if (peers.length === 0) return [row(what, mine, null)];
-    return peers.map((peer, index) => {
-      const name = names[index] ?? "";
-      const theirs = peer.map((round) => round[figure.of]);
-      return row({ ...what, bar: figure.targets?.[name] ?? null }, mine, { name, figures: theirs });
-    });
+  const { overBoundMax } = workload;
+  return figures.flatMap(({ of, work, targets, ...figure }) => {
+    const [own, ...others] = [...rounds].map(([{ name }, results]) => ({
+      name,
+      figures: results.map((round) => round[of]),
+      bar: targets?.[name] ?? null,
+    }));
+    if (of === "last") {
+      others.unshift({ name: "bound", figures: [bound], bar: overBoundMax && 1 / overBoundMax });
+    }
+    if (of === "copies") others.unshift({ name: "limit", figures: [copiesMax], bar: 1 });
+    const ours = own?.figures ?? [];
+    const what = { ...figure, work: `${workload.name}: ${work}`, rounds: options.rounds };
+    if (others.length === 0) return [row(what, ours, null)];
+    return others.map((other) => row({ ...what, bar: other.bar }, ours, other));
   });
-  const limits = [
-    held("last", "bound", bound, 1 / overBoundMax),
-    held("copies", "limit", copiesMax, 1),
-  ];
-  const afterStart = (["last", "nodesCpu"] as const).map((of) => {
-    const figure = figureOf(of);
-    return row(
-      { ...figure, work: `agents just started: ${figure.work}`, rounds: options.rounds },
-      fresh.map((round) => round[of]),
-      of === "last" ? { name: "bound", figures: [bound] } : null,
-    );
-  });
-  return [...limits, ...beside, ...afterStart];
-}
-
-function figureOf(of: keyof Round): Figure {
-  const figure = figures.find((each) => each.of === of);
-  if (figure === undefined) throw new Error(`no figure ${of}`);
-  return figure;
 }

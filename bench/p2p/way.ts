@@ -20,6 +20,8 @@ export interface Scene {
   readonly blob: Blob;
   /** Other blobs, for warming up processes that are long-lived in production. */
   readonly warmUps: readonly Blob[];
+  /** Starts a server that must run until the round ends, and returns its process ID. */
+  start(host: Host, name: string, command: readonly string[], settings?: NodeJS.ProcessEnv): number;
 }
 
 export interface Blob {
@@ -55,14 +57,16 @@ export async function finished(child: ChildProcess): Promise<string> {
   return output;
 }
 
-const readyMsMax = 60_000;
-const tryEveryMs = 100;
+const readyMsMax = 120_000;
+/** Each try may start a process, which takes CPU time from the servers that are starting. */
+const backoffMs = 100;
+const backoffMsMax = 2_000;
 
 /** Polls until the condition holds. Throws on a timeout. */
 export async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
   const end = performance.now() + readyMsMax;
-  while (!(await isSo())) {
+  for (let tries = 1; !(await isSo()); tries++) {
     if (performance.now() > end) throw new Error(`${what}: not within ${readyMsMax / 1000} s`);
-    await new Promise((resolve) => setTimeout(resolve, tryEveryMs));
+    await new Promise((resolve) => setTimeout(resolve, Math.min(tries * backoffMs, backoffMsMax)));
   }
 }
