@@ -1,30 +1,30 @@
 // One node's mesh state machine: dispatches each event to its handler. mesh.ts has the contract.
 
-import { answer, answerAll, onOffer, passHeld } from "./answers.ts";
-import { Chance } from "./chance.ts";
+import { respond, respondToAll, onOffer, passHeld } from "./held-offers.ts";
+import { SeededRandom } from "./random.ts";
 import { onDemand, onPeerDemand } from "./demand.ts";
 import { FanOut } from "./fan-out.ts";
 import { idleUntil } from "./idle.ts";
 import type { Mesh, MeshAction, MeshEvent, MeshOptions, Ms, PeerNumber } from "./mesh.ts";
-import { ban, forget, seek, thin } from "./neighbourhood.ts";
+import { ban, removeNeighbour, seek, pruneNeighbours } from "./neighbours.ts";
 import { act, type NodeState } from "./node-state.ts";
 import {
-  expireOutgoing,
+  expireUploads,
   fillUplink,
   onCancel,
   onGot,
-  onNews,
+  resetBackoff,
   onPass,
-  onTake,
-  tell,
+  onRequest,
+  announce,
 } from "./offers.ts";
 import type { PieceIndex } from "./piece-set.ts";
 import { askSource, onSourceFailed, readSource } from "./source-reads.ts";
-import { type Neighbour, Swarm } from "./swarm.ts";
-import { distrust, expireIncoming, onStored, onUnproved, settle } from "./takes.ts";
+import { type Neighbour, SwarmState } from "./swarm-state.ts";
+import { snub, expireRequests, onStored, onUnverified, endRequest } from "./requests.ts";
 
 /** Maximum delay before new pieces are announced. An offer may announce them earlier. */
-const tellEveryMs = 500;
+const announceEveryMs = 500;
 /** Interval between timeout checks while pieces are missing or in flight. */
 const sweepEveryMs = 100;
 
@@ -54,7 +54,7 @@ export function createMesh(options: MeshOptions): Mesh {
     get wakeAt() {
       return state.swarms.size === 0
         ? Number.POSITIVE_INFINITY
-        : Math.min(sweepAt, quietEnd(state));
+        : Math.min(sweepAt, backoffEnd(state));
     },
   };
 }
@@ -62,14 +62,14 @@ export function createMesh(options: MeshOptions): Mesh {
 function newState(options: MeshOptions): NodeState {
   return {
     options,
-    chance: new Chance(options.seed),
+    random: new SeededRandom(options.seed),
     swarms: new Map(),
     up: {
       fanOut: new FanOut(),
       outgoing: [],
       sending: 0,
       offers: 0,
-      quietUntil: 0,
+      backoffUntil: 0,
       turn: 0,
     },
     down: {
@@ -82,15 +82,15 @@ function newState(options: MeshOptions): NodeState {
 }
 
 /** Returns when a neighbour that passed may get another offer, if the uplink is waiting. */
-function quietEnd({ up, now }: NodeState): Ms {
-  return up.quietUntil > now ? up.quietUntil : Number.POSITIVE_INFINITY;
+function backoffEnd({ up, now }: NodeState): Ms {
+  return up.backoffUntil > now ? up.backoffUntil : Number.POSITIVE_INFINITY;
 }
 
 function handle(state: NodeState, event: MeshEvent): void {
   if (event.type === "tick") return;
   if (event.type === "open") {
     const { swarm: number, have, pieceBytes } = event;
-    state.swarms.set(number, new Swarm({ number, have, pieceBytes, now: state.now }));
+    state.swarms.set(number, new SwarmState({ number, have, pieceBytes, now: state.now }));
     return;
   }
   const swarm = state.swarms.get(event.swarm);
@@ -107,17 +107,17 @@ type NodeEvent = Extract<MeshEvent, { readonly type: "tick" | "open" }>;
 type PeerEvent = Exclude<Extract<MeshEvent, { readonly peer: PeerNumber }>, { type: "joined" }>;
 type OfSwarm = Exclude<MeshEvent, NodeEvent | PeerEvent>;
 
-function handleSwarm(state: NodeState, swarm: Swarm, event: OfSwarm): void {
+function handleSwarm(state: NodeState, swarm: SwarmState, event: OfSwarm): void {
   switch (event.type) {
     case "close":
-      for (const neighbour of [...swarm.neighbours]) forget(state, neighbour);
+      for (const neighbour of [...swarm.neighbours]) removeNeighbour(state, neighbour);
       state.swarms.delete(swarm.number);
       return;
     case "joined":
       if (swarm.neighbour(event.peer) !== null) return;
       swarm.join(event.peer, event);
-      state.up.quietUntil = 0;
-      thin(state, swarm);
+      state.up.backoffUntil = 0;
+      pruneNeighbours(state, swarm);
       return;
     case "stored":
       stored(state, swarm, event);
@@ -131,7 +131,7 @@ function handleSwarm(state: NodeState, swarm: Swarm, event: OfSwarm): void {
       return;
     case "demand":
       onDemand(state, swarm, event);
-      answerAll(state, swarm);
+      respondToAll(state, swarm);
       return;
     case "rarest":
       swarm.hinted.fill(0);
@@ -151,17 +151,17 @@ function handleSwarm(state: NodeState, swarm: Swarm, event: OfSwarm): void {
 
 function stored(
   state: NodeState,
-  swarm: Swarm,
+  swarm: SwarmState,
   { piece, from }: { readonly piece: PieceIndex; readonly from: PeerNumber | null },
 ): void {
   if (from === null) swarm.source.reading = Math.max(0, swarm.source.reading - 1);
   if (!onStored(state, swarm, piece, from === null ? null : swarm.neighbour(from))) return;
-  state.up.quietUntil = 0;
+  state.up.backoffUntil = 0;
   if (piece === swarm.urgent) {
     const next = swarm.have.firstMissing(piece);
     swarm.urgent = next === swarm.have.length ? -1 : next;
   }
-  answerAll(state, swarm);
+  respondToAll(state, swarm);
   if (swarm.have.isFull) act(state, { type: "complete", swarm: swarm.number });
   else if (from === null) readSource(state, swarm);
 }
@@ -169,16 +169,16 @@ function stored(
 function handlePeer(state: NodeState, from: Neighbour, event: PeerEvent): void {
   switch (event.type) {
     case "left":
-      forget(state, from);
+      removeNeighbour(state, from);
       return;
     case "may-receive":
       from.mayReceive = event.mayReceive;
-      state.up.quietUntil = 0;
+      state.up.backoffUntil = 0;
       return;
     case "have":
-      for (const piece of event.pieces) from.swarm.learn(from, piece);
-      onNews(state, from);
-      answer(state, from);
+      for (const piece of event.pieces) from.swarm.addHave(from, piece);
+      resetBackoff(state, from);
+      respond(state, from);
       return;
     case "peer-demand":
       onPeerDemand(state, from, event);
@@ -187,7 +187,7 @@ function handlePeer(state: NodeState, from: Neighbour, event: PeerEvent): void {
       onOffer(state, from, event.piece);
       return;
     case "take":
-      onTake(state, from, event.piece);
+      onRequest(state, from, event.piece);
       return;
     case "pass":
       onPass(state, from);
@@ -199,13 +199,13 @@ function handlePeer(state: NodeState, from: Neighbour, event: PeerEvent): void {
       onCancel(state, from, event.piece);
       return;
     case "abort":
-      if (settle(state, from.swarm, event.piece, from) !== null) distrust(from, state.now);
+      if (endRequest(state, from.swarm, event.piece, from) !== null) snub(from, state.now);
       return;
     case "unproved":
-      onUnproved(state, from, event.piece);
+      onUnverified(state, from, event.piece);
       return;
     case "corrupt":
-      settle(state, from.swarm, event.piece, from);
+      endRequest(state, from.swarm, event.piece, from);
       ban(state, from, `sent piece ${event.piece}, which does not match its signed hash`);
       return;
     default:
@@ -216,20 +216,20 @@ function handlePeer(state: NodeState, from: Neighbour, event: PeerEvent): void {
 /** Handles timeouts and other periodic work. */
 function sweep(state: NodeState): void {
   for (const swarm of state.swarms.values()) {
-    expireIncoming(state, swarm);
-    answerAll(state, swarm);
+    expireRequests(state, swarm);
+    respondToAll(state, swarm);
     passHeld(state, swarm);
     seek(state, swarm);
     // Pieces that this node reads from the source have no signed hash to verify them.
     if (!swarm.have.isFull && !swarm.isOnDemand) askSource(state, swarm);
-    if (state.now >= swarm.tellAt && !state.options.superSeeds) tellAll(state, swarm);
+    if (state.now >= swarm.announceAt && !state.options.superSeeds) announceToAll(state, swarm);
   }
-  expireOutgoing(state);
+  expireUploads(state);
 }
 
-function tellAll(state: NodeState, swarm: Swarm): void {
-  swarm.tellAt = state.now + tellEveryMs;
+function announceToAll(state: NodeState, swarm: SwarmState): void {
+  swarm.announceAt = state.now + announceEveryMs;
   for (const neighbour of swarm.neighbours) {
-    if (!neighbour.have.isFull) tell(state, neighbour);
+    if (!neighbour.have.isFull) announce(state, neighbour);
   }
 }

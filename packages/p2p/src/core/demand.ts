@@ -5,13 +5,13 @@ import type { Demand } from "./mesh.ts";
 import type { NodeState } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import { type PieceIndex, PieceSet } from "./piece-set.ts";
-import type { Neighbour, Swarm } from "./swarm.ts";
+import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** In a whole download, only this many pieces of a range take priority over rare ones. */
 const priorityPiecesMax = 16;
 
 /** Handles a demand of this node's own readers. */
-export function onDemand({ now }: NodeState, swarm: Swarm, demand: Demand): void {
+export function onDemand({ now }: NodeState, swarm: SwarmState, demand: Demand): void {
   const { have, wanted, demanded } = swarm;
   for (const piece of piecesOf(demand)) if (!have.has(piece)) demanded.add(piece);
   const isSwitching = swarm.isOnDemand !== demand.only;
@@ -37,8 +37,8 @@ export function onPeerDemand(state: NodeState, from: Neighbour, demand: Demand):
     from.demanded.add(piece);
   }
   from.passes = 0;
-  from.quietUntil = state.now;
-  state.up.quietUntil = 0;
+  from.backoffUntil = state.now;
+  state.up.backoffUntil = 0;
 }
 
 /** True if an on-demand neighbour needs more stored pieces than it is being offered or sent. */
@@ -54,7 +54,7 @@ export function hasUnmetDemand({ demanded, swarm, outgoing, offered }: Neighbour
  * Returns a stored piece that the neighbour asked to get first, or `noPiece`. A supernode names it
  * once; if the neighbour passes, the piece is seeded like any other.
  */
-export function takeDemanded({ demanded, swarm }: Neighbour): PieceIndex {
+export function popDemanded({ demanded, swarm }: Neighbour): PieceIndex {
   if (demanded === null || demanded.count === 0) return noPiece;
   for (const piece of demanded) {
     if (!swarm.have.has(piece)) continue;

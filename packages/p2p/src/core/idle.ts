@@ -2,9 +2,9 @@
 // message arrives or the next search for neighbours is due.
 
 import type { Ms } from "./mesh.ts";
-import { isSeeking } from "./neighbourhood.ts";
+import { isSeeking } from "./neighbours.ts";
 import type { NodeState } from "./node-state.ts";
-import type { Swarm } from "./swarm.ts";
+import type { SwarmState } from "./swarm-state.ts";
 
 /** Returns the time until which no tick is needed, or `now` if the node is busy. */
 export function idleUntil(state: NodeState): Ms {
@@ -19,7 +19,7 @@ export function idleUntil(state: NodeState): Ms {
 }
 
 /** True if the blob is complete and every incomplete neighbour has had all announcements. */
-function isIdle({ acquired, have, incoming, neighbours }: Swarm, superSeeds: boolean): boolean {
+function isIdle({ acquired, have, incoming, neighbours }: SwarmState, superSeeds: boolean): boolean {
   if (!have.isFull || incoming.length > 0) return false;
-  return superSeeds || neighbours.every((one) => one.have.isFull || one.told === acquired.length);
+  return superSeeds || neighbours.every((one) => one.have.isFull || one.announced === acquired.length);
 }

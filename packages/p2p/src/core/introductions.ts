@@ -2,7 +2,7 @@
 // cheap, and some from anywhere, so that pieces cross zones. The cost of a selection does not
 // depend on the size of the swarm.
 
-import { Chance } from "./chance.ts";
+import { SeededRandom } from "./random.ts";
 
 /** The supernode's number for a member of the swarm. */
 export type MemberNumber = number;
@@ -22,13 +22,13 @@ const zoneShare = 1 / 2;
 const draws = 4;
 
 export class Introductions {
-  readonly #chance: Chance;
+  readonly #random: SeededRandom;
   readonly #members = new Map<MemberNumber, Member>();
   /** Keyed by path: "" for all members, `zone`, or `zone/rack`. */
   readonly #groups = new Map<string, Member[]>();
 
   constructor(seed: number) {
-    this.#chance = new Chance(seed);
+    this.#random = new SeededRandom(seed);
   }
 
   get size(): number {
@@ -76,7 +76,7 @@ export class Introductions {
     for (let tries = 2 * count; tries > 0 && found.size < count; tries--) {
       let best: Member | null = null;
       for (let draw = 0; draw < draws; draw++) {
-        const one = group[this.#chance.below(group.length)];
+        const one = group[this.#random.below(group.length)];
         if (one === undefined || one === requester || found.has(one)) continue;
         if (best === null || one.known < best.known) best = one;
       }

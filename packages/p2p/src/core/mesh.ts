@@ -5,8 +5,8 @@
 // Upload bandwidth is the scarce resource, so the sender chooses the receiver and the receiver
 // chooses the piece:
 // 1. A node with a free upload slot sends `offer` to a neighbour.
-// 2. The neighbour responds with `take` for the rarest piece that it lacks and is not already
-//    receiving, or with `pass`. With few neighbours it delays the pass (answers.ts).
+// 2. The neighbour requests (`take`) the rarest piece that it lacks and is not already receiving, or
+//    declines (`pass`). With few neighbours it delays the pass (held-offers.ts).
 // 3. The sender sends the piece immediately. It has enough pieces in flight to keep its link full,
 //    so it never waits for a response.
 // 4. The receiver sends `got`, which frees the slot. Freeing it when the kernel accepts the bytes

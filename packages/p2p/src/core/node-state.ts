@@ -1,14 +1,14 @@
 // State shared by the modules of the mesh: the swarms, the uplink, the downlink, and the actions of
 // the current step.
 
-import type { Chance } from "./chance.ts";
+import type { SeededRandom } from "./random.ts";
 import type { FanOut } from "./fan-out.ts";
 import type { MeshAction, MeshOptions, Ms, SwarmNumber } from "./mesh.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import type { Neighbour, Swarm } from "./swarm.ts";
+import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** A piece that a neighbour has requested but not yet acknowledged. */
-export interface Outgoing {
+export interface Upload {
   readonly piece: PieceIndex;
   readonly to: Neighbour;
   readonly sentAt: Ms;
@@ -22,8 +22,8 @@ export interface Outgoing {
 
 export interface NodeState {
   readonly options: MeshOptions;
-  readonly chance: Chance;
-  readonly swarms: Map<SwarmNumber, Swarm>;
+  readonly random: SeededRandom;
+  readonly swarms: Map<SwarmNumber, SwarmState>;
   readonly up: Uplink;
   readonly down: Downlink;
   actions: MeshAction[];
@@ -32,13 +32,13 @@ export interface NodeState {
 
 export interface Uplink {
   readonly fanOut: FanOut;
-  readonly outgoing: Outgoing[];
+  readonly outgoing: Upload[];
   /** How many of `outgoing` occupy a slot. */
   sending: number;
   /** Outstanding offers. */
   offers: number;
   /** No neighbour needs an offer before this time, unless the state changes. */
-  quietUntil: Ms;
+  backoffUntil: Ms;
   /** Round-robin position of the swarm that offers next. */
   turn: number;
 }

@@ -4,11 +4,11 @@
 import { hasUnmetDemand } from "./demand.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
 import type { Ms } from "./mesh.ts";
-import { act, type NodeState, type Outgoing, type Uplink } from "./node-state.ts";
+import { act, type NodeState, type Upload, type Uplink } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
 import { pauseEnd, pickToSeed } from "./seeding.ts";
-import type { Neighbour, Swarm } from "./swarm.ts";
+import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** A piece overtaken by this many later ones frees its slot, so slow peers cannot hold them all. */
 const overtakenMax = 8;
@@ -19,7 +19,7 @@ const rescanMs = 10;
 /** The neediest of this many candidates gets the offer. Otherwise all senders would pick one. */
 const candidatesMax = 4;
 /** New pieces are announced before an offer if they are at least 1/16 of the stored pieces. */
-const untoldShare = 16;
+const unannouncedShare = 16;
 /**
  * One step of distance weighs as much as this many pieces in flight: cross-zone links cost more.
  */
@@ -27,16 +27,16 @@ const inFlightPerZone = 4;
 /** Maximum outstanding offers per neighbour. */
 const offersEachMax = 4;
 /** Initial backoff after a pass. It doubles with each further pass. */
-const quietMs = 5;
-const quietMsMax = 160;
+const backoffMs = 5;
+const backoffMsMax = 160;
 /**
  * A neighbour that passes this often in a row without announcing pieces is probably complete (it
- * announces only to ticket holders). The backoff then grows up to `quietMsSated`.
+ * announces only to ticket holders). The backoff then grows up to `seederBackoffMsMax`.
  */
 const passesMany = 16;
-const quietMsSated = 60_000;
+const seederBackoffMsMax = 60_000;
 /** An offer without a response for this long frees its slot. */
-const silentMs = 1_000;
+const offerTimeoutMs = 1_000;
 /** A transfer is aborted if it takes longer than this and is slower than 16 kB/s. */
 const outgoingMsMax = 30_000;
 const byteMsMax = 1 / 16;
@@ -46,14 +46,14 @@ export function fillUplink(state: NodeState): void {
   const { up, options } = state;
   const flowsMax = Math.min(up.fanOut.width * flowsFull, options.sendingMax);
   while (up.sending + up.offers < flowsMax) {
-    if (state.now < up.quietUntil || !offerOne(state)) return;
+    if (state.now < up.backoffUntil || !offerOne(state)) return;
   }
 }
 
-/** Returns false if no neighbour needs an offer, and sets `quietUntil` to the retry time. */
+/** Returns false if no neighbour needs an offer, and sets `backoffUntil` to the retry time. */
 function offerOne(state: NodeState): boolean {
   const { up, swarms, options } = state;
-  let quietUntil = Number.POSITIVE_INFINITY;
+  let backoffUntil = Number.POSITIVE_INFINITY;
   let position = 0;
   const turn = up.turn % swarms.size;
   // A Map has no index, so iterate twice and use one full cycle starting at `turn`.
@@ -61,10 +61,10 @@ function offerOne(state: NodeState): boolean {
     for (const swarm of swarms.values()) {
       const isDue = position >= turn && position < turn + swarms.size;
       position += 1;
-      if (!isDue || swarm.have.count === 0 || swarm.leaving >= flowsOf(state, swarm)) continue;
+      if (!isDue || swarm.have.count === 0 || swarm.uploadSlots >= flowsOf(state, swarm)) continue;
       const resumeAt = options.superSeeds ? pauseEnd(swarm, up.fanOut.width) : 0;
       if (resumeAt > state.now) {
-        quietUntil = Math.min(quietUntil, resumeAt);
+        backoffUntil = Math.min(backoffUntil, resumeAt);
         continue;
       }
       const found = pickReceiver(state, swarm);
@@ -73,43 +73,43 @@ function offerOne(state: NodeState): boolean {
         offer(state, found);
         return true;
       }
-      quietUntil = Math.min(quietUntil, found);
+      backoffUntil = Math.min(backoffUntil, found);
     }
   }
-  up.quietUntil = quietUntil;
+  up.backoffUntil = backoffUntil;
   return false;
 }
 
 /** A supernode may have every piece from the start, so it counts the pieces it has seeded. */
-function flowsOf({ up, options }: NodeState, { have, unseeded }: Swarm): number {
+function flowsOf({ up, options }: NodeState, { have, unseeded }: SwarmState): number {
   const { width } = up.fanOut;
   const spread = options.superSeeds ? have.count - unseeded.length : have.count;
   return flowsFor(spread, width);
 }
 
 /** Returns a neighbour that needs a piece, or the time at which to scan again. */
-function pickReceiver(state: NodeState, swarm: Swarm): Neighbour | Ms {
+function pickReceiver(state: NodeState, swarm: SwarmState): Neighbour | Ms {
   const { neighbours } = swarm;
   const looks = Math.min(neighbours.length, scanMax);
-  let at = looks === 0 ? 0 : state.chance.below(neighbours.length);
+  let at = looks === 0 ? 0 : state.random.below(neighbours.length);
   let best: Neighbour | null = null;
   let candidates = 0;
-  let quietUntil = Number.POSITIVE_INFINITY;
+  let backoffUntil = Number.POSITIVE_INFINITY;
   for (let look = 0; look < looks && candidates < candidatesMax; look++) {
     const one = neighbours[at];
     at = at + 1 === neighbours.length ? 0 : at + 1;
     if (one === undefined || !one.mayReceive || one.have.isFull) continue;
-    if (one.isSilent || one.offered.length >= offersMaxFor(one)) continue;
-    if (one.quietUntil > state.now) {
-      quietUntil = Math.min(quietUntil, one.quietUntil);
+    if (one.isUnresponsive || one.offered.length >= offersMaxFor(one)) continue;
+    if (one.backoffUntil > state.now) {
+      backoffUntil = Math.min(backoffUntil, one.backoffUntil);
       continue;
     }
     if (!needsOffer(state, one)) continue;
     candidates += 1;
-    if (best === null || needOf(one) < needOf(best)) best = one;
+    if (best === null || rankOf(one) < rankOf(best)) best = one;
   }
   if (best !== null) return best;
-  return looks < neighbours.length ? Math.min(quietUntil, state.now + rescanMs) : quietUntil;
+  return looks < neighbours.length ? Math.min(backoffUntil, state.now + rescanMs) : backoffUntil;
 }
 
 function needsOffer(state: NodeState, one: Neighbour): boolean {
@@ -132,7 +132,7 @@ function promisedTo({ outgoing, offered }: Neighbour, { options }: NodeState): n
 }
 
 /** Lower is better: nearest first, then fewest pieces in flight, then fewest pieces stored. */
-function needOf(one: Neighbour): number {
+function rankOf(one: Neighbour): number {
   const inFlight = one.outgoing + one.offered.length;
   return (inFlight + one.distance * inFlightPerZone) * one.have.length + one.have.count;
 }
@@ -141,26 +141,26 @@ function offer(state: NodeState, to: Neighbour): void {
   const { swarm, peer } = to;
   const named = state.options.superSeeds ? pickToSeed(swarm, to, state.now) : noPiece;
   const piece = named === noPiece ? null : named;
-  const untold = swarm.acquired.length - to.told;
-  const isWorthIt = to.isOnDemand || swarm.have.isFull || untold * untoldShare >= swarm.have.count;
-  if (piece === null && isWorthIt) tell(state, to);
+  const unannounced = swarm.acquired.length - to.announced;
+  const mustAnnounce = to.isOnDemand || swarm.have.isFull || unannounced * unannouncedShare >= swarm.have.count;
+  if (piece === null && mustAnnounce) announce(state, to);
   act(state, { type: "offer", swarm: swarm.number, peer, piece });
   if (to.offered.length === 0) to.offeredAt = state.now;
   to.offered.push(named);
-  swarm.leaving += 1;
+  swarm.uploadSlots += 1;
   state.up.offers += 1;
 }
 
 /** Announces the pieces acquired since the last announcement to this neighbour. */
-export function tell(state: NodeState, to: Neighbour): void {
+export function announce(state: NodeState, to: Neighbour): void {
   const { acquired, number } = to.swarm;
-  if (to.told === acquired.length) return;
-  const pieces = acquired.slice(to.told);
-  to.told = acquired.length;
+  if (to.announced === acquired.length) return;
+  const pieces = acquired.slice(to.announced);
+  to.announced = acquired.length;
   act(state, { type: "have", swarm: number, peers: [to.peer], pieces });
 }
 
-export function onTake(state: NodeState, from: Neighbour, piece: PieceIndex): void {
+export function onRequest(state: NodeState, from: Neighbour, piece: PieceIndex): void {
   const { swarm, peer } = from;
   const isOffered = closeOffer(state, from) !== null;
   if (!isOffered || !from.mayReceive || !swarm.have.has(piece)) {
@@ -169,7 +169,7 @@ export function onTake(state: NodeState, from: Neighbour, piece: PieceIndex): vo
   }
   from.outgoing += 1;
   from.passes = 0;
-  swarm.leaving += 1;
+  swarm.uploadSlots += 1;
   state.up.sending += 1;
   const { fanOut, outgoing } = state.up;
   const finishedBefore = fanOut.finishedBytes;
@@ -183,22 +183,22 @@ export function onPass(state: NodeState, from: Neighbour): void {
   if (named === null) return;
   if (named !== noPiece) from.swarm.unseeded.unshift(named);
   // An on-demand neighbour may be waiting for a piece that this node is about to get.
-  const quietMsLimit = from.isOnDemand ? quietMsMax : quietMsSated;
-  from.quietUntil = state.now + Math.min(quietAfter(from.passes), quietMsLimit);
+  const limitMs = from.isOnDemand ? backoffMsMax : seederBackoffMsMax;
+  from.backoffUntil = state.now + Math.min(backoffAfter(from.passes), limitMs);
   from.passes += 1;
 }
 
-function quietAfter(passes: number): Ms {
-  if (passes < passesMany) return Math.min(quietMs * 2 ** passes, quietMsMax);
-  return Math.min(quietMsMax * 2 ** (passes - passesMany), quietMsSated);
+function backoffAfter(passes: number): Ms {
+  if (passes < passesMany) return Math.min(backoffMs * 2 ** passes, backoffMsMax);
+  return Math.min(backoffMsMax * 2 ** (passes - passesMany), seederBackoffMsMax);
 }
 
 /** Resets the backoff: a neighbour that announces new pieces is still downloading. */
-export function onNews(state: NodeState, from: Neighbour): void {
+export function resetBackoff(state: NodeState, from: Neighbour): void {
   if (from.passes <= passesMany) return;
   from.passes = 0;
-  from.quietUntil = state.now;
-  state.up.quietUntil = 0;
+  from.backoffUntil = state.now;
+  state.up.backoffUntil = 0;
 }
 
 /** Closes the oldest offer and returns the piece it named. Returns null if there was none. */
@@ -206,25 +206,25 @@ function closeOffer(state: NodeState, from: Neighbour): PieceIndex | null {
   const named = from.offered.shift();
   if (named === undefined) return null;
   from.offeredAt = state.now;
-  if (!from.isSilent) discount(state, from.swarm, 1);
-  if (from.offered.length === 0) from.isSilent = false;
-  state.up.quietUntil = 0;
+  if (!from.isUnresponsive) releaseOffers(state, from.swarm, 1);
+  if (from.offered.length === 0) from.isUnresponsive = false;
+  state.up.backoffUntil = 0;
   return named;
 }
 
-function discount({ up }: NodeState, swarm: Swarm, offers: number): void {
+function releaseOffers({ up }: NodeState, swarm: SwarmState, offers: number): void {
   up.offers -= offers;
-  swarm.leaving -= offers;
-  up.quietUntil = 0;
+  swarm.uploadSlots -= offers;
+  up.backoffUntil = 0;
 }
 
 export function onGot(state: NodeState, from: Neighbour, piece: PieceIndex): void {
   const { swarm } = from;
-  swarm.learn(from, piece);
+  swarm.addHave(from, piece);
   const { up } = state;
   // This may have been the last piece that no neighbour had.
-  up.quietUntil = 0;
-  const sent = takeOff(state, (one) => one.to === from && one.piece === piece);
+  up.backoffUntil = 0;
+  const sent = endUpload(state, (one) => one.to === from && one.piece === piece);
   if (sent === null) return;
   for (const one of up.outgoing) {
     if (one.sentAt >= sent.sentAt) break;
@@ -237,64 +237,64 @@ export function onGot(state: NodeState, from: Neighbour, piece: PieceIndex): voi
 }
 
 export function onCancel(state: NodeState, from: Neighbour, piece: PieceIndex): void {
-  if (takeOff(state, (one) => one.to === from && one.piece === piece) === null) return;
+  if (endUpload(state, (one) => one.to === from && one.piece === piece) === null) return;
   act(state, { type: "stop", swarm: from.swarm.number, peer: from.peer, piece });
 }
 
 /** Releases the offers and transfers to a neighbour that has left. */
-export function forgetReceiver(state: NodeState, gone: Neighbour): void {
+export function releaseUploads(state: NodeState, gone: Neighbour): void {
   const { swarm, peer, offered } = gone;
   for (;;) {
-    const stopped = takeOff(state, (one) => one.to === gone);
+    const stopped = endUpload(state, (one) => one.to === gone);
     if (stopped === null) break;
     swarm.unseeded.push(stopped.piece);
     act(state, { type: "stop", swarm: swarm.number, peer, piece: stopped.piece });
   }
   for (const named of offered) if (named !== noPiece) swarm.unseeded.push(named);
-  if (!gone.isSilent) discount(state, swarm, offered.length);
+  if (!gone.isUnresponsive) releaseOffers(state, swarm, offered.length);
   offered.length = 0;
 }
 
-function takeOff({ up }: NodeState, matches: (one: Outgoing) => boolean): Outgoing | null {
+function endUpload({ up }: NodeState, matches: (one: Upload) => boolean): Upload | null {
   const at = up.outgoing.findIndex(matches);
   const [found] = at < 0 ? [] : up.outgoing.splice(at, 1);
   if (found === undefined) return null;
   found.to.outgoing -= 1;
   // Even if the slot was already free, the neighbour may now need another offer.
-  up.quietUntil = 0;
+  up.backoffUntil = 0;
   freeSlot(up, found);
   return found;
 }
 
-function freeSlot(up: Uplink, one: Outgoing): void {
+function freeSlot(up: Uplink, one: Upload): void {
   if (!one.hasSlot) return;
   one.hasSlot = false;
-  one.to.swarm.leaving -= 1;
+  one.to.swarm.uploadSlots -= 1;
   up.sending -= 1;
-  up.quietUntil = 0;
+  up.backoffUntil = 0;
 }
 
 /** Times out offers and transfers, so that an unresponsive neighbour cannot hold a slot. */
-export function expireOutgoing(state: NodeState): void {
+export function expireUploads(state: NodeState): void {
   const { up, now } = state;
   for (const swarm of state.swarms.values()) {
     for (const one of swarm.neighbours) {
-      if (one.offered.length === 0 || one.isSilent || now - one.offeredAt < silentMs) continue;
-      one.isSilent = true;
-      discount(state, swarm, one.offered.length);
+      if (one.offered.length === 0 || one.isUnresponsive || now - one.offeredAt < offerTimeoutMs) continue;
+      one.isUnresponsive = true;
+      releaseOffers(state, swarm, one.offered.length);
     }
   }
   for (const one of up.outgoing.filter((sent) => now - sent.sentAt > sendTimeoutMs(sent))) {
     const { piece, to } = one;
-    takeOff(state, (other) => other === one);
+    endUpload(state, (other) => other === one);
     to.swarm.unseeded.push(piece);
-    to.quietUntil = now + outgoingMsMax;
+    to.backoffUntil = now + outgoingMsMax;
     const about = { swarm: to.swarm.number, peer: to.peer, piece };
     act(state, { type: "stop", ...about });
     act(state, { type: "abort", ...about });
   }
 }
 
-function sendTimeoutMs({ to }: Outgoing): Ms {
+function sendTimeoutMs({ to }: Upload): Ms {
   return Math.max(outgoingMsMax, byteMsMax * to.swarm.pieceBytes);
 }

@@ -1,8 +1,8 @@
 // Piece selection for a receiver: pieces that a local reader needs, then rarest first.
 
-import type { Chance } from "./chance.ts";
+import type { SeededRandom } from "./random.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import type { Neighbour, Swarm } from "./swarm.ts";
+import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 export const noPiece = -1;
 
@@ -17,8 +17,8 @@ const readAhead = 8;
  * Ties are broken at random, so that nodes pick different pieces. Returns `noPiece` if the
  * neighbour has no needed piece.
  */
-export function pickToTake(swarm: Swarm, from: Neighbour, chance: Chance): PieceIndex {
-  const { wanted, owners, hinted } = swarm;
+export function pickPiece(swarm: SwarmState, from: Neighbour, random: SeededRandom): PieceIndex {
+  const { wanted, availability, hinted } = swarm;
   const soon = pickToRead(swarm, from);
   if (soon !== noPiece) return soon;
   let best = noPiece;
@@ -31,10 +31,10 @@ export function pickToTake(swarm: Swarm, from: Neighbour, chance: Chance): Piece
       const bit = Math.clz32(common) - 24;
       common &= ~(0x80 >> bit);
       const piece = at * 8 + bit;
-      const rank = (owners[piece] ?? 0) - (hinted[piece] ?? 0);
+      const rank = (availability[piece] ?? 0) - (hinted[piece] ?? 0);
       if (rank > bestRank) continue;
       equals = rank === bestRank ? equals + 1 : 1;
-      if (equals > 1 && chance.below(equals) > 0) continue;
+      if (equals > 1 && random.below(equals) > 0) continue;
       best = piece;
       bestRank = rank;
     }
@@ -46,7 +46,7 @@ export function pickToTake(swarm: Swarm, from: Neighbour, chance: Chance): Piece
  * There is no read-ahead from a supernode, because the whole swarm would request the same pieces
  * from it. With 10% corrupt data that took 2.3 times the lower bound instead of 1.2.
  */
-function pickToRead(swarm: Swarm, { have, isSupernode }: Neighbour): PieceIndex {
+function pickToRead(swarm: SwarmState, { have, isSupernode }: Neighbour): PieceIndex {
   const { demanded, urgent, wanted } = swarm;
   for (const piece of demanded) if (wanted.has(piece) && have.has(piece)) return piece;
   if (urgent < 0) return noPiece;

@@ -1,11 +1,11 @@
 // Super-seeding: a supernode names the pieces it offers and sends each once before any twice, so
 // the swarm has a full copy after one copy's upload time. After that, receivers choose.
 
-import { takeDemanded } from "./demand.ts";
+import { popDemanded } from "./demand.ts";
 import type { Ms } from "./mesh.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import type { Neighbour, Swarm } from "./swarm.ts";
+import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** Delay between offering the last first copy and offering second copies. */
 const pauseMs = 1_000;
@@ -16,8 +16,8 @@ const wideFrom = 2;
  * Returns when second copies may be sent. Sent earlier, they would slow the last first copies,
  * which the whole swarm is waiting for, and add origin traffic for little gain.
  */
-export function pauseEnd({ have, unseeded, unowned, seededAt }: Swarm, width: number): Ms {
-  const isOver = !have.isFull || unseeded.length > 0 || (unowned === 0 && width >= wideFrom);
+export function pauseEnd({ have, unseeded, unavailable, seededAt }: SwarmState, width: number): Ms {
+  const isOver = !have.isFull || unseeded.length > 0 || (unavailable === 0 && width >= wideFrom);
   return isOver ? 0 : seededAt + pauseMs;
 }
 
@@ -25,15 +25,15 @@ export function pauseEnd({ have, unseeded, unowned, seededAt }: Swarm, width: nu
  * Returns a piece that the neighbour asked for, or else the next one that no neighbour has or was
  * promised, or `noPiece`. An on-demand neighbour chooses for itself.
  */
-export function pickToSeed(swarm: Swarm, to: Neighbour, now: Ms): PieceIndex {
+export function pickToSeed(swarm: SwarmState, to: Neighbour, now: Ms): PieceIndex {
   if (to.isOnDemand) return noPiece;
-  const demanded = takeDemanded(to);
+  const demanded = popDemanded(to);
   if (demanded !== noPiece) return demanded;
-  const { unseeded, have, owners } = swarm;
+  const { unseeded, have, availability } = swarm;
   for (let looked = unseeded.length; looked > 0; looked--) {
     const piece = unseeded.shift();
     if (piece === undefined) return noPiece;
-    if ((owners[piece] ?? 0) > 0) continue;
+    if ((availability[piece] ?? 0) > 0) continue;
     if (have.has(piece) && !to.have.has(piece)) {
       swarm.seededAt = now;
       return piece;

@@ -4,7 +4,7 @@
 
 import { act, type NodeState } from "./node-state.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import type { Swarm } from "./swarm.ts";
+import type { SwarmState } from "./swarm-state.ts";
 
 /** Pieces per read. Short runs let nodes diverge quickly. */
 const runMax = 8;
@@ -17,7 +17,7 @@ const retryMs = 1_000;
 /** A node requests a grant after this long without progress. */
 const askAfterMs = 1_000;
 
-export function readSource(state: NodeState, swarm: Swarm): void {
+export function readSource(state: NodeState, swarm: SwarmState): void {
   const { source } = swarm;
   const most = swarm.neighbours.length === 0 ? loneRunMax : runMax;
   while (source.allowed > 0 && source.reading + most <= readsMax * most) {
@@ -37,7 +37,7 @@ export function readSource(state: NodeState, swarm: Swarm): void {
 /** Handles a read that ended early. */
 export function onSourceFailed(
   { now }: NodeState,
-  swarm: Swarm,
+  swarm: SwarmState,
   pieces: readonly PieceIndex[],
 ): void {
   swarm.source.reading -= pieces.length;
@@ -48,10 +48,10 @@ export function onSourceFailed(
 /**
  * Starts at the piece a reader needs, or at a random one. Returns the piece count if none is left.
  */
-function pickRun(state: NodeState, swarm: Swarm): PieceIndex {
+function pickRun(state: NodeState, swarm: SwarmState): PieceIndex {
   const { urgent, have } = swarm;
   if (urgent >= 0 && swarm.wanted.has(urgent)) return urgent;
-  const start = state.chance.below(have.length);
+  const start = state.random.below(have.length);
   for (let looked = 0; looked < have.length; looked++) {
     const piece = (start + looked) % have.length;
     if (isForSource(swarm, piece)) return piece;
@@ -59,16 +59,16 @@ function pickRun(state: NodeState, swarm: Swarm): PieceIndex {
   return have.length;
 }
 
-function isForSource(swarm: Swarm, piece: PieceIndex): boolean {
+function isForSource(swarm: SwarmState, piece: PieceIndex): boolean {
   if (!swarm.wanted.has(piece)) return false;
-  return (swarm.owners[piece] ?? 0) === 0 || piece === swarm.urgent;
+  return (swarm.availability[piece] ?? 0) === 0 || piece === swarm.urgent;
 }
 
 /**
  * Requests a grant if the download has stalled. With a grant, retries the pieces that are needed
  * again after a failed read or a lost piece.
  */
-export function askSource(state: NodeState, swarm: Swarm): void {
+export function askSource(state: NodeState, swarm: SwarmState): void {
   const { source, progressAt, wanted } = swarm;
   const { now } = state;
   if (source.allowed > 0 && now >= source.pausedUntil) readSource(state, swarm);

@@ -1,12 +1,12 @@
-// Download scheduling: chooses the piece to take from an offer, and handles pieces that are late,
+// Download scheduling: chooses the piece to request from an offer, and handles pieces that are late,
 // duplicated or never sent.
 
 import { flowsFor, flowsFull } from "./fan-out.ts";
 import type { Ms } from "./mesh.ts";
 import { act, type NodeState } from "./node-state.ts";
-import { noPiece, pickToTake } from "./picker.ts";
+import { noPiece, pickPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import type { Incoming, Neighbour, Swarm } from "./swarm.ts";
+import type { PieceRequest, Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** A piece is late if it takes this many times the recent average. */
 const lateFactor = 4;
@@ -22,36 +22,36 @@ const giveUpFactor = 4;
 /** Minimum time before cancelling, to tolerate a busy node. */
 const giveUpMsMin = 2_000;
 /** Initial backoff for a peer that failed to send a piece. It doubles with each failure. */
-const distrustMs = 1_000;
-const distrustMsMax = 64_000;
+const snubMs = 1_000;
+const snubMsMax = 64_000;
 /** In endgame mode, a piece is requested again after this multiple of the average time. */
 const duplicateFactor = 2;
 
-export function take(state: NodeState, from: Neighbour, piece: PieceIndex): void {
+export function request(state: NodeState, from: Neighbour, piece: PieceIndex): void {
   const { swarm, peer } = from;
-  swarm.expect(piece, from, state.now);
-  swarm.arriving += 1;
+  swarm.addRequest(piece, from, state.now);
+  swarm.downloadSlots += 1;
   state.down.expected += 1;
   act(state, { type: "take", swarm: swarm.number, peer, piece });
 }
 
 /** Returns true if a download slot is free. */
-export function hasRoom({ down }: NodeState, { arriving, have }: Swarm): boolean {
-  return !have.isFull && arriving < flowsFor(have.count) && down.expected < flowsFull;
+export function hasFreeSlot({ down }: NodeState, { downloadSlots, have }: SwarmState): boolean {
+  return !have.isFull && downloadSlots < flowsFor(have.count) && down.expected < flowsFull;
 }
 
 /**
- * Picks the piece to take from an offer. `named` is `noPiece` if the offer allows any piece.
- * Returns `noPiece` if nothing should be taken now.
+ * Picks the piece to request from an offer. `named` is `noPiece` if the offer allows any piece.
+ * Returns `noPiece` if nothing should be requested now.
  */
-export function pick(state: NodeState, from: Neighbour, named: PieceIndex): PieceIndex {
-  const { chance } = state;
+export function pickToRequest(state: NodeState, from: Neighbour, named: PieceIndex): PieceIndex {
+  const { random } = state;
   const { swarm } = from;
   const earned = from.delivered * trustPerPiece + (from.isSupernode ? 1 : 0);
-  if (!hasRoom(state, swarm) || from.incoming > earned) return noPiece;
-  if (state.now < from.distrustedUntil || isLate(from)) return noPiece;
+  if (!hasFreeSlot(state, swarm) || from.incoming > earned) return noPiece;
+  if (state.now < from.snubbedUntil || isLate(from)) return noPiece;
   if (named !== noPiece) return swarm.wanted.has(named) ? named : noPiece;
-  const piece = pickToTake(swarm, from, chance);
+  const piece = pickPiece(swarm, from, random);
   return piece === noPiece && swarm.wanted.count === 0 ? pickDuplicate(state, from) : piece;
 }
 
@@ -65,16 +65,16 @@ function pickDuplicate(state: NodeState, from: Neighbour): PieceIndex {
   const duplicateAfterMs = duplicateFactor * down.byteMs * from.swarm.pieceBytes;
   let best = noPiece;
   let oldest = now;
-  for (const { piece, takenAt } of incoming) {
-    if (takenAt >= oldest || !from.have.has(piece)) continue;
+  for (const { piece, requestedAt } of incoming) {
+    if (requestedAt >= oldest || !from.have.has(piece)) continue;
     const isComing = incoming.some(
       (one) =>
         one.piece === piece &&
-        (one.from === from || (one.from.delivered > 0 && now - one.takenAt < duplicateAfterMs)),
+        (one.from === from || (one.from.delivered > 0 && now - one.requestedAt < duplicateAfterMs)),
     );
     if (isComing) continue;
     best = piece;
-    oldest = takenAt;
+    oldest = requestedAt;
   }
   return best;
 }
@@ -84,22 +84,22 @@ function pickDuplicate(state: NodeState, from: Neighbour): PieceIndex {
  */
 export function onStored(
   state: NodeState,
-  swarm: Swarm,
+  swarm: SwarmState,
   piece: PieceIndex,
   from: Neighbour | null,
 ): boolean {
   const { down, now } = state;
   if (!swarm.acquire(piece, now)) return false;
-  const fromPeer = from === null ? null : settle(state, swarm, piece, from);
+  const fromPeer = from === null ? null : endRequest(state, swarm, piece, from);
   if (fromPeer !== null) {
-    const byteMs = (now - fromPeer.takenAt) / swarm.pieceBytes;
+    const byteMs = (now - fromPeer.requestedAt) / swarm.pieceBytes;
     down.byteMs += (byteMs - down.byteMs) / (down.byteMs === 0 ? 1 : 8);
     fromPeer.from.delivered += 1;
     fromPeer.from.failures = 0;
-    fromPeer.from.distrustedUntil = 0;
+    fromPeer.from.snubbedUntil = 0;
   }
   for (const { from: other } of swarm.incoming.filter((one) => one.piece === piece)) {
-    settle(state, swarm, piece, other);
+    endRequest(state, swarm, piece, other);
     act(state, { type: "cancel", swarm: swarm.number, peer: other.peer, piece });
   }
   return true;
@@ -110,57 +110,57 @@ function isLate(from: Neighbour): boolean {
 }
 
 /** Backs off from a peer. Lateness does not prove malice, so it is not banned. */
-export function distrust(from: Neighbour, now: Ms): void {
-  if (now < from.distrustedUntil) return;
-  from.distrustedUntil = now + Math.min(distrustMs * 2 ** from.failures, distrustMsMax);
+export function snub(from: Neighbour, now: Ms): void {
+  if (now < from.snubbedUntil) return;
+  from.snubbedUntil = now + Math.min(snubMs * 2 ** from.failures, snubMsMax);
   from.failures += 1;
 }
 
 /** Removes an in-flight piece and frees its slot, whatever the outcome. */
-export function settle(
+export function endRequest(
   state: NodeState,
-  swarm: Swarm,
+  swarm: SwarmState,
   piece: PieceIndex,
   from: Neighbour,
-): Incoming | null {
-  const found = swarm.unexpect(piece, from);
+): PieceRequest | null {
+  const found = swarm.removeRequest(piece, from);
   if (found !== null) freeSlot(state, found);
   return found;
 }
 
-function freeSlot({ down }: NodeState, one: Incoming): void {
+function freeSlot({ down }: NodeState, one: PieceRequest): void {
   if (!one.hasSlot) return;
   one.hasSlot = false;
-  one.from.swarm.arriving -= 1;
+  one.from.swarm.downloadSlots -= 1;
   down.expected -= 1;
 }
 
 /** Handles a piece that has arrived but cannot be verified yet. */
-export function onUnproved(state: NodeState, from: Neighbour, piece: PieceIndex): void {
+export function onUnverified(state: NodeState, from: Neighbour, piece: PieceIndex): void {
   const found = from.swarm.incoming.find((one) => one.piece === piece && one.from === from);
   if (found === undefined) return;
-  found.isUnproved = true;
+  found.isUnverified = true;
   freeSlot(state, found);
 }
 
 /** Marks the pieces expected from a departed neighbour as needed again. */
-export function forgetSender(state: NodeState, gone: Neighbour): void {
+export function releaseRequests(state: NodeState, gone: Neighbour): void {
   const { incoming } = gone.swarm;
   for (const { piece } of incoming.filter(({ from }) => from === gone)) {
-    settle(state, gone.swarm, piece, gone);
+    endRequest(state, gone.swarm, piece, gone);
   }
 }
 
 /** Marks late pieces, so that other peers may send them, and cancels very late ones. */
-export function expireIncoming(state: NodeState, swarm: Swarm): void {
+export function expireRequests(state: NodeState, swarm: SwarmState): void {
   const { down, now } = state;
   const typicalMs = (down.byteMs === 0 ? byteMsFirst / lateFactor : down.byteMs) * swarm.pieceBytes;
   const lateMs = Math.max(lateMsMin, lateFactor * typicalMs);
   const giveUpMs = Math.max(giveUpMsMin, giveUpFactor * lateMs);
-  const givenUp: Incoming[] = [];
+  const givenUp: PieceRequest[] = [];
   for (const one of swarm.incoming) {
-    if (one.isUnproved) continue;
-    const waitedMs = now - one.takenAt;
+    if (one.isUnverified) continue;
+    const waitedMs = now - one.requestedAt;
     if (waitedMs > newPeerSlotMs && one.from.delivered === 0) freeSlot(state, one);
     if (waitedMs < lateMs) continue;
     if (!one.isLate) {
@@ -171,8 +171,8 @@ export function expireIncoming(state: NodeState, swarm: Swarm): void {
     if (waitedMs >= giveUpMs) givenUp.push(one);
   }
   for (const { piece, from } of givenUp) {
-    settle(state, swarm, piece, from);
-    distrust(from, now);
+    endRequest(state, swarm, piece, from);
+    snub(from, now);
     act(state, { type: "cancel", swarm: swarm.number, peer: from.peer, piece });
   }
 }

@@ -3,9 +3,9 @@
 // have the only copy of a piece.
 
 import { act, type NodeState } from "./node-state.ts";
-import { forgetReceiver } from "./offers.ts";
-import type { Neighbour, Swarm } from "./swarm.ts";
-import { forgetSender } from "./takes.ts";
+import { releaseUploads } from "./offers.ts";
+import type { Neighbour, SwarmState } from "./swarm-state.ts";
+import { releaseRequests } from "./requests.ts";
 
 /**
  * Seeking stops at this multiple of the target. Early nodes also gain inbound neighbours; a late
@@ -15,30 +15,30 @@ const enough = 1.5;
 const seekEveryMs = 100;
 const seekEveryMsMax = 16_000;
 /** Seeders seek rarely: downloaders find them, and thousands of nodes seed hundreds of blobs. */
-const seekEveryMsWhole = 900_000;
+const seederSeekEveryMsMax = 900_000;
 /** Backoff factor after a search that found no new neighbour. */
-const slowing = { partial: 2, whole: 8 };
+const seekBackoff = { leecher: 2, seeder: 8 };
 
-export function seek(state: NodeState, swarm: Swarm): void {
+export function seek(state: NodeState, swarm: SwarmState): void {
   const { now } = state;
   const { seeking, neighbours } = swarm;
   if (!isSeeking(state, swarm) || now < seeking.nextAt) return;
   const isBetter = neighbours.length > seeking.found;
-  const isWhole = swarm.have.isFull;
-  const factor = isWhole ? slowing.whole : slowing.partial;
+  const isSeeder = swarm.have.isFull;
+  const factor = isSeeder ? seekBackoff.seeder : seekBackoff.leecher;
   const nextMs = isBetter ? seekEveryMs : seeking.everyMs * factor;
-  seeking.everyMs = Math.min(nextMs, isWhole ? seekEveryMsWhole : seekEveryMsMax);
+  seeking.everyMs = Math.min(nextMs, isSeeder ? seederSeekEveryMsMax : seekEveryMsMax);
   seeking.found = neighbours.length;
   seeking.nextAt = now + seeking.everyMs;
   act(state, { type: "seek", swarm: swarm.number });
 }
 
-export function isSeeking({ options }: NodeState, { neighbours }: Swarm): boolean {
+export function isSeeking({ options }: NodeState, { neighbours }: SwarmState): boolean {
   return !options.superSeeds && neighbours.length < enough * options.neighboursAim;
 }
 
 /** If there are too many neighbours, drops the idle one that has delivered the least. */
-export function thin(state: NodeState, swarm: Swarm): void {
+export function pruneNeighbours(state: NodeState, swarm: SwarmState): void {
   const { options } = state;
   if (options.superSeeds || swarm.neighbours.length <= 2 * options.neighboursAim) return;
   let worst: Neighbour | null = null;
@@ -52,21 +52,21 @@ export function thin(state: NodeState, swarm: Swarm): void {
     worstUse = use;
   }
   if (worst === null) return;
-  forget(state, worst);
+  removeNeighbour(state, worst);
   act(state, { type: "drop", swarm: swarm.number, peer: worst.peer });
 }
 
-export function forget(state: NodeState, gone: Neighbour): void {
+export function removeNeighbour(state: NodeState, gone: Neighbour): void {
   gone.swarm.leave(gone);
-  forgetSender(state, gone);
-  forgetReceiver(state, gone);
+  releaseRequests(state, gone);
+  releaseUploads(state, gone);
 }
 
 /** Removes the peer from every swarm and bans it. */
 export function ban(state: NodeState, { peer }: Neighbour, reason: string): void {
   for (const swarm of state.swarms.values()) {
     const neighbour = swarm.neighbour(peer);
-    if (neighbour !== null) forget(state, neighbour);
+    if (neighbour !== null) removeNeighbour(state, neighbour);
   }
   act(state, { type: "ban", peer, reason });
 }

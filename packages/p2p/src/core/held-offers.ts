@@ -7,8 +7,8 @@ import type { Ms } from "./mesh.ts";
 import { act, type NodeState } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import type { Neighbour, Swarm } from "./swarm.ts";
-import { hasRoom, pick, take } from "./takes.ts";
+import type { Neighbour, SwarmState } from "./swarm-state.ts";
+import { hasFreeSlot, pickToRequest, request } from "./requests.ts";
 
 /** Maximum held offers per neighbour. A correct node never has more outstanding. */
 const heldMax = 4;
@@ -17,43 +17,43 @@ const holdMs: Ms = 100;
 
 export function onOffer(state: NodeState, from: Neighbour, named: PieceIndex | null): void {
   const { held, swarm } = from;
-  if (named !== null) swarm.learn(from, named);
+  if (named !== null) swarm.addHave(from, named);
   if (held.length === 0) from.heldSince = state.now;
   held.push(named ?? noPiece);
-  answer(state, from);
+  respond(state, from);
   const isCrowded = swarm.neighbours.length >= state.options.neighboursAim;
   if (isCrowded || held.length > heldMax) passAll(state, from);
 }
 
 /** Responds to as many held offers as possible, in order: the sender matches them by order. */
-export function answer(state: NodeState, from: Neighbour): void {
+export function respond(state: NodeState, from: Neighbour): void {
   const { held, swarm } = from;
   for (let named = held[0]; named !== undefined; named = held[0]) {
-    const piece = pick(state, from, named);
+    const piece = pickToRequest(state, from, named);
     if (piece === noPiece && !isUseless(swarm, named)) return;
     held.shift();
     if (piece === noPiece) pass(state, from);
-    else take(state, from, piece);
+    else request(state, from, piece);
   }
 }
 
-function isUseless({ have, wanted }: Swarm, named: PieceIndex): boolean {
+function isUseless({ have, wanted }: SwarmState, named: PieceIndex): boolean {
   return have.isFull || (named !== noPiece && !wanted.has(named));
 }
 
 /** Retries the held offers of all neighbours, because a download slot may be free. */
-export function answerAll(state: NodeState, swarm: Swarm): void {
+export function respondToAll(state: NodeState, swarm: SwarmState): void {
   const { have, neighbours } = swarm;
-  let at = neighbours.length === 0 ? 0 : state.chance.below(neighbours.length);
+  let at = neighbours.length === 0 ? 0 : state.random.below(neighbours.length);
   for (let look = 0; look < neighbours.length; look++) {
-    if (!have.isFull && !hasRoom(state, swarm)) return;
+    if (!have.isFull && !hasFreeSlot(state, swarm)) return;
     const one = neighbours[at];
     at = at + 1 === neighbours.length ? 0 : at + 1;
-    if (one !== undefined && one.held.length > 0) answer(state, one);
+    if (one !== undefined && one.held.length > 0) respond(state, one);
   }
 }
 
-export function passHeld(state: NodeState, swarm: Swarm): void {
+export function passHeld(state: NodeState, swarm: SwarmState): void {
   for (const one of swarm.neighbours) {
     if (one.held.length > 0 && state.now - one.heldSince >= holdMs) passAll(state, one);
   }

@@ -6,7 +6,7 @@ import { type PieceIndex, PieceSet } from "./piece-set.ts";
 
 export interface Neighbour {
   readonly peer: PeerNumber;
-  readonly swarm: Swarm;
+  readonly swarm: SwarmState;
   readonly have: PieceSet;
   /** 0 for the same rack, 1 for the same zone, 2 otherwise. */
   readonly distance: number;
@@ -15,16 +15,16 @@ export interface Neighbour {
   /** Index in the swarm's `neighbours`. */
   position: number;
   /** How many entries of the swarm's `acquired` were announced to it. */
-  told: number;
+  announced: number;
 
   // Upload state.
   /** Outstanding offers, oldest first. Each is the named piece or `noPiece`. */
   readonly offered: PieceIndex[];
   offeredAt: Ms;
   /** True if its response is overdue, so that its offers no longer occupy slots. */
-  isSilent: boolean;
+  isUnresponsive: boolean;
   /** After a pass, it gets no offer before this time. */
-  quietUntil: Ms;
+  backoffUntil: Ms;
   passes: number;
   /** Pieces that it has requested but not yet acknowledged. */
   outgoing: number;
@@ -43,23 +43,23 @@ export interface Neighbour {
   /** Consecutive failures to send a requested piece. */
   failures: number;
   /** No piece is requested from it before this time. */
-  distrustedUntil: Ms;
+  snubbedUntil: Ms;
 }
 
 /** A piece requested from a neighbour. */
-export interface Incoming {
+export interface PieceRequest {
   readonly piece: PieceIndex;
   readonly from: Neighbour;
-  readonly takenAt: Ms;
+  readonly requestedAt: Ms;
   /** True while it occupies a download slot. */
   hasSlot: boolean;
   /** True if it is overdue and may also be requested from other neighbours. */
   isLate: boolean;
   /** True if it has arrived and is waiting for its signed hash. */
-  isUnproved: boolean;
+  isUnverified: boolean;
 }
 
-export class Swarm {
+export class SwarmState {
   readonly number: SwarmNumber;
   readonly pieceBytes: number;
   readonly have: PieceSet;
@@ -68,21 +68,21 @@ export class Swarm {
   /** Pieces in order of arrival, for announcements. */
   readonly acquired: PieceIndex[] = [];
   /** How many neighbours have each piece. */
-  readonly owners: Uint16Array;
+  readonly availability: Uint16Array;
   /** Marks the pieces that the supernode reports as rare. */
   readonly hinted: Uint8Array;
   readonly neighbours: Neighbour[] = [];
-  readonly incoming: Incoming[] = [];
+  readonly incoming: PieceRequest[] = [];
   /** Pieces that a supernode has not yet sent to any peer. */
   readonly unseeded: PieceIndex[];
   /** When an unseeded piece was last offered. */
   seededAt: Ms = 0;
   /** The number of pieces that no neighbour has. */
-  unowned: number;
+  unavailable: number;
   /** Upload slots used by this swarm's offers and transfers. */
-  leaving = 0;
+  uploadSlots = 0;
   /** Download slots used by this swarm. */
-  arriving = 0;
+  downloadSlots = 0;
   /** The piece that a reader is waiting for, or -1. */
   urgent: PieceIndex = -1;
   /** Missing pieces of the ranges that readers asked for, oldest first. */
@@ -93,7 +93,7 @@ export class Swarm {
   /** When to seek neighbours next, and how many there were at the last search. */
   readonly seeking = { nextAt: 0, everyMs: 0, found: -1 };
   /** When new pieces are next announced to all neighbours. */
-  tellAt: Ms = 0;
+  announceAt: Ms = 0;
   /** When the last piece arrived, from any origin. */
   progressAt: Ms;
   readonly #byPeer = new Map<PeerNumber, Neighbour>();
@@ -109,8 +109,8 @@ export class Swarm {
     this.have = at.have.copy();
     this.wanted = PieceSet.full(at.have.length);
     for (const piece of at.have) this.wanted.delete(piece);
-    this.owners = new Uint16Array(at.have.length);
-    this.unowned = at.have.length;
+    this.availability = new Uint16Array(at.have.length);
+    this.unavailable = at.have.length;
     this.hinted = new Uint8Array(at.have.length);
     this.progressAt = at.now;
     this.unseeded = [...at.have];
@@ -132,11 +132,11 @@ export class Swarm {
       mayReceive: has.mayReceive,
       isSupernode: has.isSupernode,
       position: this.neighbours.length,
-      told: this.acquired.length,
+      announced: this.acquired.length,
       offered: [],
       offeredAt: 0,
-      isSilent: false,
-      quietUntil: 0,
+      isUnresponsive: false,
+      backoffUntil: 0,
       passes: 0,
       outgoing: 0,
       isOnDemand: false,
@@ -146,11 +146,11 @@ export class Swarm {
       incoming: 0,
       delivered: 0,
       failures: 0,
-      distrustedUntil: 0,
+      snubbedUntil: 0,
     };
     this.neighbours.push(neighbour);
     this.#byPeer.set(peer, neighbour);
-    for (const piece of neighbour.have) this.#countOwner(piece, 1);
+    for (const piece of neighbour.have) this.#changeAvailability(piece, 1);
     return neighbour;
   }
 
@@ -162,13 +162,13 @@ export class Swarm {
       last.position = neighbour.position;
     }
     this.#byPeer.delete(neighbour.peer);
-    for (const piece of neighbour.have) this.#countOwner(piece, -1);
+    for (const piece of neighbour.have) this.#changeAvailability(piece, -1);
   }
 
   /** Records that a neighbour has a piece. */
-  learn(neighbour: Neighbour, piece: PieceIndex): void {
+  addHave(neighbour: Neighbour, piece: PieceIndex): void {
     neighbour.demanded?.delete(piece);
-    if (neighbour.have.add(piece)) this.#countOwner(piece, 1);
+    if (neighbour.have.add(piece)) this.#changeAvailability(piece, 1);
   }
 
   /** Records a stored piece. Returns false if it was already stored. */
@@ -182,27 +182,27 @@ export class Swarm {
     return true;
   }
 
-  expect(piece: PieceIndex, from: Neighbour, now: Ms): void {
+  addRequest(piece: PieceIndex, from: Neighbour, now: Ms): void {
     this.incoming.push({
       piece,
       from,
-      takenAt: now,
+      requestedAt: now,
       hasSlot: true,
       isLate: false,
-      isUnproved: false,
+      isUnverified: false,
     });
     this.wanted.delete(piece);
     from.incoming += 1;
   }
 
   /** Removes an expected piece. Returns null if it was not expected from this neighbour. */
-  unexpect(piece: PieceIndex, from: Neighbour): Incoming | null {
+  removeRequest(piece: PieceIndex, from: Neighbour): PieceRequest | null {
     const at = this.incoming.findIndex((one) => one.piece === piece && one.from === from);
-    return at < 0 ? null : this.unexpectAt(at);
+    return at < 0 ? null : this.removeRequestAt(at);
   }
 
-  /** Like `unexpect`, by index. The piece is needed again unless another peer is sending it. */
-  unexpectAt(at: number): Incoming | null {
+  /** Like `removeRequest`, by index. The piece is needed again unless another peer is sending it. */
+  removeRequestAt(at: number): PieceRequest | null {
     const found = this.incoming[at];
     const last = this.incoming.pop();
     if (found === undefined || last === undefined) return null;
@@ -218,10 +218,10 @@ export class Swarm {
     this.wanted.add(piece);
   }
 
-  #countOwner(piece: PieceIndex, change: number): void {
-    const before = this.owners[piece] ?? 0;
-    this.owners[piece] = before + change;
-    if (before === 0) this.unowned -= 1;
-    else if (before + change === 0) this.unowned += 1;
+  #changeAvailability(piece: PieceIndex, change: number): void {
+    const before = this.availability[piece] ?? 0;
+    this.availability[piece] = before + change;
+    if (before === 0) this.unavailable -= 1;
+    else if (before + change === 0) this.unavailable += 1;
   }
 }

@@ -1,6 +1,6 @@
 // A seeded random generator for breaking ties, so that the same events give the same actions.
 
-export class Chance {
+export class SeededRandom {
   #state: number;
 
   constructor(seed: number) {
