@@ -160,7 +160,8 @@ const bench = benches[name];
 const rounds = Number(values.rounds);
 const swarm = {
   nodes: Number(values.nodes ?? (name === "p2p-files" ? 8 : 16)),
-  bytes: name === "p2p-large" ? Number(values.size ?? 1024) * 2 ** 20 : Number(values.size ?? 100) * 1e6,
+  bytes:
+    name === "p2p-large" ? Number(values.size ?? 1024) * 2 ** 20 : Number(values.size ?? 100) * 1e6,
   rate: Number(values.rate) * 1e6,
 };
 const replication = {

@@ -14,7 +14,9 @@ const highWaterMark = 1024 * 1024;
 
 createServer((request, response) => {
   const name = basename(request.url ?? "");
-  const file = blobs.find((blob) => [basename(blob.file), `sha256:${blob.hash}`].includes(name))?.file;
+  const file = blobs.find((blob) =>
+    [basename(blob.file), `sha256:${blob.hash}`].includes(name),
+  )?.file;
   if (file === undefined) {
     response.writeHead(request.url === "/" ? 200 : 404).end();
     return;

@@ -10,7 +10,13 @@ const repository = "library/bench";
 const registryPort = 8080;
 
 /** Starts the registry, pushes all blobs to `repository` and returns its `host:port`. */
-export async function startOrigin({ star, directory, blob, warmUps, start }: Scene): Promise<string> {
+export async function startOrigin({
+  star,
+  directory,
+  blob,
+  warmUps,
+  start,
+}: Scene): Promise<string> {
   const { origin } = star;
   const address = `${origin.address}:${registryPort}`;
   const settings = {

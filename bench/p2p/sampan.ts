@@ -19,7 +19,15 @@ export const sampan: Way = {
     const supernode = `${star.origin.address}:${supernodePort}`;
     for (const [index, node] of star.nodes.entries()) {
       const name = `agent-${index}`;
-      const command = [process.execPath, sampanProgram, "agent", "join", supernode, "--token", token];
+      const command = [
+        process.execPath,
+        sampanProgram,
+        "agent",
+        "join",
+        supernode,
+        "--token",
+        token,
+      ];
       const settings = { SAMPAN_DATA: join(directory, name), SAMPAN_PLAIN_HTTP: registry };
       scene.start(node, name, command, settings);
     }

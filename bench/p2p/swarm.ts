@@ -76,7 +76,9 @@ const copiesMax = 1.15;
 export async function benchSwarm(options: BenchOptions): Promise<Row[]> {
   const wanted = workloads.filter(({ name }) => name.includes(options.only));
   if (wanted.length === 0) {
-    throw new BenchRefusal(`--only matches none of: ${workloads.map(({ name }) => name).join(", ")}`);
+    throw new BenchRefusal(
+      `--only matches none of: ${workloads.map(({ name }) => name).join(", ")}`,
+    );
   }
   const known = wanted.flatMap(({ peers }) => Object.keys(peers));
   const unknown = options.peers.find((name) => !known.includes(name));
