@@ -117,11 +117,12 @@ export class Download {
     const giveUp = new AbortController();
     const following = follow(giveUp, signal);
     let received = this.receivedBytes;
-    let progressAt = clock.monotonic();
+    // Counting checks leaves out the time in which this process did not run.
+    let stalledMs = 0;
     const check = (): void => {
-      if (this.receivedBytes !== received) progressAt = clock.monotonic();
+      stalledMs = this.receivedBytes === received ? stalledMs + stallCheckMs : 0;
       received = this.receivedBytes;
-      if (clock.monotonic() - progressAt < stallMs) timer = clock.timer(stallCheckMs, check);
+      if (stalledMs < stallMs) timer = clock.timer(stallCheckMs, check);
       else
         giveUp.abort(
           new IoError("stalled", `download stalled: no data received for ${stallMs} ms`),

@@ -34,6 +34,10 @@ const redialMsMax = 5_000;
 const evictedMs = 60_000;
 /** A supernode that sends nothing for this long during a request is marked silent. */
 const silentMs = 3_000;
+/** For this long, a silent supernode may be merely overloaded. */
+const overloadedMs = 15_000;
+/** Timeouts count checks, which leaves out the time in which this process did not run. */
+const checkMs = 500;
 /** Request timeout for a supernode that is alive but waiting for its source. */
 const responseTimeoutMs = 20_000;
 
@@ -45,8 +49,8 @@ export class SupernodeConnection {
   #link: Link | null = null;
   #failure: string | null = null;
   #silent = false;
-  /** Monotonic time of the last message on this link. */
-  #lastSeenAt = 0;
+  /** Monotonic time at which `#silent` last changed. */
+  #silentSince = 0;
   #lastRequest = 0;
   /** Resolves when the first dial has succeeded or failed. */
   readonly tried: Promise<void>;
@@ -79,6 +83,12 @@ export class SupernodeConnection {
     return this.#link !== null && !this.#silent;
   }
 
+  /** True if the link is open and the supernode became silent only recently. */
+  get mayRecover(): boolean {
+    const isRecent = this.#env.clock.monotonic() - this.#silentSince < overloadedMs;
+    return this.#link !== null && this.#silent && isRecent;
+  }
+
   /** Maintains a link until the signal aborts, then closes it. */
   async run(signal: AbortSignal): Promise<void> {
     let waitMs = redialMsMin;
@@ -107,9 +117,8 @@ export class SupernodeConnection {
     if (link === null) return null;
     this.#lastRequest = (this.#lastRequest + 1) % 2 ** 32;
     const request = this.#lastRequest;
-    const start = this.#env.clock.monotonic();
     const reply = new Promise<Reply | null>((resolve) => this.#waiting.set(request, resolve));
-    const timeout = this.#watch(start);
+    const timeout = this.#watch(link);
     link.send({ ...query, request });
     try {
       return await orAborted(Promise.race([reply, timeout.over]), signal);
@@ -133,7 +142,6 @@ export class SupernodeConnection {
   /** Records that the supernode on `link` is alive. */
   hear(link: Link): void {
     if (link !== this.#link) return;
-    this.#lastSeenAt = this.#env.clock.monotonic();
     this.#setSilent(false);
   }
 
@@ -182,29 +190,34 @@ export class SupernodeConnection {
   }
 
   /** Starts the request timeouts. `over` resolves when one of them expires. */
-  #watch(start: number): { readonly over: Promise<"late" | null>; cancel(): void } {
+  #watch(link: Link): { readonly over: Promise<"late" | null>; cancel(): void } {
     const { clock } = this.#env;
     let settle: (outcome: "late" | null) => void = () => undefined;
     const over = new Promise<"late" | null>((resolve) => {
       settle = resolve;
     });
+    let { lastReceivedMs } = link;
+    let waitedMs = 0;
+    let quietMs = 0;
     const check = (): void => {
-      const now = clock.monotonic();
-      const quietMs = now - Math.max(start, this.#lastSeenAt);
-      if (now - start >= responseTimeoutMs) settle("late");
-      else if (quietMs < silentMs) timer = clock.timer(silentMs - quietMs, check);
+      waitedMs += checkMs;
+      quietMs = link.lastReceivedMs === lastReceivedMs ? quietMs + checkMs : 0;
+      lastReceivedMs = link.lastReceivedMs;
+      if (waitedMs >= responseTimeoutMs) settle("late");
+      else if (quietMs < silentMs) timer = clock.timer(checkMs, check);
       else {
         this.#setSilent(true);
         settle(null);
       }
     };
-    let timer = clock.timer(silentMs, check);
+    let timer = clock.timer(checkMs, check);
     return { over, cancel: () => timer.cancel() };
   }
 
   #setSilent(silent: boolean): void {
     if (silent === this.#silent) return;
     this.#silent = silent;
+    this.#silentSince = this.#env.clock.monotonic();
     const what = silent ? "the supernode is not responding" : "the supernode is responding again";
     this.#env.log.info(what, { supernode: this.address });
     this.#deps.changed();

@@ -236,3 +236,30 @@ test("two addresses of one supernode share one connection", async () => {
     if (links.length === 1) equal(await find(), 7);
   });
 });
+
+test("a request for a file waits for an overloaded supernode, but only once for a hung one", async () => {
+  await check(["s1"], async ({ env: { clock }, network, supernodes }) => {
+    let resumeAt = clock.monotonic() + 10_000;
+    network.listen(nodeOf("s1", "supernode"), (link) =>
+      link.receive((message) => {
+        if (message.type !== "find-file") return;
+        const reply = { request: message.request, status: 404, challenge: "", message: "missing" };
+        const delayMs = Math.max(0, resumeAt - clock.monotonic());
+        clock.timer(delayMs, () => link.send({ type: "refused", ...reply }));
+      }),
+    );
+    const file = {
+      url: "http://files.example/a",
+      headers: [],
+      filteredQueryParams: [],
+      version: "",
+    };
+    const find = () => supernodes.findFile(file.url, file, never);
+    equal((await find())?.ok, false);
+    resumeAt += 600_000;
+    equal(await find(), null);
+    const start = clock.monotonic();
+    equal(await find(), null);
+    equal(clock.monotonic(), start);
+  });
+});

@@ -58,6 +58,9 @@ export interface SupernodesOptions {
   readonly addresses: readonly string[];
 }
 
+const retryMs = 1_000;
+const retriesMax = 15;
+
 export function createSupernodes(
   env: Env,
   deps: SupernodeConnectionsDeps & { readonly upstreamLists?: UpstreamListStore | undefined },
@@ -94,6 +97,16 @@ export function createSupernodes(
     return null;
   };
 
+  /** Waits for an overloaded supernode, since agents cannot share a file that they read themselves. */
+  const askOrWait: typeof ask = async (subject, about, signal) => {
+    for (let retries = 0; ; retries++) {
+      const answer = await ask(subject, about, signal);
+      const mayRecover = connections.all.some((connection) => connection.mayRecover);
+      if (answer !== null || !mayRecover || retries === retriesMax) return answer;
+      await env.clock.sleep(retryMs, signal);
+    }
+  };
+
   return {
     find: (wanted, signal) => {
       const query = { type: "find", ...wanted } as const;
@@ -101,7 +114,7 @@ export function createSupernodes(
     },
     findFile: (subject, wanted, signal) => {
       const query = { type: "find-file", ...wanted } as const;
-      return ask(subject, { query, expected: "file-found", needs: "files" }, signal);
+      return askOrWait(subject, { query, expected: "file-found", needs: "files" }, signal);
     },
     manifest: async ({ isPreheat, pulledAgoMs = 0, ...wanted }, signal) => {
       const subject = `${wanted.registry}/${wanted.repository}:${wanted.reference}`;

@@ -254,3 +254,37 @@ for (const leaves of [true, false]) {
     assert.ok(actions.some((action) => action.type === "offer" && action.peer === 2));
   });
 }
+
+test("a node that did not run for a while neither cancels its requests nor asks for the source", () => {
+  const mesh = createMesh({ seed: 1, superSeeds: false, sendingMax: 16, neighboursAim: 0 });
+  const offer = beginWith(mesh, { swarm, pieceBytes: 1000 }, 0);
+  assert.equal(offer(0, 0)[0]?.type, "take");
+  assert.deepEqual(mesh.step({ type: "tick" }, 10_000), []);
+});
+
+test("a supernode sends second copies only to nodes that their peers do not supply", () => {
+  const mesh = createMesh({ seed: 1, superSeeds: true, sendingMax: 1, neighboursAim: 0 });
+  const supplied = [1, 2, 3, 4, 5, 6, 7, 8];
+  const isolated = 9;
+  const offers: Extract<MeshAction, { type: "offer" }>[] = [];
+  let now = 0;
+  const step = (event: MeshEvent) =>
+    offers.push(...mesh.step(event, now).filter((action) => action.type === "offer"));
+  const offeredPeers = () => [...new Set(offers.splice(0).map(({ peer }) => peer))];
+  step({ type: "open", swarm, have: PieceSet.full(pieces), pieceBytes: 1000 });
+  for (const peer of [...supplied, isolated]) {
+    step({ type: "joined", swarm, peer, have: new PieceSet(pieces), mayReceive: true, ...near });
+  }
+  for (let piece = 0; piece < pieces; piece++) {
+    const [peer = 0] = offeredPeers();
+    step({ type: "take", swarm, peer, piece });
+    now += 200;
+    step({ type: "got", swarm, peer, piece });
+  }
+  for (let piece = 0; piece < pieces - 5; piece++, now += 100) {
+    for (const peer of supplied) step({ type: "have", swarm, peer, pieces: [piece] });
+  }
+  assert.deepEqual(offeredPeers(), [isolated]);
+  for (const end = now + 4_000; now < end; now += 100) step({ type: "tick" });
+  assert.ok(offeredPeers().some((peer) => peer !== isolated));
+});

@@ -1,32 +1,35 @@
 // One node's mesh state machine: dispatches each event to its handler. mesh.ts has the contract.
 
-import { respond, respondToAll, onOffer, passHeld } from "./held-offers.ts";
-import { SeededRandom } from "./random.ts";
 import { onDemand, onPeerDemand } from "./demand.ts";
 import { FanOut } from "./fan-out.ts";
+import { onOffer, passHeld, respond, respondToAll } from "./held-offers.ts";
 import { idleUntil } from "./idle.ts";
 import type { Mesh, MeshAction, MeshEvent, MeshOptions, Ms, PeerNumber } from "./mesh.ts";
-import { ban, removeNeighbour, seek, pruneNeighbours } from "./neighbours.ts";
+import { ban, pruneNeighbours, removeNeighbour, seek } from "./neighbours.ts";
 import { act, type NodeState } from "./node-state.ts";
 import {
+  announce,
   expireUploads,
   fillUplink,
   onCancel,
   onGot,
-  resetBackoff,
   onPass,
   onRequest,
-  announce,
+  resetBackoff,
 } from "./offers.ts";
 import type { PieceIndex } from "./piece-set.ts";
+import { SeededRandom } from "./random.ts";
+import { endRequest, expireRequests, onStored, onUnverified, snub } from "./requests.ts";
+import { measureSpread } from "./seeding.ts";
 import { askSource, onSourceFailed, readSource } from "./source-reads.ts";
 import { type Neighbour, SwarmState } from "./swarm-state.ts";
-import { snub, expireRequests, onStored, onUnverified, endRequest } from "./requests.ts";
 
 /** Maximum delay before new pieces are announced. An offer may announce them earlier. */
 const announceEveryMs = 500;
 /** Interval between timeout checks while pieces are missing or in flight. */
 const sweepEveryMs = 100;
+/** A tick that is this late shows that the process did not run. */
+const pausedMsMin = 250;
 
 const nothing: readonly MeshAction[] = [];
 
@@ -35,6 +38,7 @@ export function createMesh(options: MeshOptions): Mesh {
   let sweepAt = 0;
 
   function step(event: MeshEvent, now: Ms): readonly MeshAction[] {
+    if (now - sweepAt > pausedMsMin) excludePause(state, now - sweepAt);
     state.now = now;
     handle(state, event);
     // The event may have ended an idle period.
@@ -176,7 +180,10 @@ function handlePeer(state: NodeState, from: Neighbour, event: PeerEvent): void {
       state.up.backoffUntil = 0;
       return;
     case "have":
-      for (const piece of event.pieces) from.swarm.addHave(from, piece);
+      for (const piece of event.pieces) {
+        measureSpread(state, from, piece);
+        from.swarm.addHave(from, piece);
+      }
       resetBackoff(state, from);
       respond(state, from);
       return;
@@ -210,6 +217,17 @@ function handlePeer(state: NodeState, from: Neighbour, event: PeerEvent): void {
       return;
     default:
       event satisfies never;
+  }
+}
+
+/**
+ * Extends the timeouts by the time in which this process did not run. Timers fire before sockets are
+ * read, so it would otherwise cancel pieces that have arrived, and request them from the source.
+ */
+function excludePause({ swarms }: NodeState, pausedMs: Ms): void {
+  for (const swarm of swarms.values()) {
+    swarm.progressAt += pausedMs;
+    for (const request of swarm.incoming) request.requestedAt += pausedMs;
   }
 }
 

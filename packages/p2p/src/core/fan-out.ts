@@ -49,6 +49,11 @@ export class FanOut {
     return this.#throughput === 0 ? 1 : Math.max(1, this.#throughput * this.#byteMs * firstShare);
   }
 
+  /** Returns the time that the uplink needs for these bytes, or 0 before the first sample. */
+  durationOf(bytes: number): Ms {
+    return this.#throughput === 0 ? 0 : bytes / this.#throughput;
+  }
+
   /** Bytes delivered so far. The caller records this with each piece that it sends. */
   get finishedBytes(): number {
     return this.#finishedBytes;

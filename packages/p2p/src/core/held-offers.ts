@@ -7,8 +7,8 @@ import type { Ms } from "./mesh.ts";
 import { act, type NodeState } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import type { Neighbour, SwarmState } from "./swarm-state.ts";
 import { hasFreeSlot, pickToRequest, request } from "./requests.ts";
+import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** Maximum held offers per neighbour. A correct node never has more outstanding. */
 const heldMax = 4;

@@ -19,7 +19,12 @@ export function idleUntil(state: NodeState): Ms {
 }
 
 /** True if the blob is complete and every incomplete neighbour has had all announcements. */
-function isIdle({ acquired, have, incoming, neighbours }: SwarmState, superSeeds: boolean): boolean {
+function isIdle(
+  { acquired, have, incoming, neighbours }: SwarmState,
+  superSeeds: boolean,
+): boolean {
   if (!have.isFull || incoming.length > 0) return false;
-  return superSeeds || neighbours.every((one) => one.have.isFull || one.announced === acquired.length);
+  return (
+    superSeeds || neighbours.every((one) => one.have.isFull || one.announced === acquired.length)
+  );
 }

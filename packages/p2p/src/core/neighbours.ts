@@ -4,8 +4,8 @@
 
 import { act, type NodeState } from "./node-state.ts";
 import { releaseUploads } from "./offers.ts";
-import type { Neighbour, SwarmState } from "./swarm-state.ts";
 import { releaseRequests } from "./requests.ts";
+import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 /**
  * Seeking stops at this multiple of the target. Early nodes also gain inbound neighbours; a late

@@ -1,10 +1,10 @@
 // State shared by the modules of the mesh: the swarms, the uplink, the downlink, and the actions of
 // the current step.
 
-import type { SeededRandom } from "./random.ts";
 import type { FanOut } from "./fan-out.ts";
 import type { MeshAction, MeshOptions, Ms, SwarmNumber } from "./mesh.ts";
 import type { PieceIndex } from "./piece-set.ts";
+import type { SeededRandom } from "./random.ts";
 import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** A piece that a neighbour has requested but not yet acknowledged. */

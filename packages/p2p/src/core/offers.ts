@@ -4,10 +4,10 @@
 import { hasUnmetDemand } from "./demand.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
 import type { Ms } from "./mesh.ts";
-import { act, type NodeState, type Upload, type Uplink } from "./node-state.ts";
+import { act, type NodeState, type Uplink, type Upload } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import { pauseEnd, pickToSeed } from "./seeding.ts";
+import { chokedUntil, pauseEnd, pickToSeed } from "./seeding.ts";
 import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** A piece overtaken by this many later ones frees its slot, so slow peers cannot hold them all. */
@@ -100,8 +100,9 @@ function pickReceiver(state: NodeState, swarm: SwarmState): Neighbour | Ms {
     at = at + 1 === neighbours.length ? 0 : at + 1;
     if (one === undefined || !one.mayReceive || one.have.isFull) continue;
     if (one.isUnresponsive || one.offered.length >= offersMaxFor(one)) continue;
-    if (one.backoffUntil > state.now) {
-      backoffUntil = Math.min(backoffUntil, one.backoffUntil);
+    const readyAt = Math.max(one.backoffUntil, chokedUntil(one, state.up.fanOut.width));
+    if (readyAt > state.now) {
+      backoffUntil = Math.min(backoffUntil, readyAt);
       continue;
     }
     if (!needsOffer(state, one)) continue;
@@ -142,7 +143,8 @@ function offer(state: NodeState, to: Neighbour): void {
   const named = state.options.superSeeds ? pickToSeed(swarm, to, state.now) : noPiece;
   const piece = named === noPiece ? null : named;
   const unannounced = swarm.acquired.length - to.announced;
-  const mustAnnounce = to.isOnDemand || swarm.have.isFull || unannounced * unannouncedShare >= swarm.have.count;
+  const mustAnnounce =
+    to.isOnDemand || swarm.have.isFull || unannounced * unannouncedShare >= swarm.have.count;
   if (piece === null && mustAnnounce) announce(state, to);
   act(state, { type: "offer", swarm: swarm.number, peer, piece });
   if (to.offered.length === 0) to.offeredAt = state.now;
@@ -162,11 +164,12 @@ export function announce(state: NodeState, to: Neighbour): void {
 
 export function onRequest(state: NodeState, from: Neighbour, piece: PieceIndex): void {
   const { swarm, peer } = from;
-  const isOffered = closeOffer(state, from) !== null;
-  if (!isOffered || !from.mayReceive || !swarm.have.has(piece)) {
+  const named = closeOffer(state, from);
+  if (named === null || !from.mayReceive || !swarm.have.has(piece)) {
     act(state, { type: "abort", swarm: swarm.number, peer, piece });
     return;
   }
+  if (named !== piece) swarm.seededOnce.delete(piece);
   from.outgoing += 1;
   from.passes = 0;
   swarm.uploadSlots += 1;
@@ -238,6 +241,7 @@ export function onGot(state: NodeState, from: Neighbour, piece: PieceIndex): voi
 
 export function onCancel(state: NodeState, from: Neighbour, piece: PieceIndex): void {
   if (endUpload(state, (one) => one.to === from && one.piece === piece) === null) return;
+  if (from.swarm.seededOnce.delete(piece)) from.swarm.unseeded.unshift(piece);
   act(state, { type: "stop", swarm: from.swarm.number, peer: from.peer, piece });
 }
 
@@ -279,7 +283,8 @@ export function expireUploads(state: NodeState): void {
   const { up, now } = state;
   for (const swarm of state.swarms.values()) {
     for (const one of swarm.neighbours) {
-      if (one.offered.length === 0 || one.isUnresponsive || now - one.offeredAt < offerTimeoutMs) continue;
+      if (one.offered.length === 0 || one.isUnresponsive || now - one.offeredAt < offerTimeoutMs)
+        continue;
       one.isUnresponsive = true;
       releaseOffers(state, swarm, one.offered.length);
     }

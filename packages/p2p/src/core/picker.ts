@@ -1,7 +1,7 @@
 // Piece selection for a receiver: pieces that a local reader needs, then rarest first.
 
-import type { SeededRandom } from "./random.ts";
 import type { PieceIndex } from "./piece-set.ts";
+import type { SeededRandom } from "./random.ts";
 import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 export const noPiece = -1;

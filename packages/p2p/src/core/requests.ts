@@ -6,7 +6,7 @@ import type { Ms } from "./mesh.ts";
 import { act, type NodeState } from "./node-state.ts";
 import { noPiece, pickPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import type { PieceRequest, Neighbour, SwarmState } from "./swarm-state.ts";
+import type { Neighbour, PieceRequest, SwarmState } from "./swarm-state.ts";
 
 /** A piece is late if it takes this many times the recent average. */
 const lateFactor = 4;

@@ -3,6 +3,7 @@
 
 import { popDemanded } from "./demand.ts";
 import type { Ms } from "./mesh.ts";
+import type { NodeState } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
 import type { Neighbour, SwarmState } from "./swarm-state.ts";
@@ -11,6 +12,10 @@ import type { Neighbour, SwarmState } from "./swarm-state.ts";
 const pauseMs = 1_000;
 /** An uplink at least this many times the usual bandwidth skips the delay. */
 const wideFrom = 2;
+/** No second copies are sent while the peers together send this many times as fast as the uplink. */
+const spreadFactor = 2;
+/** The period over which the peers' rate is compared. */
+const spreadWindowMs = 3_000;
 
 /**
  * Returns when second copies may be sent. Sent earlier, they would slow the last first copies,
@@ -19,6 +24,29 @@ const wideFrom = 2;
 export function pauseEnd({ have, unseeded, unavailable, seededAt }: SwarmState, width: number): Ms {
   const isOver = !have.isFull || unseeded.length > 0 || (unavailable === 0 && width >= wideFrom);
   return isOver ? 0 : seededAt + pauseMs;
+}
+
+/**
+ * Measures how fast the peers exchange pieces, from an announcement. Pieces with a second copy do not
+ * count, because they may have spread only thanks to it.
+ */
+export function measureSpread({ now, up }: NodeState, from: Neighbour, piece: PieceIndex): void {
+  const { swarm } = from;
+  if (from.have.has(piece) || !swarm.seededOnce.has(piece)) return;
+  from.suppliedUntil = now + spreadWindowMs;
+  const earnedMs = up.fanOut.durationOf(swarm.pieceBytes) / spreadFactor;
+  const until = Math.max(swarm.spreadingUntil, now - spreadWindowMs) + earnedMs;
+  swarm.spreadingUntil = Math.min(until, now + spreadWindowMs);
+}
+
+/**
+ * Returns until when a neighbour is left to its peers. Nodes that lack CPU time finish late, and an
+ * uplink that stayed busy until then would send many second copies without helping them.
+ */
+export function chokedUntil(to: Neighbour, width: number): Ms {
+  const { swarm, demanded } = to;
+  const isNeeded = swarm.unseeded.length > 0 || width >= wideFrom || (demanded?.count ?? 0) > 0;
+  return isNeeded ? 0 : Math.min(swarm.spreadingUntil, to.suppliedUntil);
 }
 
 /**
@@ -36,6 +64,7 @@ export function pickToSeed(swarm: SwarmState, to: Neighbour, now: Ms): PieceInde
     if ((availability[piece] ?? 0) > 0) continue;
     if (have.has(piece) && !to.have.has(piece)) {
       swarm.seededAt = now;
+      swarm.seededOnce.add(piece);
       return piece;
     }
     unseeded.push(piece);

@@ -32,6 +32,8 @@ export interface Neighbour {
   isOnDemand: boolean;
   /** Pieces that it asked for and has not received. Null until it asks for one. */
   demanded: PieceSet | null;
+  /** Until this time, a supernode assumes that other peers are sending it pieces. */
+  suppliedUntil: Ms;
 
   // Download state.
   /** Its offers that await a response, oldest first. Each is the named piece or `noPiece`. */
@@ -50,7 +52,7 @@ export interface Neighbour {
 export interface PieceRequest {
   readonly piece: PieceIndex;
   readonly from: Neighbour;
-  readonly requestedAt: Ms;
+  requestedAt: Ms;
   /** True while it occupies a download slot. */
   hasSlot: boolean;
   /** True if it is overdue and may also be requested from other neighbours. */
@@ -77,6 +79,10 @@ export class SwarmState {
   readonly unseeded: PieceIndex[];
   /** When an unseeded piece was last offered. */
   seededAt: Ms = 0;
+  /** Pieces that a supernode has named in an offer, and has not sent again since. */
+  readonly seededOnce: PieceSet;
+  /** Until this time, the neighbours spread those pieces much faster than a supernode could. */
+  spreadingUntil: Ms = 0;
   /** The number of pieces that no neighbour has. */
   unavailable: number;
   /** Upload slots used by this swarm's offers and transfers. */
@@ -113,6 +119,7 @@ export class SwarmState {
     this.unavailable = at.have.length;
     this.hinted = new Uint8Array(at.have.length);
     this.progressAt = at.now;
+    this.seededOnce = new PieceSet(at.have.length);
     this.unseeded = [...at.have];
   }
 
@@ -141,6 +148,7 @@ export class SwarmState {
       outgoing: 0,
       isOnDemand: false,
       demanded: null,
+      suppliedUntil: 0,
       held: [],
       heldSince: 0,
       incoming: 0,

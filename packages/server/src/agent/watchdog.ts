@@ -2,6 +2,9 @@
 // connection is refused or reset, but waits minutes, or forever, on a stalled one. A timer cannot
 // help if the whole process is stuck, so a separate process monitors heartbeats. It is a shell
 // script, which needs little memory, or a second Node process in an image without a shell.
+//
+// An agent on an overloaded machine also misses heartbeats. Linux reports how long its main thread
+// has waited for a CPU, and the watchdog allows more time if that explains the silence.
 
 import { spawn } from "node:child_process";
 import { type Env, errorMessage } from "@sampan/env";
@@ -26,27 +29,41 @@ const unusableCode = 3;
 const killMessage =
   "sampan: killing the hung agent; container runtimes will use the upstream registry";
 
+/** The agent is killed after this many timeouts in a row, even if it was waiting for a CPU. */
+const starvedTimeoutsMax = 12;
+/** An agent is starved if it waits this long for a CPU in each second. */
+const starvedNs = 500_000_000;
+
 // `timeout` exits with 124, or 143 in BusyBox. End of input means that the agent has exited.
 const shellScript = `
-silent=0
-while [ "$silent" -lt 2 ]; do
+silent=0 waited=0
+while [ "$silent" -lt ${starvedTimeoutsMax} ]; do
   beat=$(timeout "$2" head -c 1)
   case $? in
-    0) [ -n "$beat" ] || exit 0; silent=0 ;;
+    0) [ -n "$beat" ] || exit 0; silent=0; continue ;;
     124|143) silent=$((silent + 1)) ;;
     *) exit ${unusableCode} ;;
   esac
+  before=$waited
+  read -r _ waited _ 2>/dev/null <"/proc/$1/schedstat"
+  [ "$silent" -ge 2 ] && [ $((waited - before)) -lt $(($2 * ${starvedNs})) ] && break
 done
-echo "${killMessage}" >&2
+echo "${killMessage} (no heartbeat for $((silent * $2)) s)" >&2
 kill -KILL "$1"
 `;
 
 const nodeScript = `
 const [pid, seconds] = process.argv.slice(1).map(Number);
 let silent = 0;
+let waited = 0;
 const timer = setInterval(() => {
-  if (++silent < 2) return;
-  console.error("${killMessage}");
+  const before = waited;
+  try {
+    waited = Number(fs.readFileSync("/proc/" + pid + "/schedstat", "utf8").split(" ")[1]);
+  } catch {}
+  const isStarved = waited - before >= seconds * ${starvedNs};
+  if (++silent < (isStarved ? ${starvedTimeoutsMax} : 2)) return;
+  console.error("${killMessage} (no heartbeat for %d s)", silent * seconds);
   process.kill(pid, "SIGKILL");
   process.exit(0);
 }, seconds * 1000);

@@ -99,7 +99,7 @@ export async function runAgent(
     });
     await untilAborted(signal);
     life.state = "stopping";
-    env.log.info("stopping", { drainMs: config.drainTimeout });
+    env.log.info("stopping", { reason: errorMessage(signal.reason), drainMs: config.drainTimeout });
     return ok(null);
   } catch (error) {
     return err(errorMessage(error));
