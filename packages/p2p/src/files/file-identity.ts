@@ -2,14 +2,15 @@
 
 import { createHash } from "node:crypto";
 import type { FileInfo, FileRequest } from "./file-source.ts";
+import { signatureOf } from "./signed-urls.ts";
 
 /** Headers that differ among callers but select content only if the response's Vary says so. */
-const incidentalHeaders: readonly string[] = [
-  "referer",
-  "traceparent",
-  "tracestate",
-  "user-agent",
-  "x-request-id",
+const incidentalHeaders: readonly RegExp[] = [
+  /(^|-)(correlation|invocation|req|request|span|trace|transaction)-?id$/,
+  /(^|-)(baggage|idempotency-(key|token)|trace(-bin|-context|parent|state)?|user-agent)$/,
+  /^(b3|newrelic|ot-tracer|sw8|uberctx|x-b3|x-datadog|x-dynatrace|x-instana|x-newrelic|x-ot)(-|$)/,
+  /^(amz-sdk-(request|retry)|request-context|x-goog-api-client|x-request-start)$/,
+  /^(cache-control|date|pragma|priority|referer|via|x-amz-date|x-ms-date)$/,
 ];
 
 export interface FilteredUrl {
@@ -21,22 +22,25 @@ export interface FilteredUrl {
 
 /**
  * A filtered parameter keeps its name and place, so a URL cannot become another caller's URL by
- * having a parameter that the other lacks. The rest of the query stays exactly as it was sent.
+ * having a parameter that the other lacks. A known signature leaves only the name of its scheme,
+ * because signers differ in the order of its parameters and in the optional ones.
  */
 export function filterUrl(file: FileRequest): FilteredUrl {
   const url = new URL(file.url);
   const filtered = new Set(file.filteredQueryParams);
+  const signature = signatureOf(url);
   const names = new Set<string>();
   const parts = url.search.slice(1).split("&");
-  const kept = parts.map((part) => {
+  const kept = parts.flatMap((part) => {
     const [name = ""] = new URLSearchParams(`&${part}`).keys();
     if (name === "" || !filtered.has(name)) return part;
     names.add(name);
-    return part.split("=", 1)[0];
+    return signature.params.includes(name) ? [] : part.split("=", 1);
   });
   url.hash = "";
   url.search = "";
-  return { url: `${url.href}?${kept.join("&")}`, names: [...names].sort() };
+  const scheme = kept.length < parts.length ? `#${signature.markers}` : "";
+  return { url: `${url.href}?${kept.join("&")}${scheme}`, names: [...names].sort() };
 }
 
 /** Returns a cache key that covers the whole request, including its credentials. */
@@ -50,14 +54,25 @@ export function requestKey(file: FileRequest): string {
  * parts of the content, or empty.
  */
 export function contentKey(file: FileRequest, info: FileInfo, sample: string): Uint8Array {
-  const vary = (info.headers["vary"] ?? "").toLowerCase();
+  const vary = (info.headers["vary"] ?? "").toLowerCase().split(/[\s,]+/);
+  const selectsContent = (name: string): boolean =>
+    vary.includes(name) || vary.includes("*") || !incidentalHeaders.some((each) => each.test(name));
   const headers = file.headers
     .map(([name, value]) => [name.toLowerCase(), value] as const)
-    .filter(([name]) => !incidentalHeaders.includes(name) || vary.includes(name) || vary === "*")
+    .filter(([name]) => selectsContent(name))
     // Most clients send this value, which means the same as no header (RFC 9110, section 12.5.1).
     .filter(([name, value]) => name !== "accept" || value !== "*/*")
+    .map(([name, value]) => [name, name === "authorization" ? signerOf(value) : value] as const)
     .sort(([a], [b]) => Number(a > b) - Number(a < b));
-  return hashOf([filterUrl(file), headers, info.version, info.bytes, sample]);
+  const { url, names } = filterUrl(file);
+  const { params } = signatureOf(new URL(file.url));
+  const named = { url, names: names.filter((name) => !params.includes(name)) };
+  return hashOf([named, headers, info.version, info.bytes, sample]);
+}
+
+/** The AWS SDKs sign each request anew, so only the access key identifies the caller. */
+function signerOf(authorization: string): string {
+  return /^AWS4-HMAC-SHA256 Credential=[^/,]+\//.exec(authorization)?.[0] ?? authorization;
 }
 
 function hashOf(value: unknown): Buffer {

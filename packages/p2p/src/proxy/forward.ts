@@ -1,7 +1,7 @@
 // Passes a request to its origin, and the response back, without the swarm.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { HttpClient, HttpRequest } from "@sampan/oci/remote";
+import type { HttpClient, HttpRequest, HttpResponse } from "@sampan/oci/remote";
 import { hopHeaders } from "../files/http-requests.ts";
 
 export const forwardedMethods: readonly HttpRequest["method"][] = [
@@ -23,11 +23,19 @@ export interface ProxyExchange {
   readonly signal: AbortSignal;
 }
 
-/** Returns the body to send after the response's head, which is already written. */
+export type Header = readonly [name: string, value: string];
+
+export interface Reply {
+  readonly route: "swarm" | "forward";
+  readonly status: number;
+  readonly headers: readonly Header[];
+  readonly body: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+}
+
 export async function forward(
   http: HttpClient,
   { request, response, method, url, signal }: ProxyExchange,
-): Promise<AsyncIterable<Uint8Array>> {
+): Promise<Reply> {
   const headers = Object.fromEntries(requestHeaders(request));
   const length = request.headers["content-length"];
   const body = {
@@ -38,12 +46,35 @@ export async function forward(
   const sent = hasBody(request) || length !== undefined ? { body } : {};
   const repeatable = !hasBody(request) && (method === "GET" || method === "HEAD");
   const answer = await http.send({ method, url, headers, signal, repeatable, ...sent });
-  const isEndToEnd = endToEnd(answer.header("connection"));
-  const raw = answer.rawHeaders ?? [];
-  const kept = raw.filter((_, index) => isEndToEnd(raw[index - (index % 2)]?.toLowerCase() ?? ""));
   if (hasBody(request) && !request.complete) response.shouldKeepAlive = false;
-  response.writeHead(answer.status, kept);
-  return answer.stream();
+  return relay(answer);
+}
+
+export function relay(response: HttpResponse): Reply {
+  const { status } = response;
+  return { route: "forward", status, headers: responseHeaders(response), body: response.stream() };
+}
+
+/** Returns the headers that are meant for the client, in their order and spelling. */
+export function responseHeaders(response: HttpResponse): Header[] {
+  const isEndToEnd = endToEnd(response.header("connection"));
+  return (response.rawHeaders ?? []).flatMap((name, index, raw): Header[] =>
+    index % 2 === 0 && isEndToEnd(name.toLowerCase()) ? [[name, raw[index + 1] ?? ""]] : [],
+  );
+}
+
+export function valueIn(headers: readonly Header[], wanted: string): string | undefined {
+  return headers.find(([name]) => name.toLowerCase() === wanted)?.[1];
+}
+
+/** Sends the head at once, with the bytes of each header unchanged. */
+export function sendHead(response: ServerResponse, { route, status, headers }: Reply): void {
+  // A body of another length then breaks the connection, instead of corrupting the next response.
+  response.strictContentLength = route === "swarm";
+  // Node re-encodes a Content-Disposition that follows Content-Length, and so does flushHeaders.
+  const isLength = ([name]: Header): number => Number(/^content-length$/i.test(name));
+  response.writeHead(status, [...headers].sort((a, b) => isLength(a) - isLength(b)).flat());
+  response.write("", "latin1");
 }
 
 /** Returns the headers that are meant for the origin. The URL alone decides the host. */

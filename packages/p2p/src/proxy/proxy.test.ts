@@ -1,13 +1,19 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
-import { generateKeyPairSync } from "node:crypto";
+import { createHash, generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
-import { type IncomingMessage, type RequestOptions, request } from "node:http";
+import {
+  type IncomingMessage,
+  type RequestListener,
+  type RequestOptions,
+  request,
+} from "node:http";
 import type { Socket } from "node:net";
 import os from "node:os";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { connect } from "node:tls";
 import { IoError } from "@sampan/env";
+import { fileAt } from "../files/conformance.ts";
 import { createMemoryFileSource } from "../files/memory-file-source.ts";
 import { runServer, serveHttp } from "../files/testing/served-files.ts";
 import { env } from "../files/testing/test-origin.ts";
@@ -16,10 +22,27 @@ import { createAccess } from "./access.ts";
 import { openInterceptor } from "./interceptor.ts";
 import { createProxy, type ProxyDeps, type ProxyOptions } from "./proxy.ts";
 
-/** Starts a proxy with a rule for `/shared/`, and an origin that describes each request. */
-async function start(t: TestContext, given: Partial<ProxyOptions & ProxyDeps> = {}) {
+/**
+ * Starts a proxy with a rule for `/shared/`. By default, the origin answers a probe with the head of
+ * the shared file, and describes any other request.
+ */
+async function start(
+  t: TestContext,
+  given: Partial<ProxyOptions & ProxyDeps> = {},
+  handle?: RequestListener,
+) {
   const seen: IncomingMessage[] = [];
-  const origin = await serveHttp(t, async (incoming, response) => {
+  const origin: string = await serveHttp(t, async (incoming, response) => {
+    if (handle !== undefined) return handle(incoming, response);
+    if (incoming.headers.range === "bytes=0-0") {
+      if ("if-none-match" in incoming.headers) return void response.writeHead(304).end();
+      const file = fileAt(`${origin}${incoming.url}`, [["authorization", "good"]]);
+      const info = await files.stat(file, t.signal);
+      ok(info.ok);
+      const { bytes, headers } = info.value;
+      response.writeHead(206, { ...headers, "content-range": `bytes 0-0/${bytes}` }).end("0");
+      return;
+    }
     seen.push(incoming);
     response.setHeader("set-cookie", ["a=1", "b=2"]).statusCode = 202;
     response.end(`${incoming.method} ${incoming.url} ${await text(incoming)}`);
@@ -88,7 +111,9 @@ test("other requests, and files that are refused or have no version, are forward
     await line(`${origin}/shared/private`, { headers: { authorization: "good" } }),
     "200 shared",
   );
-  equal(await line(url, { headers: { "if-none-match": '"a"' } }), "202 GET /shared/a ");
+  equal(await line(url, { headers: { "if-none-match": '"a"' } }), "304 ");
+  equal(await line(url, { headers: { "if-match": '"a"' } }), "200 shared");
+  equal(await line(url, { headers: { range: "bytes=0-1,3-4" } }), "202 GET /shared/a ");
   const headers = { "proxy-authorization": "p", connection: "x-hop", "x-hop": "1", "x-end": "1" };
   const posted = await send(url, { method: "POST", headers }, "body");
   deepEqual(
@@ -101,6 +126,61 @@ test("other requests, and files that are refused or have no version, are forward
   );
   equal(seen.at(-1)?.headers["proxy-authorization"], undefined);
   match(await line("/shared/a"), /^400 .*is an HTTP proxy/);
+});
+
+test("each client gets the headers of its own response with a shared body", async (t) => {
+  const disposition = Buffer.from('attachment; filename="模型"').toString("latin1");
+  const md5 = (content: string) => createHash("md5").update(content).digest("base64");
+  const { origin, files, send } = await start(t, {}, ({ headers }, response) => {
+    response.writeHead(206, {
+      "content-range": "bytes 0-0/6",
+      "content-disposition": disposition,
+      "content-md5": md5(headers["x-request-id"] === "1" ? "shared" : "s"),
+      "set-cookie": [`id=${headers["x-request-id"]}`, "b=2"],
+      connection: "x-hop",
+      "x-hop": "1",
+    });
+    response.end(Buffer.from("s"));
+  });
+  files.put(`${origin}/shared/a`, Buffer.from("shared"));
+  for (const id of ["1", "2"]) {
+    const { line, headers } = await send(`${origin}/shared/a`, { headers: { "x-request-id": id } });
+    deepEqual([line, headers["set-cookie"]], ["200 shared", [`id=${id}`, "b=2"]]);
+    deepEqual([headers["content-disposition"], headers["x-hop"]], [disposition, undefined]);
+    equal(headers["content-md5"], id === "1" ? md5("shared") : undefined);
+  }
+});
+
+test("redirects and errors reach the client, and the target of a redirect is shared", async (t) => {
+  let requests = 0;
+  const { origin, files, send } = await start(t, {}, ({ url = "" }, response) => {
+    requests++;
+    if (url.startsWith("/cdn"))
+      response.writeHead(206, { "content-range": "bytes 0-0/6" }).end("s");
+    else response.writeHead(Number(url.slice(-3)), { location: "/cdn?sig=1" }).end("own");
+  });
+  files.put(`${origin}/cdn`, Buffer.from("shared"));
+  await send(`${origin}/other/302`);
+  equal((await send(`${origin}/cdn?sig=1`)).line, "206 s");
+  for (const status of [200, 302, 401, 404, 429]) {
+    requests = 0;
+    files.put(`${origin}/shared/${status}`, Buffer.from("old"));
+    const { line, headers } = await send(`${origin}/shared/${status}`);
+    deepEqual([line, headers.location, requests], [`${status} own`, "/cdn?sig=1", 1]);
+  }
+  equal((await send(`${origin}/cdn?sig=1`)).line, "200 shared");
+});
+
+test("a request is forwarded if the origin rejects the probe or has another version", async (t) => {
+  const { origin, files, send } = await start(t, {}, ({ headers, url = "" }, response) => {
+    const head = { etag: '"new"', "content-range": "bytes 0-0/3" };
+    if (headers.range === undefined) response.end("new");
+    else response.writeHead(Number(url.slice(-3)), head).end("n");
+  });
+  for (const status of [206, 403, 416, 501]) {
+    files.put(`${origin}/shared/${status}`, Buffer.from("old"), { headers: { etag: '"old"' } });
+    equal((await send(`${origin}/shared/${status}`)).line, "200 new");
+  }
 });
 
 test("a download that fails midway breaks the client's connection", async (t) => {

@@ -16,10 +16,11 @@ import { openConnection } from "@sampan/oci/remote";
 import { redactUrl } from "../files/file-request.ts";
 import type { FileSource } from "../files/file-source.ts";
 import { type AccessOptions, connectionsMax, createAccess, idleMs } from "./access.ts";
-import { forward, forwardedMethods, type ProxyExchange } from "./forward.ts";
+import { forward, forwardedMethods, sendHead } from "./forward.ts";
 import type { Interceptor } from "./interceptor.ts";
-import { type HostPattern, matchesHost, matchesRule, type ProxyRule } from "./rules.ts";
+import { type HostPattern, matchesHost, type ProxyRule } from "./rules.ts";
 import { download, isPlainGet } from "./shared-download.ts";
+import { SharedUrls } from "./shared-urls.ts";
 
 const headMs = 10_000;
 const connectMs = 30_000;
@@ -53,25 +54,8 @@ export function createProxy(env: Env, deps: ProxyDeps, options: ProxyOptions): H
   /** The origin that each intercepted connection was opened for. */
   const origins = new WeakMap<Socket, string>();
   const tunnels = new Set<Socket>();
-
-  const shared = async (
-    files: FileSource,
-    exchange: ProxyExchange,
-  ): Promise<AsyncIterable<Uint8Array> | null> => {
-    const { url, signal } = exchange;
-    if (!isPlainGet(exchange) || !options.rules.some((rule) => matchesRule(rule, url))) return null;
-    const body = await download(files, options.filteredQueryParams, exchange).catch(
-      (error: unknown) => ({ ok: false, error: errorMessage(error) }) as const,
-    );
-    if (body.ok) return body.value;
-    signal.throwIfAborted();
-    // The client then gets the origin's own response, such as its login challenge.
-    env.log.info("forwarding a download that matches a proxy rule", {
-      url: redactUrl(url),
-      reason: body.error,
-    });
-    return null;
-  };
+  const shared = new SharedUrls(options.rules);
+  const { filteredQueryParams } = options;
 
   const onRequest = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const refuse = (status: number, message: string, route: Route = "refused"): void => {
@@ -93,11 +77,15 @@ export function createProxy(env: Env, deps: ProxyDeps, options: ProxyOptions): H
     response.once("close", () => response.writableFinished || closed.abort());
     const exchange = { request, response, method, url, signal };
     try {
-      const fromSwarm = await shared(way.isLocal ? deps.files : deps.filesFromSwarm, exchange);
-      const route = fromSwarm === null ? "forward" : "swarm";
-      const body = fromSwarm ?? (await forward(way.http, exchange));
-      count(route, response.statusCode);
-      response.flushHeaders();
+      const files = way.isLocal ? deps.files : deps.filesFromSwarm;
+      const reply =
+        isPlainGet(exchange) && shared.has(url)
+          ? await download(env, { http: way.http, files, filteredQueryParams }, exchange)
+          : await forward(way.http, exchange);
+      const { route, status, body } = reply;
+      shared.follow(url, reply);
+      sendHead(response, reply);
+      count(route, status);
       for await (const chunk of body) {
         sentBytes.add(chunk.length, { route });
         if (!response.write(chunk)) await once(response, "drain", { signal });

@@ -44,8 +44,8 @@ export const proxySettings = {
   proxyFilteredQueryParams: setting(listOf(line({ max: 200, allowed: "a parameter name" })), {
     default: "none",
     description:
-      "Query parameters that do not change a proxied file. List those of a URL's signature, so " +
-      "that nodes with different signatures share the file.",
+      "Query parameters that do not change a proxied file. The signatures of common object " +
+      "stores and CDNs need not be listed.",
   }),
   proxyClients: setting(networks, {
     default: "none",
