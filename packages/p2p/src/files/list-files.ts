@@ -9,9 +9,9 @@ import type { DirectoryEntry, OriginSource } from "./origin-source.ts";
 import { isS3Url, listS3, type S3Options } from "./s3.ts";
 
 /** The number of directories, or of pages of an S3 listing. */
-const pagesMax = 10_000;
+export const pagesMax = 10_000;
 const depthMax = 32;
-const pageBytesMax = 16 * 1024 * 1024;
+export const pageBytesMax = 16 * 1024 * 1024;
 
 export interface ListedFile {
   /** A relative path with `/` separators that stays inside the target directory. */
@@ -49,7 +49,7 @@ export async function listFiles(
     if (++count > pagesMax) return refuse(413, `more than ${pagesMax} directories or pages`);
     for (const { path, url } of page.value) {
       if (include?.(path) === false) continue;
-      if (!path.split("/").every(isSafeName)) return refuse(502, unsafeName(path));
+      if (!isSafePath(path)) return refuse(502, unsafeName(path));
       files.set(path, { path, file: { ...directory, url } });
       if (files.size > filesMax) return refuse(413, `more than ${filesMax} files`);
     }
@@ -143,10 +143,14 @@ async function readPage(
   return ok(Buffer.concat(chunks));
 }
 
-function isSafeName(name: string): boolean {
-  return !["", ".", ".."].includes(name) && !/[/\\\p{Cc}]/u.test(name);
+export function isSafePath(path: string): boolean {
+  return path.split("/").every(isSafeName);
 }
 
-function unsafeName(name: string): string {
+function isSafeName(name: string): boolean {
+  return !["", ".", ".."].includes(name) && !/[/\\\p{Cc}\p{Cs}]/u.test(name);
+}
+
+export function unsafeName(name: string): string {
   return `${JSON.stringify(name.slice(0, 200))} is not a safe file name`;
 }

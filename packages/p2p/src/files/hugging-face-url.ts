@@ -1,0 +1,28 @@
+// Parses `hf://[models/|datasets/|spaces/]OWNER/NAME[@REVISION][/PATH]`. Pure.
+
+export interface HubLocation {
+  readonly type: string;
+  /** `OWNER/NAME`. */
+  readonly repository: string;
+  readonly revision: string | null;
+  /** A file or a directory, without a final slash. Empty for the whole repository. */
+  readonly path: string;
+}
+
+/** As in huggingface_hub, a slash in a revision must be `%2F`, except in the Hub's own refs. */
+const grammar =
+  /^hf:\/\/(?:(models|datasets|spaces)\/|(?!(?:models|datasets|spaces)\/))(\w[\w.-]{0,95}\/\w[\w.-]{0,95})(?:@(refs\/(?:pr|convert)\/[^/?#]+|[^/?#]+))?(?:\/([^?#]*?))?\/?$/;
+
+export const invalidHubUrl = "the URL is not hf://[datasets/|spaces/]OWNER/NAME[@REVISION][/PATH]";
+
+/** Returns null if the URL is invalid. */
+export function parseHubUrl(url: string): HubLocation | null {
+  const [, type = "models", repository, revision = "", path = ""] = grammar.exec(url) ?? [];
+  if (repository === undefined) return null;
+  try {
+    const decoded = decodeURIComponent(revision) || null;
+    return { type, repository, revision: decoded, path: decodeURIComponent(path) };
+  } catch {
+    return null;
+  }
+}

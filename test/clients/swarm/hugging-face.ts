@@ -1,0 +1,105 @@
+// huggingface_hub and dfget download a model on two nodes, from a local stand-in for the Hub.
+
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { mkdtemp, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { freeAddress } from "@sampan/env/testing/ports";
+import { programFolder } from "../built-programs.ts";
+import type { Bench, Check, Client, PreparedNeed } from "../client.ts";
+import { isInstalled, run } from "../command.ts";
+import { end, sampan, startAgent, startSupernode } from "./cluster.ts";
+import { Hub } from "./hub-server.ts";
+
+const library: PreparedNeed = {
+  command: "huggingface_hub",
+  version: "1.28.0",
+  whyUnavailable: () => (isInstalled("python3") ? null : "install Python 3 with venv"),
+  async prepare(folder) {
+    await run("python3", ["-m", "venv", folder]);
+    const pinned = `${library.command}==${library.version}`;
+    await run(join(folder, "bin", "pip"), ["install", "--disable-pip-version-check", pinned]);
+  },
+};
+
+export const huggingFace: Client = {
+  name: "huggingface",
+  needs: [library],
+  needsRoot: false,
+  onlyWay: "http",
+  notInShortRun: true,
+  prepare,
+};
+
+async function prepare({ atEnd, folder }: Bench): Promise<readonly Check[]> {
+  const hub = await new Hub().start();
+  atEnd(async () => hub.stop());
+  const { daemon, invitation } = await startSupernode(join(folder, "supernode"));
+  atEnd(() => end(daemon));
+  const startNode = async (name: string) => {
+    const proxy = await freeAddress();
+    const environment = { SAMPAN_PROXY_LISTEN: proxy, SAMPAN_PROXY_RULES: `${hub.url}/*/resolve/` };
+    const agent = await startAgent({ folder: join(folder, name), invitation, environment });
+    atEnd(agent.stop);
+    return { mirror: agent.mirror, proxy: `http://${proxy}`, token: `hf_${name}` };
+  };
+  const nodes = await Promise.all([startNode("a"), startNode("b")]);
+  hub.tokens = nodes.map(({ token }) => token);
+  type Download = (node: (typeof nodes)[0], output: string) => Promise<string>;
+
+  const snapshot: Download = ({ proxy, token }, output) => {
+    const script =
+      "import sys, huggingface_hub as hub; hub.snapshot_download('team/model', local_dir=sys.argv[1])";
+    const environment = {
+      HF_ENDPOINT: hub.url,
+      HF_HOME: `${output}-home`,
+      HF_TOKEN: token,
+      HF_HUB_DISABLE_XET: "1",
+      HF_HUB_DISABLE_TELEMETRY: "1",
+      HF_HUB_DISABLE_UPDATE_CHECK: "1",
+      http_proxy: proxy,
+      no_proxy: "",
+      NO_PROXY: "",
+    };
+    return run(join(programFolder(library), "bin", "python"), ["-c", script, output], {
+      environment,
+    });
+  };
+  const dfget: Download = ({ mirror }, output) => {
+    const environment = { HF_ENDPOINT: hub.url, HF_TOKEN: nodes[0].token };
+    return sampan(["get", "hf://team/model", "-O", output, "--agent", mirror], environment);
+  };
+  const expectOneCopy = async (download: Download): Promise<void> => {
+    const weights = randomBytes(12_000_000);
+    const files = {
+      "config.json": Buffer.from("{}"),
+      empty: Buffer.of(),
+      "fp16/model.safetensors": weights,
+    };
+    hub.commit("team/model", "main", files);
+    hub.cdnBytes = 0;
+    for (const node of nodes) {
+      const output = await mkdtemp(join(folder, "model-"));
+      await download(node, output);
+      for (const [path, content] of Object.entries(files)) {
+        assert.ok(content.equals(await readFile(join(output, path))), `${path} differs`);
+      }
+    }
+    assert.ok(hub.cdnBytes < weights.length * 1.05, `the CDN sent ${hub.cdnBytes} bytes`);
+  };
+
+  return [
+    {
+      name: "shares a model through the proxy between users with different tokens",
+      run: () => expectOneCopy(snapshot),
+    },
+    {
+      name: "gets the Hub's own error for a cached model with a wrong token",
+      run: () => {
+        const denied = snapshot({ ...nodes[0], token: "hf_wrong" }, join(folder, "denied"));
+        return assert.rejects(denied, /401|Repository Not Found/);
+      },
+    },
+    { name: "shares a model with dfget", run: () => expectOneCopy(dfget) },
+  ];
+}
