@@ -365,6 +365,8 @@ p2p:
     hostPath: /var/lib/sampan-agent
     # Disk space for the cache; by default a tenth of the disk, at most 20GiB.
     cache: ""
+    # CRI socket for `sampan preheat --pull`, such as /run/containerd/containerd.sock. It gives the agent control of the node.
+    runtimeSocket: ""
     ports:
       # Port of the registry mirror, on the node's loopback address.
       mirror: 4001

@@ -30,7 +30,9 @@ import { goes, runSuite, type Score } from "./suite.ts";
 import { agent } from "./swarm/agent.ts";
 import { dfget } from "./swarm/dfget.ts";
 import { dockerEngine } from "./swarm/docker-engine.ts";
+import { huggingFace } from "./swarm/hugging-face.ts";
 import { preheat } from "./swarm/preheat.ts";
+import { preheatPull } from "./swarm/preheat-pull.ts";
 import { upgrade } from "./swarm/upgrade.ts";
 import { trust } from "./trust/trust.ts";
 
@@ -42,7 +44,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
     ...[goClient, harborCli],
     chart,
   ],
-  swarm: [agent, dockerEngine, dfget, preheat, upgrade],
+  swarm: [agent, dockerEngine, dfget, huggingFace, preheat, preheatPull, upgrade],
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
   features: [scan, trust, portal, replication, monitoring, ...logins, scanPeers],
   kv: kvClients,

@@ -31,6 +31,10 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
+        {{- if $agent.runtimeSocket }}
+        # The runtime's socket belongs to root's group.
+        supplementalGroups: [0]
+        {{- end }}
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         {{- if $p2p.containerd.enabled }}
@@ -60,6 +64,10 @@ spec:
               value: "[$(NODE_IP)]:{{ int $ports.pieces }}"
             {{- $admin := printf "%s:%d" ($agent.exposeMetrics | ternary "" "127.0.0.1") (int $ports.admin) }}
             {{- $settings := dict "listen" (printf "127.0.0.1:%d" (int $ports.mirror)) "piecesListen" (printf ":%d" (int $ports.pieces)) "adminListen" $admin "insecureListen" $agent.exposeMetrics "cache" $agent.cache }}
+            {{- with $agent.runtimeSocket }}
+            {{- if not (regexMatch "^(/[^/]+){2,}$" .) }}{{ fail "p2p.agent.runtimeSocket must be an absolute path, such as /run/containerd/containerd.sock" }}{{ end }}
+            {{- $_ := set $settings "runtimeSocket" (printf "/run/runtime/%s" (base .)) }}
+            {{- end }}
             {{- include "sampan.p2p.env" (list . "agent" $settings) | trim | nindent 12 }}
           # The scheduler holds a new pod back until the one with this port has undone its setup.
           ports:
@@ -85,6 +93,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/sampan}
             - {name: join-keys, mountPath: /etc/sampan/join-keys, readOnly: true}
+            {{- if $agent.runtimeSocket }}
+            - {name: runtime, mountPath: /run/runtime, readOnly: true, mountPropagation: HostToContainer}
+            {{- end }}
             {{- include "sampan.outboundMounts" . | nindent 12 }}
             {{- with $p2p.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
         {{- if $p2p.containerd.enabled }}
@@ -96,6 +107,11 @@ spec:
       volumes:
         - name: data
           hostPath: {path: {{ quote $agent.hostPath }}, type: DirectoryOrCreate}
+        {{- with $agent.runtimeSocket }}
+        # The runtime replaces its socket when it restarts, so the directory is mounted.
+        - name: runtime
+          hostPath: {path: {{ dir . | quote }}, type: Directory}
+        {{- end }}
         # The keys that sign certificates and tickets stay with the supernodes.
         - name: join-keys
           secret:

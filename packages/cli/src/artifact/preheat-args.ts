@@ -13,6 +13,7 @@ export interface JobOptions {
   readonly scope?: PreheatScope;
   readonly zone?: string;
   readonly platform?: readonly string[];
+  readonly pull?: boolean;
   readonly credsStdin?: boolean;
   readonly header?: readonly string[];
   readonly filteredQueryParam?: readonly string[];
@@ -29,11 +30,13 @@ export async function jobArgs(
     credsStdin,
     filteredQueryParam,
     platform,
+    pull,
     scope = "all_peers",
     timeout = 0,
     zone,
   } = options;
-  if (scope !== "all_peers") rejectUnused({ "--zone": zone }, "with --scope supernode");
+  if (scope !== "all_peers")
+    rejectUnused({ "--zone": zone, "--pull": pull }, "with --scope supernode");
   if (zone?.trim() === "") throw new CommandFailure("--zone must not be empty", 2);
   const headers = Object.fromEntries((options.header ?? []).map(parseHeader));
   const hasAuthorization = "authorization" in headers;
@@ -48,12 +51,13 @@ export async function jobArgs(
   };
   const name = withoutImageScheme(target.trim());
   if (name.includes("://")) {
-    rejectUnused({ "--platform": platform }, "for a file");
+    rejectUnused({ "--platform": platform, "--pull": pull }, "for a file");
     const filtered = filteredQueryParam?.join("&");
     return { ...common, ...typed, type: "file", url: name, filtered_query_params: filtered };
   }
 
   rejectUnused({ "--filtered-query-param": filteredQueryParam }, "for an image");
+  if (pull) rejectUnused({ "--platform": platform }, "with --pull");
   if (Object.keys(headers).some((header) => header !== "authorization")) {
     throw new CommandFailure("--header can set only Authorization for an image", 2);
   }
@@ -69,7 +73,7 @@ export async function jobArgs(
   }
   const wanted = reference?.type === "digest" ? reference.digest : (tag ?? "latest");
   const url = `https://${host}/v2/${repository}/manifests/${wanted}`;
-  return { ...common, ...login, type: "image", url, platform: platform?.join(",") };
+  return { ...common, ...login, type: "image", url, platform: platform?.join(","), pull };
 }
 
 /** Dragonfly names an image by its manifest's URL. As a file, that would load none of the layers. */

@@ -49,3 +49,10 @@ test("a registry without TLS gets the advice to use --plain-http", async (contex
   equal(code, 1);
   match(errors, /does not use TLS; .* start the supernode with --plain-http HOST\n$/);
 });
+
+test("--pull fails if the supernode ignores it", async (context) => {
+  const { asked, code, errors } = await preheat(context, { state: "running" }, ["--pull"]);
+  equal(JSON.parse(asked[0]?.body ?? "").args.pull, true);
+  deepEqual([asked.at(-1)?.method, code], ["DELETE", 1]);
+  match(errors, /too old for --pull/);
+});

@@ -27,6 +27,7 @@ export interface SupernodeAccess {
 interface Job {
   readonly id: number;
   readonly subject: string;
+  readonly pull?: true;
   readonly state: string;
   readonly error: string | null;
   readonly nodes: readonly {
@@ -66,6 +67,10 @@ export async function runPreheat(
   let job: Job;
   try {
     job = await call(http, access, { method: "POST", path: "", body: { type: "preheat", args } });
+    if (options.pull && !job.pull) {
+      await call(http, access, { method: "DELETE", path: `/${job.id}` });
+      throw new CommandFailure("the supernode's release is too old for --pull; upgrade it");
+    }
     let loggedAt = env.clock.monotonic();
     while (job.state === "pending" || job.state === "running") {
       redraw(progressOf(job));
@@ -101,7 +106,7 @@ function progressOf({ nodes, state }: Job): string {
   return `${done} of ${nodes.length} nodes done, ${formatBytes(bytes)} of ${formatBytes(total)}`;
 }
 
-function printResult(terminal: Terminal, { nodes, state, subject }: Job): void {
+function printResult(terminal: Terminal, { nodes, pull, state, subject }: Job): void {
   if (nodes.length === 0) return;
   const rows = nodes.map((node) => [
     node.node.slice(0, nodeIdColumns) || "-",
@@ -113,7 +118,9 @@ function printResult(terminal: Terminal, { nodes, state, subject }: Job): void {
   printTable(terminal, ["NODE", "NAME", "ZONE", "LOADED", "STATE"], rows);
   if (state !== "succeeded") return;
   const loaded = nodes.filter((node) => node.state === "succeeded").length;
-  terminal.out(`preheated ${subject} on ${loaded} of ${nodes.length} nodes\n`);
+  terminal.out(
+    `preheated ${pull ? "and pulled " : ""}${subject} on ${loaded} of ${nodes.length} nodes\n`,
+  );
 }
 
 interface Call {

@@ -37,6 +37,7 @@ export function addPreheat(program: Command, terminal: Terminal): void {
     )
     .option("--zone <ZONE>", "load only on the agents in this zone")
     .option("--platform <OS/ARCH>", "platform to load, or all [default: each node's own]", collect)
+    .option("--pull", "also load the image into each node's container runtime")
     .option("--creds-stdin", "read USER:PASSWORD from standard input")
     .option("-H, --header <HEADER>", "request header, as 'NAME: VALUE'", collect)
     .option("--filtered-query-param <NAME>", "query parameter to ignore in a URL", collect)

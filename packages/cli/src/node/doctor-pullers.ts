@@ -4,10 +4,11 @@
 import { execFile } from "node:child_process";
 import { access, constants, readFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
+import { errorMessage } from "@sampan/env";
+import { createImageService } from "@sampan/server/cri";
 import { parse, TomlError } from "smol-toml";
 import type { SetupRequest } from "./container-runtime.ts";
 import { readContainerdConfig } from "./containerd-config.ts";
-import { checkImageService, pullImage } from "./doctor-cri.ts";
 import { argumentsOfRunning, flagIn } from "./running-program.ts";
 
 /** Both methods return null on success, otherwise a one-line error. */
@@ -43,11 +44,11 @@ const podmanCommands: readonly PullCommand[] = [
 /** Returns the reason instead if the runtime has no command to pull with. */
 export async function findPuller(runtime: string, request: SetupRequest): Promise<Puller | string> {
   if (runtime === "containerd") {
-    const socket = await containerdSocket(request);
+    const service = createImageService(await containerdSocket(request));
     return {
       name: "CRI",
-      pull: (image, signal) => pullImage(socket, image, signal),
-      check: (signal) => checkImageService(socket, signal),
+      pull: (image, signal) => service.pull(image, null, signal).then(() => null, errorMessage),
+      check: (signal) => service.check(signal).then(() => null, errorMessage),
     };
   }
   const { environment } = request;

@@ -28,6 +28,7 @@ import { createSwarmFiles } from "./files.ts";
 import { createManifests } from "./manifests.ts";
 import { createMirror, type HttpHandler } from "./mirror.ts";
 import { createAgentLoader } from "./preheat-loader.ts";
+import { type ContainerRuntime, RuntimePulls } from "./runtime-pulls.ts";
 import type { SupernodeConnection } from "./supernode-connection.ts";
 import type { UpstreamListStore } from "./supernode-upstreams.ts";
 import { createSupernodes } from "./supernodes.ts";
@@ -72,6 +73,8 @@ export interface AgentDeps {
   readonly upstreamLists?: UpstreamListStore | undefined;
   /** Keeps the unsent reports of pulls for the next start. */
   readonly unsentPulls?: UnsentPulls | undefined;
+  /** Without it, a preheat fills only the cache. */
+  readonly runtime?: ContainerRuntime | undefined;
 }
 
 export interface AgentOptions {
@@ -127,9 +130,10 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const fileDeps = { access: fileAccess, downloads, hasSupernode };
   const files = createSwarmFiles(env, { ...fileDeps, origin: deps.origin ?? null });
   const filesFromSwarm = createSwarmFiles(env, { ...fileDeps, origin: null });
-  const mirrorDeps = { access, manifests, downloads, source, store, hasSupernode };
+  const runtimePulls = new RuntimePulls(env, deps.runtime ?? null);
+  const mirrorDeps = { access, manifests, downloads, source, store, hasSupernode, runtimePulls };
   const mirror = createMirror(env, mirrorDeps, options);
-  const loader = createAgentLoader(env, { access, fileAccess, manifests, downloads });
+  const loader = createAgentLoader(env, { access, fileAccess, manifests, downloads, runtimePulls });
   const preheat = new PreheatWorker(env, loader);
 
   let grace: Timer | null = null;

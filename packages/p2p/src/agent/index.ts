@@ -9,6 +9,7 @@ export {
 } from "./agent.ts";
 export type { Download } from "./download.ts";
 export type { HttpHandler } from "./mirror.ts";
+export type { ContainerRuntime } from "./runtime-pulls.ts";
 export type {
   SupernodeConnection,
   /** @deprecated Use `SupernodeConnection`. */

@@ -8,10 +8,12 @@ import { type BlobResponseDeps, sendBlob, type Visit } from "./blob-response.ts"
 import { credentialOf, isTokenRequest, sendBase, sendToken } from "./logins.ts";
 import type { Manifests } from "./manifests.ts";
 import { sendFailure, sendRefusal } from "./replies.ts";
+import type { RuntimePulls } from "./runtime-pulls.ts";
 import { parseTarget, type Target } from "./target.ts";
 
 export interface MirrorDeps extends BlobResponseDeps {
   readonly manifests: Manifests;
+  readonly runtimePulls: RuntimePulls;
 }
 
 export interface MirrorOptions {
@@ -68,7 +70,10 @@ async function answer(
     const status = target.error === "unsupported" ? 404 : undefined;
     sendFailure(response, { error: target.error, ...(status === undefined ? {} : { status }) });
   } else if (target.value.type === "base") sendBase(request, response);
-  else if (target.value.type === "manifest") await sendManifest(deps, visit, target.value);
+  else if (!deps.runtimePulls.authorize(request, target.value)) {
+    const headers = { "www-authenticate": 'Basic realm="sampan-agent"' };
+    sendFailure(response, { error: "unauthorized", headers });
+  } else if (target.value.type === "manifest") await sendManifest(deps, visit, target.value);
   else await sendBlob(env, deps, visit, target.value);
 }
 

@@ -12,6 +12,7 @@ import type { Downloads } from "./downloads.ts";
 import type { FileAccess } from "./file-access.ts";
 import type { Manifests } from "./manifests.ts";
 import type { Permission } from "./permissions.ts";
+import type { RuntimePulls } from "./runtime-pulls.ts";
 import { orAborted } from "./signals.ts";
 
 export interface AgentLoaderDeps {
@@ -19,6 +20,7 @@ export interface AgentLoaderDeps {
   readonly fileAccess: FileAccess;
   readonly manifests: Pick<Manifests, "find">;
   readonly downloads: Pick<Downloads, "open" | "close">;
+  readonly runtimePulls: RuntimePulls;
 }
 
 const attemptMs = 10_000;
@@ -65,6 +67,7 @@ export function createAgentLoader(env: Env, deps: AgentLoaderDeps): Loader {
   return {
     platform: ownPlatform(),
     manifest: (request, signal) => manifests.find(request, signal),
+    pull: (image, credential, signal) => deps.runtimePulls.pull(image, credential, signal),
     async blob(request, report, signal) {
       const permission = granted(await access.find(request(), signal), `blob ${request().digest}`);
       await load({ permission, request }, report, signal);

@@ -303,3 +303,58 @@ test("requests that would not fit in a message or a header are rejected", () =>
       assert.equal(started.ok ? "started" : started.error.type, "invalid");
     }
   }));
+
+test("a runtime pulls a private image with a password that ends with the pull", () =>
+  play(async (cluster, clock) => {
+    put(cluster, image);
+    cluster.source.close(repository, "Bearer secret");
+    const seen: unknown[] = [];
+    let auth = "";
+    cluster.runtime = {
+      has: async (name) => name === `registry.example/library/app@${image.manifest.digest}`,
+      pull: async (name, login) => {
+        auth = `${login?.username}:${login?.password}`;
+        seen.push(name, (await agent.manifest("v1")).headers["www-authenticate"]);
+        const path = "/v2/library/app/manifests/v1?ns=other.example";
+        for (const options of [{ auth }, { auth: `${auth}0` }, { auth, path }]) {
+          seen.push((await agent.manifest("v1", options)).status);
+        }
+      },
+    };
+    const { preheat } = cluster.supernode().supernode;
+    const agent = cluster.agent("a");
+    await clock.sleep(1_000);
+    for (const pull of [false, true]) {
+      const content = app({ credential: "Bearer secret", pull });
+      assert.equal((await finished(clock, preheat, start(preheat, { content }))).error, null);
+    }
+    const name = "registry.example/library/app:v1";
+    assert.deepEqual(seen, [name, 'Basic realm="sampan-agent"', 200, 401, 401]);
+    assert.equal((await agent.manifest("v1", { auth })).status, 401);
+  }));
+
+test("a pull fails on a node without a runtime, on an old agent, and if the tag moves", () =>
+  play(async (cluster, clock) => {
+    put(cluster, image);
+    const { preheat } = cluster.supernode().supernode;
+    cluster.agent("bare");
+    cluster.runtime = { pull: async () => {}, has: async () => false };
+    cluster.agent("moved");
+    const others = [
+      agentWith(cluster, "old", { features: ["files", "preheat"] }),
+      agentWith(cluster, "temporary", { features: ["files"] }),
+    ];
+    await clock.sleep(1_000);
+    const content = app({ pull: true });
+    const { nodes } = await finished(clock, preheat, start(preheat, { content }));
+    assert.match(
+      nodes
+        .map(({ name, state, error }) => `${name} ${state} ${error}`)
+        .sort()
+        .join("\n"),
+      /^bare failed .*--runtime-socket\nmoved failed .*tag has moved.*\nold failed .*too old.*\ntemporary skipped/,
+    );
+    assert.ok(!preheat.start({ content, scope: { type: "supernode" } }).ok);
+    assert.ok(!preheat.start({ content: { ...content, platforms: ["all"] }, scope: all }).ok);
+    await Promise.all(others.map((agent) => agent.stop()));
+  }));

@@ -34,7 +34,7 @@ export async function runTask(loader: Loader, task: Task, signal: AbortSignal): 
   const following = follow(ended, signal);
   try {
     const { message, progress } = task;
-    if (message.type === "preheat-image") {
+    if (message.type !== "preheat-file") {
       return await orAborted(loadImage(loader, task, message, ended.signal), signal);
     }
     const headers = message.headers.map(({ name, value }) => [name, value] as const);
@@ -52,12 +52,12 @@ export async function runTask(loader: Loader, task: Task, signal: AbortSignal): 
 async function loadImage(
   loader: Loader,
   task: Task,
-  image: MessageOf<"preheat-image">,
+  image: MessageOf<"preheat-image" | "preheat-pull">,
   signal: AbortSignal,
 ): Promise<Outcome> {
   const { registry, repository } = image;
   const caller = () => {
-    const { credential } = task.message.type === "preheat-image" ? task.message : image;
+    const { credential } = task.message.type === "preheat-file" ? image : task.message;
     return { registry, repository, credential };
   };
   const readManifest = async (reference: Digest) => {
@@ -87,5 +87,6 @@ async function loadImage(
     });
   });
   await Promise.all(loads);
+  if (image.type === "preheat-pull") await loader.pull?.(image, () => caller().credential, signal);
   return succeeded;
 }

@@ -7,7 +7,7 @@ import type { FileRequest } from "../files/file-source.ts";
 import type { Refusal, Source } from "../source/source.ts";
 import type { BlobRequest, MessageOf } from "../wire/messages.ts";
 
-export type TaskMessage = MessageOf<"preheat-image"> | MessageOf<"preheat-file">;
+export type TaskMessage = MessageOf<"preheat-image" | "preheat-pull" | "preheat-file">;
 
 export interface Progress {
   bytesDone: number;
@@ -33,6 +33,12 @@ export interface Loader extends Pick<Source, "manifest"> {
     signal: AbortSignal,
   ): Promise<void>;
   file(file: FileRequest, progress: Progress, signal: AbortSignal): Promise<void>;
+  /** Makes the container runtime pull a cached image. A supernode has no runtime. */
+  pull?(
+    image: MessageOf<"preheat-pull">,
+    credential: () => string,
+    signal: AbortSignal,
+  ): Promise<void>;
 }
 
 /** A load fails if no data arrives for this long. It may first wait behind other source reads. */

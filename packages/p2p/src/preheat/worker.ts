@@ -30,7 +30,11 @@ export class PreheatWorker {
   take(link: Link, message: Message): boolean {
     if (link.role !== "supernode") return false;
     if (message.type === "preheat-cancel") this.#tasksOf(link).get(message.job)?.stop.abort();
-    else if (message.type === "preheat-image" || message.type === "preheat-file") {
+    else if (
+      message.type === "preheat-image" ||
+      message.type === "preheat-pull" ||
+      message.type === "preheat-file"
+    ) {
       const running = this.#tasksOf(link).get(message.job);
       if (running === undefined) void this.#run(link, message);
       else running.message = message;

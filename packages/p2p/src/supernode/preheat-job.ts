@@ -54,7 +54,8 @@ export class PreheatJob {
     this.#deps = deps;
     this.#content = content;
     const times = { createdMs: env.clock.now(), finishedMs: null };
-    this.#status = { id, subject, scope, state: "pending", error: null, ...times };
+    const pull = content.type === "image" && content.pull ? { pull: content.pull } : {};
+    this.#status = { id, subject, scope, ...pull, state: "pending", error: null, ...times };
   }
 
   /** Aborts when the job ends. */
@@ -188,7 +189,14 @@ export class PreheatJob {
   }
 
   #send(link: Link, status: NodeStatus, task: TaskMessage): void {
-    if (link.supports("preheat") && (task.type !== "preheat-file" || link.supports("files"))) {
+    const isTemporary = link.supports("files") && !link.supports("preheat");
+    if (task.type === "preheat-pull" && !link.supports(task.type) && !isTemporary) {
+      status.state = "failed";
+      status.error = "its release is too old to pull into the container runtime; upgrade the agent";
+    } else if (
+      link.supports("preheat") &&
+      (task.type !== "preheat-file" || link.supports("files"))
+    ) {
       this.#running.set(link, { status, seenAt: this.#env.clock.monotonic() });
       link.send(task);
     } else {

@@ -9,6 +9,7 @@ import {
 } from "@sampan/oci/model";
 import { parsePlatform } from "@sampan/oci/remote";
 import { parseFileRequest, redactUrl } from "../files/file-request.ts";
+import { signatureOf } from "../files/signed-urls.ts";
 import { manifestAccept } from "../preheat/run-task.ts";
 import { granted, type TaskMessage } from "../preheat/task.ts";
 import type { Source } from "../source/source.ts";
@@ -29,6 +30,10 @@ export function checkRequest({
   }
   if (scope.type === "zone" && (scope.zone === "" || !fits([scope.zone]))) {
     return err(`the zone must have 1 to ${nameBytesMax} bytes`);
+  }
+  if (content.type === "image" && content.pull) {
+    if (scope.type === "supernode") return err("pull needs agents, so the scope must be all_peers");
+    if (content.platforms.length > 0) return err("pull takes no platform; the runtime chooses it");
   }
   return content.type === "image" ? checkImage(content) : checkFile(content);
 }
@@ -81,7 +86,9 @@ export async function prepareTask(
   signal: AbortSignal,
 ): Promise<() => Promise<TaskMessage>> {
   if (content.type === "file") {
-    const { filteredQueryParams, url } = content;
+    const { filteredQueryParams: named, url } = content;
+    const signature = signatureOf(new URL(url)).params.slice(0, itemsMax);
+    const filteredQueryParams = named.length > 0 ? named : signature;
     const headers = content.headers.map(([name, value]) => ({ name, value }));
     return async () => ({ type: "preheat-file", job, url, headers, filteredQueryParams });
   }
@@ -101,6 +108,8 @@ export async function prepareTask(
     if (!isCredential(credential)) {
       throw new IoError("protocol", `${registry} issued a token that is too long or not ASCII`);
     }
-    return { type: "preheat-image", ...image, credential };
+    if (!content.pull) return { type: "preheat-image", ...image, credential };
+    const tag = reference.includes(":") ? "" : reference;
+    return { type: "preheat-pull", ...image, credential, tag };
   };
 }

@@ -20,6 +20,8 @@ export interface PreheatImage {
    * each node takes its own platform, and the `supernode` scope takes all.
    */
   readonly platforms: readonly string[];
+  /** If true, each node's container runtime then pulls the image. Only for an operator's jobs. */
+  readonly pull?: boolean;
 }
 
 export interface PreheatFile extends FileRequest {
@@ -61,6 +63,8 @@ export interface PreheatStatus {
   /** The image's name, or the file's URL without its credentials and query. */
   readonly subject: string;
   readonly scope: PreheatScope;
+  /** Present if the container runtimes pull the image. */
+  readonly pull?: true;
   readonly state: PreheatState;
   /** Why the job failed, or null. */
   readonly error: string | null;

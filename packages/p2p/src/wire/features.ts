@@ -17,6 +17,8 @@ export const allFeatures = [
   "want",
   /** An agent marks the manifest requests of a preheat, which are not pulls. */
   "preheat-manifest",
+  /** A preheat that ends with a pull by the node's container runtime. */
+  "preheat-pull",
   /** A supernode reports the pulls that it answers to their registry. */
   "pull-reports",
   /** A supernode sends its `upstreams` to an agent. */

@@ -5,20 +5,23 @@ import type { Digest } from "@sampan/oci/model";
 import { digest, flag, list, record, text, truncatedText, u48 } from "./fields.ts";
 import { type Forms, form } from "./forms.ts";
 
+interface ImageFields {
+  readonly job: number;
+  readonly registry: string;
+  readonly repository: string;
+  /** The manifest or index. */
+  readonly digest: Digest;
+  /** An Authorization header, or empty. Never logged. */
+  readonly credential: string;
+  /** Platform names or `all`. If empty, the receiver chooses. */
+  readonly platforms: readonly string[];
+}
+
 export type PreheatMessage =
   /** Starts a task. If the task is already running, this only replaces its credential. */
-  | {
-      readonly type: "preheat-image";
-      readonly job: number;
-      readonly registry: string;
-      readonly repository: string;
-      /** The manifest or index. */
-      readonly digest: Digest;
-      /** An Authorization header, or empty. Never logged. */
-      readonly credential: string;
-      /** Platform names or `all`. If empty, the receiver chooses. */
-      readonly platforms: readonly string[];
-    }
+  | ({ readonly type: "preheat-image" } & ImageFields)
+  /** The same, and the container runtime then pulls the tag, or the digest if the tag is empty. */
+  | ({ readonly type: "preheat-pull"; readonly tag: string } & ImageFields)
   | {
       readonly type: "preheat-file";
       readonly job: number;
@@ -56,16 +59,17 @@ const job = u48;
 const name = text(preheatLimits.nameBytesMax);
 const value = text(preheatLimits.textBytesMax);
 const names = list(name, preheatLimits.itemsMax);
+const image = {
+  job,
+  registry: name,
+  repository: name,
+  digest,
+  credential: value,
+  platforms: names,
+};
 
 export const preheatForms: Forms<PreheatMessage> = {
-  "preheat-image": form(80, {
-    job,
-    registry: name,
-    repository: name,
-    digest,
-    credential: value,
-    platforms: names,
-  }),
+  "preheat-image": form(80, image),
   "preheat-file": form(81, {
     job,
     url: value,
@@ -75,4 +79,5 @@ export const preheatForms: Forms<PreheatMessage> = {
   "preheat-cancel": form(82, { job }),
   "preheat-progress": form(83, { job, bytesDone: u48, bytesTotal: u48 }),
   "preheat-done": form(84, { job, skipped: flag, error: truncatedText(512) }),
+  "preheat-pull": form(85, { ...image, tag: name }),
 };

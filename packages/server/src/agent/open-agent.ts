@@ -88,6 +88,8 @@ export async function openAgent(
   const introduction = (): Introduction => ({ name: hostname(), address, zone, features });
   const dialer = createDialer(env, identity, introduction);
   const { node, verifier } = identity();
+  const socket = config.runtimeSocket?.replace(/^unix:\/\//, "");
+  const runtime = socket ? (await import("./cri.ts")).createImageService(socket) : undefined;
   const agent = createAgent(
     env,
     {
@@ -95,6 +97,7 @@ export async function openAgent(
       store,
       source: originLimit.registries(source),
       publicContent,
+      runtime,
       unsentPulls: cache.unsentPulls,
       origin: originLimit.files(origin),
       keepSupernodes: parts.keepSupernodes,

@@ -109,6 +109,12 @@ export const agentSettings = {
       "Directory of registries' CAs and client certificates. It has Docker's `certs.d` layout: " +
       "`HOST[:PORT]/ca.crt`, `client.cert` and `client.key`. It is used when no supernode is reachable.",
   }),
+  runtimeSocket: optional(file, {
+    absent: "none",
+    description:
+      "CRI socket of the container runtime, for `sampan preheat --pull`. containerd's is " +
+      "`/run/containerd/containerd.sock`. Access to it amounts to root on the node.",
+  }),
   adminListen: setting(orOff(address), {
     default: "127.0.0.1:4002",
     description:

@@ -64,7 +64,11 @@ function parseArgs(args: Fields): Result<PreheatRequest, string> {
     headers.set("authorization", `Basic ${login}`);
   }
 
+  // This is an extension of Dragonfly's API.
+  const pull = args["pull"] ?? false;
+  if (typeof pull !== "boolean") return err("pull must be true or false");
   if (args["type"] === "file") {
+    if (pull) return err("pull applies only to an image");
     const filteredQueryParams = split(text("filtered_query_params"), "&");
     const content = { type: "file", url, headers: [...headers], filteredQueryParams } as const;
     return ok({ ...job, content });
@@ -78,6 +82,7 @@ function parseArgs(args: Fields): Result<PreheatRequest, string> {
     reference: text("digest") || image.reference,
     credential: headers.get("authorization") ?? "",
     platforms: split(text("platform"), ","),
+    ...(pull ? { pull } : {}),
   } as const;
   return ok({ ...job, content });
 }

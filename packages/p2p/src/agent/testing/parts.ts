@@ -12,6 +12,7 @@ import type { Source, UnsentPulls, Upstream } from "../../source/index.ts";
 import { createSupernode, type Supernode } from "../../supernode/index.ts";
 import type { Feature, MemoryNetwork, MemoryNode, NodeId } from "../../wire/index.ts";
 import { type Agent, createAgent } from "../agent.ts";
+import type { ContainerRuntime } from "../runtime-pulls.ts";
 import type { UpstreamListStore } from "../supernode-upstreams.ts";
 
 export const MiB = 1024 * 1024;
@@ -30,6 +31,7 @@ export interface AgentSettings {
   readonly supernodes: readonly string[];
   readonly store: PieceStore;
   readonly upstreamLists?: UpstreamListStore;
+  readonly runtime?: ContainerRuntime | undefined;
 }
 
 export interface SupernodeSettings {
@@ -61,6 +63,7 @@ export function runAgent(
       source,
       ...(cluster.files === undefined ? {} : { origin: cluster.files }),
       store: settings.store,
+      runtime: settings.runtime,
       keepSupernodes: () => undefined,
       upstreamLists: settings.upstreamLists,
       unsentPulls: unsentPullsOf(cluster, settings.name),

@@ -13,6 +13,7 @@ import { createMemoryPieces, type MemoryPieces } from "../../pieces/index.ts";
 import { createMemorySource } from "../../source/index.ts";
 import { createMemoryNetwork, type Feature } from "../../wire/index.ts";
 import type { Agent } from "../agent.ts";
+import type { ContainerRuntime } from "../runtime-pulls.ts";
 import type { UpstreamLists } from "../supernode-upstreams.ts";
 import { type Got, get } from "./node.ts";
 import { MiB, type Running, runAgent, runSupernode } from "./parts.ts";
@@ -39,6 +40,8 @@ export class VirtualCluster {
   supernodes: readonly string[] = ["supernode:8002"];
   /** The lists that an agent has saved, which agents started from now on load. */
   upstreamLists: UpstreamLists = [];
+  /** The container runtime of agents started from now on. */
+  runtime: ContainerRuntime | undefined;
   readonly #running = new Set<Running>();
   #processes = 0;
 
@@ -60,12 +63,14 @@ export class VirtualCluster {
   agent(name: string, pieces?: MemoryPieces, bytesMax = 64 * MiB): VirtualAgent {
     const env = this.#env(name);
     const store = pieces?.restart() ?? createMemoryPieces(env, { bytesMax });
-    const { supernodes } = this;
+    const { supernodes, runtime } = this;
     const save = (lists: UpstreamLists): void => {
       this.upstreamLists = lists;
     };
     const upstreamLists = { loaded: this.upstreamLists, save };
-    const running = this.#track(runAgent(env, this, { name, supernodes, store, upstreamLists }));
+    const running = this.#track(
+      runAgent(env, this, { name, supernodes, store, upstreamLists, runtime }),
+    );
     const { agent } = running;
     const request = (path: string, options?: RequestOptions): Promise<Got> => {
       const url = `http://agent/v2/library/app/${path}?ns=registry.example`;

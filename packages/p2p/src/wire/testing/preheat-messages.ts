@@ -3,17 +3,18 @@
 import { computeDigest } from "@sampan/oci/model";
 
 const job = 1_800_000_000_000;
+const image = {
+  job,
+  registry: "registry.example",
+  repository: "team/app",
+  digest: computeDigest(new Uint8Array()),
+  credential: "Bearer x",
+  platforms: ["linux/arm64"],
+};
 
 export const preheatSamples = {
-  "preheat-image": {
-    type: "preheat-image",
-    job,
-    registry: "registry.example",
-    repository: "team/app",
-    digest: computeDigest(new Uint8Array()),
-    credential: "Bearer x",
-    platforms: ["linux/arm64"],
-  },
+  "preheat-image": { type: "preheat-image", ...image },
+  "preheat-pull": { type: "preheat-pull", ...image, tag: "v1" },
   "preheat-file": {
     type: "preheat-file",
     job,
