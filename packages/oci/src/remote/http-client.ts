@@ -11,6 +11,7 @@ import type { Clock, Timer } from "@sampan/env";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import { hostOf, mayUseProxy, type ProxyServer, proxyFor, refusalOf } from "./proxy-settings.ts";
 import type { Cancellable } from "./proxy-tunnel.ts";
+import { repairableCodes, repairHead } from "./repair-head.ts";
 import { guardRequest } from "./socket-errors.ts";
 import {
   createContextFor,
@@ -58,6 +59,10 @@ export interface HttpResponse {
 export interface HttpClientOptions extends TlsOptions {
   /** A request fails after this long without progress. */
   readonly stallMs: number;
+  /** Replaces `stallMs` between the end of a request and the start of its response. */
+  readonly responseMs?: number;
+  /** Accepts the malformed and large response headers that curl accepts. */
+  readonly lenient?: boolean;
   readonly connectionsMax: number;
   /**
    * Decides whether a resolved IP address may be contacted. Set it if host names come from
@@ -84,6 +89,7 @@ export interface HttpEnv {
 }
 
 const discardedBytesMax = 64 * 1024;
+const lenientParser = { insecureHTTPParser: true, maxHeaderSize: 300 * 1024 } as const;
 
 export function createHttpClient(env: HttpEnv, options: HttpClientOptions): HttpClient {
   if (env.network !== undefined) return env.network;
@@ -117,16 +123,27 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
     return { type: "tunnel", agent, proxy };
   };
 
-  const attempt = async (request: HttpRequest, route: Route): Promise<HttpResponse> => {
+  const attempt = async (
+    request: HttpRequest,
+    route: Route,
+    repairs = false,
+  ): Promise<HttpResponse> => {
     const stalled = new AbortController();
     const context = request.url.protocol === "https:" ? contextFor(request.url) : null;
-    const outgoing = open(request, route, context, stalled.signal);
-    const what = `${routeName(request, route)}: timed out with no progress for ${options.stallMs} ms`;
-    const watch = createStallWatch(env, options.stallMs, () => {
+    const parser = options.lenient === true ? lenientParser : {};
+    const outgoing = open(request, route, { ...context, ...parser }, stalled.signal);
+    if (repairs) outgoing.once("socket", (each) => repairHead(each, lenientParser.maxHeaderSize));
+    const watch = createStallWatch(env, options.stallMs, (ms) => {
+      const what = `${routeName(request, route)}: timed out with no progress for ${ms} ms`;
       watch.stalled = new IoError("stalled", what);
       outgoing.destroy(watch.stalled);
       stalled.abort();
     });
+    if (options.responseMs !== undefined) {
+      const sent = (): void => void (outgoing.destroyed || watch.progress(options.responseMs));
+      const ended = (): void => void outgoing.off("finish", sent);
+      outgoing.once("finish", sent).once("response", ended);
+    }
     try {
       const incoming = await exchange(outgoing, request.body, watch, stalled.signal);
       watch.stop();
@@ -153,6 +170,10 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
         if (error instanceof StaleConnection && request.repeatable) {
           return await attempt(request, route).catch(rethrow(request, route));
         }
+        if (options.lenient && request.repeatable && repairableCodes.includes(errorCode(error))) {
+          const last = { ...request, headers: { ...request.headers, connection: "close" } };
+          return await attempt(last, route, true).catch(rethrow(request, route));
+        }
         return rethrow(request, route)(error);
       }
     },
@@ -178,7 +199,7 @@ type Route =
 function open(
   request: HttpRequest,
   route: Route,
-  context: TlsContext | null,
+  settings: Partial<TlsContext & typeof lenientParser>,
   stalled: AbortSignal,
 ): http.ClientRequest {
   const { method, url, signal } = request;
@@ -193,7 +214,7 @@ function open(
     headers,
     agent: route.agent,
     signal,
-    ...context,
+    ...settings,
   };
   let server = url;
   if (route.type === "direct") {
@@ -397,11 +418,15 @@ export function connectionMessage(error: unknown): string {
 interface StallWatch {
   /** Set by the timeout callback. */
   stalled: IoError | null;
-  progress(): void;
+  progress(ms?: number): void;
   stop(): void;
 }
 
-function createStallWatch(env: HttpEnv, stallMs: number, stalled: () => void): StallWatch {
+function createStallWatch(
+  env: HttpEnv,
+  stallMs: number,
+  stalled: (ms: number) => void,
+): StallWatch {
   let timer: Timer | null = null;
   const stop = (): void => {
     timer?.cancel();
@@ -410,9 +435,9 @@ function createStallWatch(env: HttpEnv, stallMs: number, stalled: () => void): S
   return {
     stalled: null,
     stop,
-    progress: () => {
+    progress: (ms = stallMs) => {
       stop();
-      timer = env.clock.timer(stallMs, stalled);
+      timer = env.clock.timer(ms, () => stalled(ms));
     },
   };
 }

@@ -24,11 +24,12 @@ import type { Download } from "./download.ts";
 import { Downloads } from "./downloads.ts";
 import { createFileAccess } from "./file-access.ts";
 import { createFileRoute } from "./file-route.ts";
-import { createSwarmFiles } from "./files.ts";
+import { createSwarmFiles, type SwarmFiles } from "./files.ts";
 import { createManifests } from "./manifests.ts";
 import { createMirror, type HttpHandler } from "./mirror.ts";
 import { createAgentLoader } from "./preheat-loader.ts";
 import { type ContainerRuntime, RuntimePulls } from "./runtime-pulls.ts";
+import { createSegments } from "./segments.ts";
 import type { SupernodeConnection } from "./supernode-connection.ts";
 import type { UpstreamListStore } from "./supernode-upstreams.ts";
 import { createSupernodes } from "./supernodes.ts";
@@ -39,9 +40,9 @@ export interface Agent {
   /** The request handler for the mirror's HTTP server. */
   readonly handle: HttpHandler;
   /** Reads files through the swarm, or from their origin if the swarm cannot supply them. */
-  readonly files: FileSource;
+  readonly files: SwarmFiles;
   /** Like `files`, with back-to-source disabled. */
-  readonly filesFromSwarm: FileSource;
+  readonly filesFromSwarm: SwarmFiles;
   /** Accepts an inbound link from a peer. */
   accept(link: Link): void;
   /** Runs until the signal aborts, then stores the pieces received and closes every link. */
@@ -127,11 +128,13 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const { unsentPulls } = deps;
   const manifests = createManifests(env, { ...routes, publicContent, unsentPulls }, ending.signal);
   const fileAccess = createFileAccess(env, supernodes);
-  const fileDeps = { access: fileAccess, downloads, hasSupernode };
+  const readDeps = { access, downloads, hasSupernode };
+  const segments = createSegments(env, { ...readDeps, fileAccess, store, supernodes });
+  const fileDeps = { ...readDeps, access: fileAccess, segments };
   const files = createSwarmFiles(env, { ...fileDeps, origin: deps.origin ?? null });
   const filesFromSwarm = createSwarmFiles(env, { ...fileDeps, origin: null });
   const runtimePulls = new RuntimePulls(env, deps.runtime ?? null);
-  const mirrorDeps = { access, manifests, downloads, source, store, hasSupernode, runtimePulls };
+  const mirrorDeps = { ...readDeps, manifests, segments, source, store, runtimePulls };
   const mirror = createMirror(env, mirrorDeps, options);
   const loader = createAgentLoader(env, { access, fileAccess, manifests, downloads, runtimePulls });
   const preheat = new PreheatWorker(env, loader);
@@ -152,7 +155,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
       await Promise.all([
         exchange.run(signal),
         supernodes.run(signal),
-        runUpkeep(env, { downloads, store, access, fileAccess, supernodes }, signal),
+        runUpkeep(env, { downloads, store, access, segments, supernodes }, signal),
       ]);
       grace?.cancel();
       ending.abort();

@@ -14,10 +14,12 @@ import type { BlobRequest } from "../wire/messages.ts";
 import type { Downloads } from "./downloads.ts";
 import type { Permission } from "./permissions.ts";
 import { type RangeRead, verifyCached } from "./range-reads.ts";
+import type { Segments } from "./segments.ts";
 import { orAborted } from "./signals.ts";
 
 export interface BodyDeps {
   readonly downloads: Pick<Downloads, "open" | "close">;
+  readonly segments: Pick<Segments, "parts">;
   readonly source: Pick<Source, "read">;
   readonly store: Pick<PieceStore, "find">;
   readonly hasSupernode: () => boolean;
@@ -42,6 +44,8 @@ const supernodeStallMs = 15_000;
 const vainReadsMax = 2;
 /** The blob was deleted during the read, so the rest would not match the bytes already sent. */
 const spoiltCodes: ReadonlySet<string> = new Set(["spoilt", "forgotten"]);
+const fallbackMessage =
+  "P2P download failed; reading the rest of the blob from the upstream registry";
 
 /**
  * Throws IoError if the source also fails. Two buffers alternate: a chunk stays valid until the
@@ -67,6 +71,10 @@ export async function* readBody(
     return;
   } catch (error) {
     if (signal.aborted || !(error instanceof IoError)) throw error;
+    if (error.code === "disk-full" && position === range.start && permission.ticket !== null) {
+      const all = readSegments(env, deps, request, signal);
+      return yield* isWhole(request) ? verifyRest(deps, request, 0, all) : all;
+    }
     const fields = { digest: wanted.digest, position, code: error.code, reason: error.message };
     if (position > range.start && spoiltCodes.has(error.code)) {
       env.log.warn(
@@ -75,10 +83,7 @@ export async function* readBody(
       );
       throw error;
     }
-    env.log.warn(
-      "P2P download failed; reading the rest of the blob from the upstream registry",
-      fields,
-    );
+    env.log.warn(fallbackMessage, fields);
   }
   const rest = readDirect(deps, { ...request, range: { start: position, end: range.end } }, signal);
   yield* isWhole(request) ? verifyRest(deps, request, position, rest) : rest;
@@ -161,6 +166,30 @@ async function* readStored(
     }
   } finally {
     downloads.close(download);
+  }
+}
+
+/** Reads a blob that does not fit in the cache. */
+async function* readSegments(
+  env: Env,
+  deps: BodyDeps,
+  request: BodyRequest,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const { permission, range, wanted } = request;
+  let position = range.start;
+  try {
+    for await (const part of deps.segments.parts(wanted, { ...permission, range }, signal)) {
+      for await (const chunk of part.chunks(signal)) {
+        position += chunk.length;
+        yield chunk;
+      }
+    }
+  } catch (error) {
+    if (signal.aborted || !(error instanceof IoError)) throw error;
+    const { code, message: reason } = error;
+    env.log.warn(fallbackMessage, { digest: wanted.digest, position, code, reason });
+    yield* readDirect(deps, { ...request, range: { start: position, end: range.end } }, signal);
   }
 }
 

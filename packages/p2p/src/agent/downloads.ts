@@ -5,6 +5,7 @@
 import { type Env, errorCode, IoError } from "@sampan/env";
 import { type Digest, pieceRange } from "@sampan/oci/model";
 import type { Exchange, ExchangeDeps, PieceOrigin, SwarmBlob } from "../exchange/exchange.ts";
+import { overdraftBytes, segmentBytesMin } from "../files/segments.ts";
 import type { HeldBlob, PieceStore } from "../pieces/piece-store.ts";
 import { cutIntoPieces } from "../source/piece-cutter.ts";
 import { givesSameParts } from "../source/same-parts.ts";
@@ -225,7 +226,9 @@ export class Downloads {
         return await store.open(digest, bytes);
       } catch (error) {
         const canFit = errorCode(error) === "disk-full" && bytes <= store.usage.bytesMax;
-        if (!canFit || !this.#giveUpOffer()) throw error;
+        if (canFit && this.#giveUpOffer()) continue;
+        if (!canFit || !isFileId(digest) || bytes > segmentBytesMin) throw error;
+        return await store.open(digest, bytes, overdraftBytes);
       }
     }
   }

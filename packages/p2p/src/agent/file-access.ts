@@ -13,7 +13,7 @@ import type { Supernodes } from "./supernodes.ts";
 
 export interface FileGrant {
   readonly caller: FileCaller;
-  /** Null unless the request named the current version. */
+  /** Null unless the request named the current version, and it fits in the supernode's cache. */
   readonly ticket: Uint8Array | null;
 }
 
@@ -79,7 +79,7 @@ export function createFileAccess(env: Env, supernodes: Pick<Supernodes, "findFil
       if (until > now && grants.size < grantsMax) break;
       grants.delete(oldest);
     }
-    if (answer.ok && answer.value.ticket !== null) {
+    if (answer.ok && answer.value.caller.info.version === version) {
       grants.set(key, { grant: answer.value, until: now + grantMs });
     }
     return answer;

@@ -2,71 +2,87 @@
 // its origin. Those bytes go only to the caller and are never cached, so the cache holds only what
 // a supernode has read.
 
-import { type Env, IoError, ok } from "@sampan/env";
-import { type FileCaller, readAnyRange } from "../files/file-caller.ts";
-import { changedError, redactUrl } from "../files/file-request.ts";
-import type { FileInfo, FileSource } from "../files/file-source.ts";
+import { type Env, errorCode, IoError, ok } from "@sampan/env";
+import { type FileCaller, oneTimeVersion } from "../files/file-caller.ts";
+import { changedError, isDenial, redactUrl } from "../files/file-request.ts";
+import type { FileInfo, FileRange, FileRequest, FileSource } from "../files/file-source.ts";
 import { sliceStream } from "../files/slice.ts";
 import type { Refusal } from "../source/source.ts";
 import type { ReadRange } from "./download.ts";
-import type { Downloads } from "./downloads.ts";
 import type { FileAccess, FileGrant } from "./file-access.ts";
-import { verifyCached } from "./range-reads.ts";
+import { type ByteCounts, openPart, type Part, type PartDeps } from "./file-part.ts";
+import type { Segments } from "./segments.ts";
 
-export interface SwarmFilesDeps {
-  readonly access: FileAccess;
-  readonly downloads: Pick<Downloads, "open" | "close">;
-  /** Null disables back-to-source. */
-  readonly origin: FileSource | null;
-  readonly hasSupernode: () => boolean;
+export type { ByteCounts };
+export type HeldFile = Pick<Part, "download" | "ready" | "counts" | "close">;
+
+export interface SwarmFiles extends FileSource {
+  /** Adds to `counts` by the time that the stream ends. */
+  read(
+    file: FileRequest,
+    info: FileInfo,
+    range: FileRange,
+    signal: AbortSignal,
+    counts?: ByteCounts,
+  ): ReturnType<FileSource["read"]>;
+  /** Opens the whole file in the cache. Returns null if only `read` can supply or refuse it. */
+  hold(file: FileRequest, info: FileInfo, signal: AbortSignal): Promise<HeldFile | null>;
 }
 
-const chunkBytes = 256 * 1024;
-/** If no data arrives for this long, the swarm has failed. A supernode's source may be slow. */
-const stallMs = 5_000;
-const supernodeStallMs = 20_000;
+export interface SwarmFilesDeps extends PartDeps {
+  readonly access: FileAccess;
+  readonly segments: Pick<Segments, "parts">;
+  /** Null disables back-to-source. */
+  readonly origin: FileSource | null;
+}
 
-export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): FileSource {
-  const { access, downloads, hasSupernode, origin } = deps;
+export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
+  const { access, origin, segments } = deps;
 
   /** Returns the origin if the refusal is a failure of the swarm, and not a denial of access. */
   const fallbackFor = ({ status }: Refusal): FileSource | null => (status >= 500 ? origin : null);
 
+  /** Returns null if the file does not fit in this cache or the supernode's. */
+  const openWhole = async ({ caller, ticket }: FileGrant, range: ReadRange) => {
+    if (ticket === null) return null;
+    const request = { wanted: caller, bytes: caller.info.bytes, ticket, range };
+    return await openPart(env, deps, request).catch((error: unknown) => {
+      if (errorCode(error) === "disk-full") return null;
+      throw error;
+    });
+  };
+
   async function* readStored(
-    { caller, ticket }: FileGrant,
+    grant: FileGrant,
     range: ReadRange,
+    counts: ByteCounts,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
-    const { bytes, ranges } = caller.info;
-    // If the origin supports no ranges, the supernode can read the file only in order.
-    const part = ranges ? { range } : undefined;
-    const download = await downloads.open(caller, { bytes, ticket, content: null }, part);
-    try {
-      const cached = { range, timeoutMs: supernodeStallMs };
-      await verifyCached(env.clock, download.membership, cached, signal);
-      for (let start = range.start; start < range.end; ) {
-        signal.throwIfAborted();
-        const into = Buffer.allocUnsafe(Math.min(chunkBytes, range.end - start));
-        const given = { into, stallMs: hasSupernode() ? supernodeStallMs : stallMs };
-        const chunk = await download.read({ start, end: range.end }, given, signal);
-        start += chunk.length;
-        yield chunk;
+    const { caller } = grant;
+    const whole = await openWhole(grant, range);
+    const read = { bytes: caller.info.bytes, range };
+    for await (const part of whole === null ? segments.parts(caller, read, signal) : [whole]) {
+      try {
+        yield* part.chunks(signal);
+      } finally {
+        const added = part.counts();
+        for (const from of ["cache", "peer", "supernode"] as const) counts[from] += added[from];
+        whole?.close();
       }
-    } finally {
-      downloads.close(download);
     }
   }
 
   async function* readShared(
     grant: FileGrant,
     range: ReadRange,
+    counts: ByteCounts,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
     const { file } = grant.caller;
     let { start } = range;
     let failure: IoError;
     try {
-      for await (const chunk of readStored(grant, range, signal)) {
+      for await (const chunk of readStored(grant, range, counts, signal)) {
         start += chunk.length;
         yield chunk;
       }
@@ -84,36 +100,63 @@ export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): FileSource {
     }
     const fields = { url, position: start, code: failure.code, reason: failure.message };
     env.log.warn("P2P download failed; reading the rest of the file from its source", fields);
-    const read = await readAnyRange(origin, grant.caller, { start, end: range.end }, signal);
+    const read = await origin.read(file, grant.caller.info, { start, end: range.end }, signal);
     if (!read.ok) throw new IoError("interrupted", read.error.message);
-    yield* read.value;
+    yield* countSource(read.value, counts);
   }
 
   return {
     async stat(file, signal) {
       const found = await access.ask(file, "", signal);
       if (found.ok) return ok(found.value.caller.info);
-      return (await fallbackFor(found.error)?.stat(file, signal)) ?? found;
+      const direct = (await fallbackFor(found.error)?.stat(file, signal)) ?? found;
+      if (direct.ok || found.error.status !== 501 || !isDenial(direct.error)) return direct;
+      // The origin has accepted the supernode's request and denied this one.
+      const again = await access.ask(file, oneTimeVersion, signal);
+      return again.ok ? ok(again.value.caller.info) : direct;
     },
-    async read(file, info, range, signal) {
+    async hold(file, info, signal) {
+      if (info.version === null || !info.bytes) return null;
+      const found = await access.find(file, info.version, signal);
+      if (!found.ok || !isSameVersion(found.value.caller, info)) return null;
+      return await openWhole(found.value, { start: 0, end: info.bytes }).catch((error: unknown) => {
+        if (error instanceof IoError) return null;
+        throw error;
+      });
+    },
+    // biome-ignore lint/complexity/useMaxParams: it extends the signature of FileSource.read.
+    async read(file, info, range, signal, counts = { cache: 0, peer: 0, supernode: 0, source: 0 }) {
+      const readFrom = async (source: FileSource) => {
+        const read = await source.read(file, info, range, signal);
+        return read.ok ? ok(countSource(read.value, counts)) : read;
+      };
       if (info.version === null || info.bytes === null) {
-        if (origin !== null) return await origin.read(file, info, range, signal);
+        if (origin !== null) return await readFrom(origin);
       }
       const found = await access.find(file, info.version ?? "", signal);
-      if (!found.ok)
-        return (await fallbackFor(found.error)?.read(file, info, range, signal)) ?? found;
+      if (!found.ok) {
+        const fallback = fallbackFor(found.error);
+        return fallback === null ? found : await readFrom(fallback);
+      }
       const { caller } = found.value;
       if (!isSameVersion(caller, info)) {
         // The supernode may reach another mirror than this node did, so the origin decides.
         if (origin === null) throw changedError(file.url);
-        return await origin.read(file, info, range, signal);
+        return await readFrom(origin);
       }
       const { bytes } = caller.info;
       const end = Math.min(range.end ?? bytes, bytes);
       if (range.start >= end) return ok(sliceStream([], { start: 0, end: 0 }, file.url));
-      return ok(readShared(found.value, { start: range.start, end }, signal));
+      return ok(readShared(found.value, { start: range.start, end }, counts, signal));
     },
   };
+}
+
+async function* countSource(chunks: AsyncIterable<Uint8Array>, counts: ByteCounts) {
+  for await (const chunk of chunks) {
+    counts.source += chunk.length;
+    yield chunk;
+  }
 }
 
 function isSameVersion({ info }: FileCaller, other: FileInfo): boolean {

@@ -76,6 +76,12 @@ export function createAgentLoader(env: Env, deps: AgentLoaderDeps): Loader {
       const { caller: found } = granted(await fileAccess.ask(file, "", signal), "the file");
       const grant = granted(await fileAccess.find(file, found.info.version, signal), "the file");
       const { caller, ticket } = grant;
+      if (ticket === null && caller.info.bytes > 0) {
+        throw new IoError(
+          "refused",
+          "the file has changed or does not fit in the supernode's cache",
+        );
+      }
       progress.bytesTotal = caller.info.bytes;
       const permission = { bytes: caller.info.bytes, ticket, content: null };
       const report = (bytesDone: number): void => {

@@ -14,9 +14,12 @@ import { orAborted } from "./signals.ts";
 export type SupernodeRequest =
   | Omit<MessageOf<"find">, "request">
   | Omit<MessageOf<"find-file">, "request">
+  | Omit<MessageOf<"find-segment">, "request">
   | Omit<MessageOf<"manifest" | "preheat-manifest">, "request">;
 
-export type Reply = MessageOf<"found" | "manifest-found" | "file-found" | "refused">;
+export type Reply = MessageOf<
+  "found" | "manifest-found" | "file-found" | "segment-found" | "refused"
+>;
 
 export interface SupernodeConnectionDeps {
   readonly dialer: Dialer;
@@ -225,7 +228,9 @@ export class SupernodeConnection {
 }
 
 function isReply(message: Message): message is Reply {
-  return ["found", "manifest-found", "file-found", "refused"].includes(message.type);
+  return ["found", "manifest-found", "file-found", "segment-found", "refused"].includes(
+    message.type,
+  );
 }
 
 /**

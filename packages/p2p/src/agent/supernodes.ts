@@ -12,7 +12,7 @@ import type { SupernodeConnection, SupernodeRequest } from "./supernode-connecti
 import { SupernodeConnections, type SupernodeConnectionsDeps } from "./supernode-connections.ts";
 import { isToken, SupernodeUpstreams, type UpstreamListStore } from "./supernode-upstreams.ts";
 
-type ReplyType = "found" | "manifest-found" | "file-found";
+type ReplyType = "found" | "manifest-found" | "file-found" | "segment-found";
 
 /** Null means that no supernode responded, so the caller must query the source. */
 export type Answer<Type extends ReplyType> = Result<MessageOf<Type>, Refusal> | null;
@@ -37,6 +37,11 @@ export type FileQuery = Omit<MessageOf<"find-file">, "type" | "request">;
 export interface Supernodes {
   /** Skips supernodes that do not support files. `subject` is the same for all callers of a file. */
   findFile(subject: string, wanted: FileQuery, signal: AbortSignal): Promise<Answer<"file-found">>;
+  findSegment(
+    subject: string,
+    wanted: Omit<MessageOf<"find-segment">, "type" | "request">,
+    signal: AbortSignal,
+  ): Promise<Answer<"segment-found">>;
   find(wanted: BlobRequest, signal: AbortSignal): Promise<Answer<"found">>;
   /** A report of an earlier pull skips supernodes that would not pass it on. */
   manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<ManifestAnswer>;
@@ -82,7 +87,7 @@ export function createSupernodes(
       // A supernode that reads another host gets no token, and its challenges reach no client.
       const { link } = connection;
       const differs =
-        "registry" in query && link !== null && upstreams.differs(link, query.registry);
+        "credential" in query && link !== null && upstreams.differs(link, query.registry);
       const withholds = differs && isToken(query.credential);
       const reply = await connection.ask(withholds ? { ...query, credential: "" } : query, signal);
       if (reply !== "late" && reply?.type === "refused" && differs) {
@@ -115,6 +120,10 @@ export function createSupernodes(
     findFile: (subject, wanted, signal) => {
       const query = { type: "find-file", ...wanted } as const;
       return askOrWait(subject, { query, expected: "file-found", needs: "files" }, signal);
+    },
+    findSegment: (subject, wanted, signal) => {
+      const query = { type: "find-segment", ...wanted } as const;
+      return ask(subject, { query, expected: "segment-found", needs: "segments" }, signal);
     },
     manifest: async ({ isPreheat, pulledAgoMs = 0, ...wanted }, signal) => {
       const subject = `${wanted.registry}/${wanted.repository}:${wanted.reference}`;

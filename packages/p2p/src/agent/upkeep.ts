@@ -2,19 +2,19 @@
 // supernodes, and seed cached blobs after startup.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { isFileCaller } from "../files/file-caller.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
+import { isFileId } from "../wire/file-id.ts";
 import type { Access } from "./access.ts";
 import type { Download } from "./download.ts";
 import { type Downloads, offeredMax } from "./downloads.ts";
-import type { FileAccess } from "./file-access.ts";
+import type { Segments } from "./segments.ts";
 import type { Supernodes } from "./supernodes.ts";
 
 export interface UpkeepDeps {
   readonly downloads: Downloads;
   readonly store: Pick<PieceStore, "list">;
   readonly access: Pick<Access, "renew">;
-  readonly fileAccess: Pick<FileAccess, "ask">;
+  readonly segments: Pick<Segments, "renew">;
   readonly supernodes: Pick<Supernodes, "connections" | "reachable">;
 }
 
@@ -76,7 +76,7 @@ function isTicketDue({ supernodes }: UpkeepDeps, { download, moves }: Seen, now:
 
 async function renewTicket(
   env: Env,
-  { access, downloads, fileAccess }: UpkeepDeps,
+  { access, downloads, segments }: UpkeepDeps,
   download: Download,
   signal: AbortSignal,
 ): Promise<void> {
@@ -85,12 +85,10 @@ async function renewTicket(
   download.askedAt = env.clock.monotonic();
   download.renewAt = download.askedAt + retryMs;
   try {
-    if (isFileCaller(wanted)) {
-      const found = await fileAccess.ask(wanted.file, wanted.info.version, signal);
-      if (!found.ok) return;
-      const { caller, ticket } = found.value;
-      // Another ID means that the file has changed, so the missing pieces will never arrive.
-      if (caller.digest !== wanted.digest) downloads.discard(download);
+    if (isFileId(wanted.digest)) {
+      const ticket = await segments.renew(wanted, signal);
+      // The missing pieces of a changed file will never arrive.
+      if (ticket === "changed") downloads.discard(download);
       else if (ticket !== null) download.takeTicket(ticket);
       return;
     }

@@ -19,22 +19,20 @@ export function bytesIn(spans: readonly Span[]): number {
 
 /** A smaller segment is not worth a request of its own. */
 const segmentBytesMin = 4 * 1024 * 1024;
-/** Bounds the part that one slow connection is left to finish alone. */
-const segmentBytesMax = 256 * 1024 * 1024;
-/** Bounds the list for a source that reports an absurd size. */
-const segmentsMax = 4096;
 
-/** Divides the parts of a file that `done` does not cover into segments, one for each request. */
+/**
+ * Divides the parts of a file that `done` does not cover into segments, one for each request. If it
+ * can, it makes no more than `connections`, because a signed URL may expire before a later request.
+ */
 export function planSegments(done: readonly Span[], bytes: number, connections: number): Span[] {
-  const missing = bytes - bytesIn(done);
-  const share = Math.min(Math.ceil(missing / connections), segmentBytesMax);
-  const size =
-    connections === 1 ? missing : Math.max(share, segmentBytesMin, Math.ceil(bytes / segmentsMax));
+  const gaps = [...done, [bytes, bytes] as const]
+    .map(([end], index): Span => [done[index - 1]?.[1] ?? 0, end])
+    .filter(([start, end]) => start < end);
+  const shares = Math.max(connections - gaps.length + 1, 1);
+  const size = Math.max(Math.ceil(bytesIn(gaps) / shares), segmentBytesMin);
   const segments: Span[] = [];
-  let start = 0;
-  for (const [gapEnd, next] of [...done, [bytes, bytes] as const]) {
-    for (; start < gapEnd; start += size) segments.push([start, Math.min(start + size, gapEnd)]);
-    start = next;
+  for (const [start, end] of gaps) {
+    for (let at = start; at < end; at += size) segments.push([at, Math.min(at + size, end)]);
   }
   return segments;
 }

@@ -1,6 +1,6 @@
 // Fills a partial file from a source: in parallel ranges if the source allows, else in one request.
 
-import { type Clock, IoError, withAnySignal } from "@sampan/env";
+import { type Clock, errorCode, IoError, withAnySignal } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import type { FileInfo, FileRange, FileRequest, FileSource } from "../files/file-source.ts";
 import { accepted, attemptsMax, backOff, isTransient } from "./failures.ts";
@@ -45,10 +45,14 @@ export async function transferRanges(
         await copy(transfer, next, signal);
         failures = 0;
       } catch (error) {
-        if (signal.aborted || !isTransient(error)) throw error;
-        if (next.start < next.end) queue.unshift(next);
         // A source may limit the connections of one client, so leave the range to the others.
-        if (next.start === from && workers > 1) break;
+        const isSurplus = next.start === from && workers > 1;
+        const mayPass = isTransient(error) || (isSurplus && errorCode(error) === "refused");
+        if (signal.aborted || !mayPass) throw error;
+        if (next.start < next.end) queue.push(next);
+        // In this order, each range can continue the response of the one before it.
+        queue.sort((a, b) => a.start - b.start);
+        if (isSurplus) break;
         failures = next.start === from ? failures + 1 : 1;
         if (failures === attemptsMax) throw error;
         await backOff(clock, failures, signal);

@@ -78,6 +78,7 @@ export function fileSourceConformance(
   test(`${name}: a new version of the same size is not read as the old one`, async (t) => {
     const { held, source, file } = await given(t);
     const info = await statOf(source, file);
+    await readRange(source, file, info);
     held.put(file.url, Buffer.alloc(content.length));
     await rejects(readRange(source, file, info), { code: "changed" });
     await rejects(readRange(source, file, info, { start: 5, end: 10 }), { code: "changed" });

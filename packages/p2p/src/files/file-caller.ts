@@ -1,18 +1,21 @@
 // Presents an authorized request for a file as a request for a blob, which is what swarms handle.
 
-import { ok, type Result } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
-import type { Refusal } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { requestKey } from "./file-identity.ts";
-import type { FileInfo, FileRange, FileRequest, FileSource } from "./file-source.ts";
-import { sliceStream } from "./slice.ts";
+import type { FileInfo, FileRequest } from "./file-source.ts";
 
 /** A file that can be shared, because its size and version are known. */
 export interface SharedFileInfo extends FileInfo {
   readonly bytes: number;
   readonly version: string;
 }
+
+/**
+ * Stands for the version of a file that has none, and whose URL the supernode's first request has
+ * used up. The response to that request is the only copy, so it gets a swarm with a random ID.
+ */
+export const oneTimeVersion = "one-time";
 
 /** `registry/repository` is the redacted URL, and `credential` is a hash of the request. */
 export interface FileCaller extends BlobRequest {
@@ -29,16 +32,4 @@ export function createFileCaller(file: FileRequest, info: SharedFileInfo, id: Di
 
 export function isFileCaller(caller: BlobRequest): caller is FileCaller {
   return "file" in caller;
-}
-
-/** Reads a range. If the source supports no ranges, the bytes before it are read and dropped. */
-export async function readAnyRange(
-  source: FileSource,
-  { file, info }: { readonly file: FileRequest; readonly info: FileInfo },
-  range: FileRange,
-  signal: AbortSignal,
-): Promise<Result<AsyncIterable<Uint8Array>, Refusal>> {
-  if (info.ranges) return await source.read(file, info, range, signal);
-  const read = await source.read(file, info, { start: 0, end: null }, signal);
-  return read.ok ? ok(sliceStream(read.value, range, file.url)) : read;
 }

@@ -73,6 +73,11 @@ export function refusal(status: number, message: string): Refusal {
   return { status, challenge: null, message };
 }
 
+/** True if repeating the request will not help. */
+export function isDenial({ status }: Refusal): boolean {
+  return status < 500 && status !== 408 && status !== 429;
+}
+
 export function changedError(url: string | URL): IoError {
   return new IoError("changed", `${redactUrl(url)} changed at the source during the download`);
 }

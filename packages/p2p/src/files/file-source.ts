@@ -21,7 +21,7 @@ export interface FileInfo {
    * one. Such a file is read in a single request, and is neither resumed nor shared.
    */
   readonly version: string | null;
-  /** True if a read may start at any offset. */
+  /** If false, a read from an offset also transfers the bytes before it. */
   readonly ranges: boolean;
   /** Response headers that describe the content, such as content-type and etag, in lower case. */
   readonly headers: Readonly<Record<string, string>>;
@@ -38,7 +38,7 @@ export interface FileSource {
   /** Checks that this caller may read the file, and describes its current version. */
   stat(file: FileRequest, signal: AbortSignal): Promise<Result<FileInfo, Refusal>>;
   /**
-   * Streams a range of the version that `info` describes. If the file has changed since, this call
+   * Streams a range of the version that `info` describes. If that version is gone, this call
    * or the stream throws IoError `changed`, and the caller must discard what it has read. Leaving
    * the stream early closes the connection.
    */

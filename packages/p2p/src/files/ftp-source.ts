@@ -9,7 +9,7 @@ import type { Refusal } from "../source/source.ts";
 import { changedError } from "./file-request.ts";
 import type { FileInfo, FileRange } from "./file-source.ts";
 import { type FtpOptions, type FtpSession, ftpError, withFtp } from "./ftp-session.ts";
-import { settledMs } from "./http-source.ts";
+import { settledMs } from "./http-headers.ts";
 import type { DirectoryEntry } from "./origin-source.ts";
 import { sliceStream } from "./slice.ts";
 

@@ -8,8 +8,9 @@ import type { Refusal } from "../source/source.ts";
 import { checkHost, decodeUrlPart, redactUrl } from "./file-request.ts";
 import type { FileRequest } from "./file-source.ts";
 
-const redirectsMax = 10;
-const redirectStatuses: readonly number[] = [301, 302, 303, 307, 308];
+/** The same limit as curl has. */
+const redirectsMax = 50;
+const redirectStatuses: readonly number[] = [300, 301, 302, 303, 307, 308];
 /** An unwanted body up to this size is read, so that its connection can be reused. */
 const drainedBytesMax = 16 * 1024;
 /** The only caller's headers that go to another origin. Any other may be a credential. */
@@ -34,7 +35,7 @@ export interface FileGet {
   readonly signal: AbortSignal;
 }
 
-/** Returns a response with status 200, 206 or 416. Any other status is a refusal. */
+/** Returns a response with status 2xx or 416. Any other status is a refusal. */
 export type GetFile = (request: FileGet) => Promise<Result<FileResponse, Refusal>>;
 
 export function createGetFile(
@@ -51,17 +52,24 @@ export function createGetFile(
     for (let count = 0; count <= redirectsMax; count++) {
       const denied = checkHost(url, hosts);
       if (denied !== null) return err(denied);
+      const login = count === 0 ? [] : ownHeaders(url, []);
       url.username = "";
       url.password = "";
       // Once another origin has chosen the URL, credentials stay off even if it leads back.
       isOwn &&= url.origin === first.origin;
-      const sent = isOwn ? own : elsewhere;
-      const headers = { ...Object.fromEntries(sent), "accept-encoding": "identity", ...extra };
+      const sent = [...(isOwn ? own : elsewhere), ...login];
+      const headers = {
+        accept: "*/*",
+        ...Object.fromEntries(sent),
+        "accept-encoding": "identity",
+        ...extra,
+      };
       const request = { method: "GET", url, headers, repeatable: true, signal } as const;
       const credential = JSON.stringify([sent, url.search]);
       const response = await retryAfter.send({ ...request, credential }, () => http.send(request));
       const { status } = response;
-      if ([200, 206, 416].includes(status)) return ok({ response, url, redirected: count > 0 });
+      if ((status >= 200 && status < 300) || status === 416)
+        return ok({ response, url, redirected: count > 0 });
       drop(response);
       const location = response.header("location");
       if (!redirectStatuses.includes(status) || location === null) {

@@ -61,6 +61,7 @@ export function createMemoryFileSource(): MemoryFileSource {
       const found = find(file);
       if (!found.ok) return found;
       if (found.value.info.version !== info.version) throw changedError(file.url);
+      if (!info.ranges) counts.bytes += start;
       const content = found.value.content.subarray(start, end ?? undefined);
       const chunks = function* (): Generator<Uint8Array> {
         for (let at = 0; at < content.length; at += chunkBytes) {

@@ -95,26 +95,29 @@ test("the version covers the target of a redirect, and is absent if that varies"
   const file = fileAt(`${base}/latest`);
   const info = await statOf(source, file);
   notEqual(info.version, null);
+  await readRange(source, file, info);
   let count = 1;
   target = () => `/v${++count}`;
   await rejects(readRange(source, file, info), { code: "changed" });
   equal((await statOf(source, file)).version, null);
 });
 
-test("a range is sent with If-Range, and a wrong or short one is an error", async (t) => {
-  let range = "0-0";
+test("a range is sent with If-Range, and a wrong or short one is not used", async (t) => {
+  let sent = "";
   let condition: unknown;
-  const base = await serveHttp(t, (request, response) => {
-    condition = request.headers["if-range"];
-    response.writeHead(206, { etag: '"a"', "content-range": `bytes ${range}/9` }).end("x");
+  const base = await serveHttp(t, ({ headers }, response) => {
+    condition ??= headers["if-range"];
+    response.setHeader("etag", '"a"');
+    if (headers.range === undefined) return void response.end("012345678");
+    const isFirst = headers.range === "bytes=0-";
+    response.writeHead(206, { "content-range": `bytes ${isFirst ? "0-8" : sent}/9` });
+    response.end(isFirst ? "012345678" : "x");
   });
   const source = openOrigin(t);
   const info = await statOf(source, fileAt(base));
-  const read = () => readRange(source, fileAt(base), info, { start: 2, end: 5 });
-  range = "3-3";
-  await rejects(read(), { code: "protocol" });
-  range = "2-2";
-  await rejects(read(), { code: "interrupted" });
+  for (sent of ["3-3", "2-2"]) {
+    equal(String(await readRange(source, fileAt(base), info, { start: 2, end: 5 })), "234");
+  }
   equal(condition, '"a"');
 });
 

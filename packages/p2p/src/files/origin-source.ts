@@ -8,14 +8,16 @@ import { parseFileRequest } from "./file-request.ts";
 import type { FileRequest, FileSource } from "./file-source.ts";
 import type { FtpSource } from "./ftp-source.ts";
 import { createGetFile } from "./http-requests.ts";
-import { readHttp, statHttp } from "./http-source.ts";
+import { HttpSource, keptMax } from "./http-source.ts";
 
 export interface OriginSourceOptions {
   /** Allowed hosts, as `host` or `host:port`, also for redirects. Null allows all. */
   readonly hosts: readonly string[] | null;
   /** A connection without progress for this long fails with `stalled`. */
   readonly stallMs: number;
-  /** The limit for each HTTP host. */
+  /** The time that an HTTP server has to begin its response. The default is `stallMs`. */
+  readonly responseMs?: number;
+  /** The limit for each HTTP host, apart from a few responses that wait for their reader. */
   readonly connectionsMax: number;
   /**
    * Decides whether an IP address may be contacted; if not, the call throws IoError `forbidden`.
@@ -45,8 +47,16 @@ export function createOriginSource(env: Env, options: OriginSourceOptions): Orig
   const { hosts, stallMs, connectionsMax, insecure = false, certsDir } = options;
   const tls = { insecure, ...(typeof certsDir === "string" ? { certsDirs: [certsDir] } : {}) };
   const guard = mayReach === null ? {} : { mayReach };
-  const http = createHttpClient(env, { stallMs, connectionsMax, ...tls, ...guard });
+  const http = createHttpClient(env, {
+    stallMs,
+    responseMs: options.responseMs ?? stallMs,
+    connectionsMax: connectionsMax + keptMax,
+    lenient: true,
+    ...tls,
+    ...guard,
+  });
   const get = createGetFile(env, http, hosts);
+  const web = new HttpSource(env.clock, get);
   const contextFor = createContextFor(env.clock, tls);
   const ftp = async (): Promise<FtpSource> => {
     const { createFtpSource } = await import("./ftp-source.ts");
@@ -58,19 +68,22 @@ export function createOriginSource(env: Env, options: OriginSourceOptions): Orig
       const url = parseFileRequest(file);
       if (!url.ok) return url;
       if (isFtp(url.value)) return await (await ftp()).stat(url.value, signal);
-      return await statHttp(get, { url: url.value, headers: file.headers, signal });
+      return await web.stat(file, signal);
     },
     read: async (file, info, range, signal) => {
       const url = parseFileRequest(file);
       if (!url.ok) return url;
       if (isFtp(url.value)) return await (await ftp()).read(url.value, info, range, signal);
-      return await readHttp(get, { url: url.value, headers: file.headers, signal }, info, range);
+      return await web.read(file, info, range, signal);
     },
     listFtp: async (directory, signal) => {
       const url = parseFileRequest(directory);
       return url.ok ? await (await ftp()).list(url.value, signal) : url;
     },
-    close: () => http.close(),
+    close: () => {
+      web.close();
+      http.close();
+    },
   };
 }
 

@@ -68,12 +68,12 @@ class PieceCache implements PieceStore {
     }));
   }
 
-  open(digest: Digest, bytes: number): Promise<HeldBlob> {
+  open(digest: Digest, bytes: number, overdraftBytes = 0): Promise<HeldBlob> {
     return this.#exclusively(async () => {
       const cached = this.#entries.get(digest);
       if (cached !== undefined && cached.bytes === bytes) return await this.#use(cached);
       if (cached !== undefined) await this.#replaceable(cached, bytes);
-      await this.#evictFor(bytes);
+      await this.#evictFor(bytes, overdraftBytes);
       const entry = this.#add({ digest, bytes, pieces: 0, proved: false });
       try {
         return await this.#use(entry);
@@ -178,7 +178,7 @@ class PieceCache implements PieceStore {
     await this.#remove(cached);
   }
 
-  async #evictFor(bytes: number): Promise<void> {
+  async #evictFor(bytes: number, overdraftBytes: number): Promise<void> {
     const promised = this.#total(unfilledBytes);
     const free = (await this.#backend.freeBytes()) - promised;
     let lacking = bytes - Math.min(free, this.#bytesMax - this.usage.bytes);
@@ -189,7 +189,8 @@ class PieceCache implements PieceStore {
       evicted.push(entry);
       lacking -= entry.bytes;
     }
-    if (lacking > 0) throw this.#full(bytes, free);
+    const freed = evicted.reduce((sum, entry) => sum + entry.bytes, 0);
+    if (lacking > overdraftBytes || bytes > free + freed) throw this.#full(bytes, free);
     for (const entry of evicted) await this.#remove(entry);
   }
 

@@ -10,9 +10,10 @@ import type { PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
 export interface PieceStore {
   /**
    * Opens a blob until `release`. A new blob is created with its full size reserved. Throws
-   * `disk-full` if it would not fit even after evicting every unused blob.
+   * `disk-full` if it would not fit even after evicting every unused blob, and exceeding the
+   * capacity by `overdraftBytes`.
    */
-  open(digest: Digest, bytes: number): Promise<HeldBlob>;
+  open(digest: Digest, bytes: number, overdraftBytes?: number): Promise<HeldBlob>;
   /** Like `open`, but returns null if the blob is not cached. */
   find(digest: Digest): Promise<HeldBlob | null>;
   /** Lists the cached blobs, least recently used first. */

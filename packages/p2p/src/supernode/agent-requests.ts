@@ -3,7 +3,7 @@
 
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { type Digest, parseDigest, verifyDigest } from "@sampan/oci/model";
-import { redactUrl } from "../files/file-request.ts";
+import { redactUrl, refusal } from "../files/file-request.ts";
 import type { Trust } from "../identity/identity.ts";
 import { declinedText } from "../source/outage.ts";
 import type { UnsentPulls } from "../source/pull-reports.ts";
@@ -19,11 +19,12 @@ import {
   type NodeId,
 } from "../wire/messages.ts";
 import { FileRequests, type FileRequestsDeps } from "./file-requests.ts";
+import { Leases } from "./leases.ts";
 import { Manifests } from "./manifests.ts";
 import { Permissions } from "./permissions.ts";
 import { ResponseCache } from "./response-cache.ts";
+import type { SegmentedFileDeps } from "./segmented-file.ts";
 import { SharedContents } from "./shared-contents.ts";
-import type { Swarms } from "./swarms.ts";
 
 /** TTL of a grant. Revoked access ends when the last ticket issued from it expires. */
 const yesMs = 60_000;
@@ -40,16 +41,15 @@ const manifestBytesMax = frameBytesMax - 8 * 1024;
 const challengeCharsMax = 8 * 1024;
 const messageCharsMax = 1_000;
 
-export interface AgentRequestsDeps extends FileRequestsDeps {
+export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
   readonly source: Source;
   readonly unsentPulls?: UnsentPulls | undefined;
-  readonly swarms: Pick<Swarms, "admit">;
   readonly createTicket: (digest: Digest, link: Link, trust: Trust) => Uint8Array;
 }
 
-type AgentRequest = MessageOf<"find" | "find-file"> | ManifestQuery;
+type AgentRequest = MessageOf<"find" | "find-file" | "find-segment"> | ManifestQuery;
 type ManifestQuery = MessageOf<"manifest" | "preheat-manifest">;
-type Reply = MessageOf<"found" | "manifest-found" | "file-found">;
+type Reply = MessageOf<"found" | "manifest-found" | "file-found" | "segment-found">;
 
 export class AgentRequests {
   readonly files: FileRequests;
@@ -57,6 +57,7 @@ export class AgentRequests {
   readonly #deps: AgentRequestsDeps;
   readonly #signal: AbortSignal;
   readonly #permissions: Permissions;
+  readonly #leases: Leases;
   readonly #blobs: ResponseCache<Result<FoundBlob, Refusal>>;
   readonly #manifests: Manifests;
   readonly #small: SharedContents;
@@ -69,6 +70,7 @@ export class AgentRequests {
     this.#deps = deps;
     this.#signal = signal;
     this.files = new FileRequests(env, deps, signal);
+    this.#leases = new Leases(env, deps, signal);
     this.#permissions = new Permissions(env);
     const lifeMs = (answer: Result<FoundBlob, Refusal>) => (answer.ok ? yesMs : noMs);
     this.#blobs = new ResponseCache(env, { entriesMax: blobsMax, lifeMs });
@@ -81,6 +83,7 @@ export class AgentRequests {
   }
 
   handleMessage(link: Link, message: Message): void {
+    if (message.type === "read-position") this.#leases.report(link.node, message);
     if (!isRequest(message)) return;
     const open = this.#open.get(link.node) ?? 0;
     if (open >= requestsMax) {
@@ -107,9 +110,10 @@ export class AgentRequests {
     const holdingOn = this.#holdOn(link, query);
     try {
       const host = query.type === "find-file" ? hostOf(query.url) : query.registry;
-      const reply = isElsewhere(host, link)
-        ? err(elsewhere(host))
-        : await this.#replyTo(link, query);
+      const reply =
+        query.type !== "find-segment" && isElsewhere(host, link)
+          ? err(elsewhere(host))
+          : await this.#replyTo(link, query);
       if (!reply.ok) this.#refuse(link, query, reply.error);
       else {
         this.#answered.add(1, { about: query.type, answer: "yes" });
@@ -137,12 +141,17 @@ export class AgentRequests {
       log.info("request to the source of a file failed", { url: redactUrl(query.url), error });
       return;
     }
+    if (query.type === "find-segment") {
+      log.info("cannot open a segment", { id: query.id, error });
+      return;
+    }
     const { registry, repository } = query;
     log.info("request to the upstream registry failed", { registry, repository, error });
   }
 
   async #replyTo(link: Link, query: AgentRequest): Promise<Result<Reply, Refusal>> {
     if (query.type === "find-file") return await this.#file(link, query);
+    if (query.type === "find-segment") return await this.#segment(link, query);
     if (query.type !== "find") return await this.#manifest(query);
     const { source } = this.#deps;
     const found = await this.#permissions.ask({
@@ -162,6 +171,7 @@ export class AgentRequests {
     }
     const admitted = await this.#deps.swarms.admit(query, bytes);
     if (!admitted.ok) return admitted;
+    this.#leases.grant(link.node, query, bytes);
     const ticket = this.#deps.createTicket(digest, link, admitted.value);
     return ok({ ...reply, ticket, content: new Uint8Array() });
   }
@@ -169,16 +179,31 @@ export class AgentRequests {
   async #file(link: Link, query: MessageOf<"find-file">): Promise<Result<Reply, Refusal>> {
     const { filteredQueryParams, request, url } = query;
     const sent = query.headers.map(({ name, value }) => [name, value] as const);
-    const caller = await this.files.authorize({ url, headers: sent, filteredQueryParams });
+    const caller = await this.files.authorize(
+      { url, headers: sent, filteredQueryParams },
+      query.version,
+    );
     if (!caller.ok) return caller;
     const { digest: id, info } = caller.value;
     const { bytes, ranges, version } = info;
     const headers = Object.entries(info.headers).map(([name, value]) => ({ name, value }));
     const reply = { type: "file-found", request, id, bytes, version, ranges, headers } as const;
     if (query.version !== version || bytes === 0) return ok({ ...reply, ticket: new Uint8Array() });
-    const admitted = await this.#deps.swarms.admit(caller.value, bytes);
-    if (!admitted.ok) return admitted;
-    return ok({ ...reply, ticket: this.#deps.createTicket(id, link, admitted.value) });
+    const whole = await this.#leases.grant(link.node, caller.value, bytes).whole(caller.value);
+    if (whole !== null) {
+      return ok({ ...reply, ticket: this.#deps.createTicket(id, link, whole.swarm.trust) });
+    }
+    if (link.supports("segments")) return ok({ ...reply, ticket: new Uint8Array() });
+    return err(refusal(503, "the file does not fit in the supernode's cache; upgrade the agent"));
+  }
+
+  async #segment(link: Link, query: MessageOf<"find-segment">): Promise<Result<Reply, Refusal>> {
+    const segment = await this.#leases.segment(link.node, query);
+    if (!segment.ok) return segment;
+    const { start, swarm } = segment.value;
+    const { bytes, digest: id } = swarm.membership.held;
+    const ticket = this.#deps.createTicket(id, link, swarm.trust);
+    return ok({ type: "segment-found", request: query.request, id, start, bytes, ticket });
   }
 
   async #read(caller: BlobRequest, bytes: number): Promise<Result<Uint8Array, Refusal>> {
@@ -226,7 +251,9 @@ export class AgentRequests {
 }
 
 function isRequest(message: Message): message is AgentRequest {
-  return ["find", "find-file", "manifest", "preheat-manifest"].includes(message.type);
+  return ["find", "find-file", "find-segment", "manifest", "preheat-manifest"].includes(
+    message.type,
+  );
 }
 
 /**

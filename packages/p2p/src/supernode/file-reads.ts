@@ -1,8 +1,8 @@
 // Adapts the origin of a file to the back-to-source fetch of blobs.
 
 import { err, errorCode, IoError, ok } from "@sampan/env";
-import { type FileCaller, isFileCaller, readAnyRange } from "../files/file-caller.ts";
-import { changedError, refusal } from "../files/file-request.ts";
+import { type FileCaller, isFileCaller, oneTimeVersion } from "../files/file-caller.ts";
+import { changedError, isDenial, refusal } from "../files/file-request.ts";
 import type { FileSource } from "../files/file-source.ts";
 import type { Source } from "../source/source.ts";
 
@@ -54,13 +54,16 @@ export function createFileReads(files: FileSource, onChanged: () => void): Sourc
     if (!isFileCaller(caller) || caller.credential === "") {
       return err(refusal(401, "the source no longer accepts any caller's credentials"));
     }
-    stops.add(range.start).add(range.end);
-    const read = await readAnyRange(files, caller, range, signal).catch(rethrow);
+    const isOneTime = caller.info.version === oneTimeVersion;
+    const info = isOneTime ? { ...caller.info, version: null } : caller.info;
+    const read = await files.read(caller.file, info, range, signal).catch(rethrow);
     // A refusal would drop the caller, so a temporary one is thrown and the read is retried.
-    if (!read.ok && (read.error.status >= 500 || read.error.status === 429)) {
+    if (!read.ok && !isDenial(read.error)) {
       throw new IoError("unreachable", read.error.message);
     }
-    return read.ok ? ok(checked(read.value, range.start, caller, signal)) : read;
+    if (!read.ok || isOneTime) return read;
+    stops.add(range.start).add(range.end);
+    return ok(checked(read.value, range.start, caller, signal));
   };
 
   return {

@@ -57,6 +57,10 @@ export class ResponseCache<Value> {
     return entry.answer;
   }
 
+  delete(key: string): void {
+    this.#entries.delete(key);
+  }
+
   /**
    * Checks two entries per insertion and removes expired ones, even those after longer-lived
    * entries. A flood of denials thus neither fills memory nor evicts valid responses.

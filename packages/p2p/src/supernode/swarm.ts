@@ -1,7 +1,7 @@
 // One blob on a supernode: its members, its back-to-source fetch, and its accepted registries.
 
 import type { Env } from "@sampan/env";
-import { SourceBudget } from "../core/index.ts";
+import { type PieceRun, SourceBudget } from "../core/index.ts";
 import type { Membership, TrackerMessage } from "../exchange/exchange.ts";
 import { type Trust, ticketLifeMs } from "../identity/identity.ts";
 import type { Source } from "../source/source.ts";
@@ -118,10 +118,15 @@ export class Swarm {
       const pieces = isBarred ? 0 : this.#budget.grant(trackerMessage.pieces, fails, now);
       this.membership.tell(link, { type: "grant-source", pieces });
     } else if (trackerMessage.type === "want") {
-      this.#sourceFetch.hurry(trackerMessage, this.#ending.signal);
+      this.hurry(trackerMessage);
     } else if (trackerMessage.type === "progress") {
       this.#deps.onReceived(link, this.#statistics.note(link, trackerMessage, now, link.node));
     }
+  }
+
+  /** Reads these pieces from the source ahead of the others. */
+  hurry(run: PieceRun): void {
+    this.#sourceFetch.hurry(run, this.#ending.signal);
   }
 
   gone(link: Link): void {

@@ -37,12 +37,23 @@ export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "isThrottled"
   readonly createTicket: (digest: Digest, trust: Trust) => Uint8Array;
 }
 
+/** What sets the swarm of a segment apart. */
+export interface SegmentOptions {
+  source(onChanged: () => void): Source;
+  /** True if the source is another swarm. */
+  readonly isCopy: boolean;
+  /** A segment that no reader needs is closed as soon as its space is. */
+  isNeeded(): boolean;
+  readonly overdraftBytes: number;
+}
+
 export class Swarms {
   readonly #env: Env;
   readonly #deps: SwarmsDeps;
   readonly #reads = new Slots(readsMax);
   readonly #opening = new Map<Digest, Promise<Swarm>>();
   readonly #open = new Map<Digest, Swarm>();
+  readonly #segments = new WeakMap<Swarm, SegmentOptions>();
   readonly #denylist: SourceDenylist;
 
   constructor(env: Env, deps: SwarmsDeps) {
@@ -80,6 +91,22 @@ export class Swarms {
     return err(refusal(502, `${registry} did not prove that it has ${digest}`));
   }
 
+  /** Opens a swarm and admits no client. Returns null if the cache has no space for it. */
+  async open(digest: Digest, bytes: number, segment?: SegmentOptions): Promise<Swarm | null> {
+    try {
+      const swarm = await this.#opened(digest, bytes, segment);
+      if (segment !== undefined) this.#segments.set(swarm, segment);
+      return swarm;
+    } catch (error) {
+      if (errorCode(error) === "disk-full") return null;
+      throw error;
+    }
+  }
+
+  get(digest: Digest): Swarm | undefined {
+    return this.#open.get(digest);
+  }
+
   handleMessage(membership: Membership, link: Link, trackerMessage: TrackerMessage): void {
     this.#open.get(membership.held.digest)?.handleMessage(link, trackerMessage);
   }
@@ -89,7 +116,7 @@ export class Swarms {
     const swarm = this.#open.get(digest);
     if (swarm === undefined) return !this.#opening.has(digest);
     if (swarm.status().downloading > 0) return false;
-    this.#close(swarm);
+    this.close(swarm);
     return true;
   }
 
@@ -114,11 +141,12 @@ export class Swarms {
         moved.add(sent, { way: "sent" });
       }
       for (const swarm of [...this.#open.values()]) {
-        if (!swarm.hasMembers && !this.#isWanted(swarm)) this.#close(swarm);
+        if (swarm.hasMembers || this.#isWanted(swarm)) continue;
+        if (!this.#segments.get(swarm)?.isNeeded()) this.close(swarm);
       }
       swarms.set(this.#open.size);
     }
-    for (const swarm of [...this.#open.values()]) this.#close(swarm);
+    for (const swarm of [...this.#open.values()]) this.close(swarm);
   }
 
   status(): SwarmStatus[] {
@@ -127,7 +155,7 @@ export class Swarms {
   }
 
   /** Concurrent callers share one open operation. */
-  #opened(digest: Digest, bytes: number): Promise<Swarm> {
+  #opened(digest: Digest, bytes: number, segment?: SegmentOptions): Promise<Swarm> {
     const known = this.#opening.get(digest);
     if (known !== undefined) return known;
     if (this.#opening.size >= swarmsMax && !this.#closeUnwanted()) {
@@ -136,7 +164,7 @@ export class Swarms {
     if (isFileId(digest) && this.#fileSwarms >= fileSwarmsMax && !this.#closeUnwanted(isFileId)) {
       return Promise.reject(new IoError("busy", `too many files: the limit is ${fileSwarmsMax}`));
     }
-    const opening = this.#enter(digest, bytes);
+    const opening = this.#enter(digest, bytes, segment);
     this.#opening.set(digest, opening);
     opening.catch(() => this.#opening.delete(digest));
     return opening;
@@ -146,18 +174,20 @@ export class Swarms {
     return [...this.#opening.keys()].filter(isFileId).length;
   }
 
-  async #enter(digest: Digest, bytes: number): Promise<Swarm> {
-    const held = await this.#hold(digest, bytes);
+  async #enter(digest: Digest, bytes: number, segment?: SegmentOptions): Promise<Swarm> {
+    const held = await this.#hold(digest, bytes, segment?.overdraftBytes ?? 0);
     const { createTicket, exchange, onReceived } = this.#deps;
     const opening = 1 + this.#env.random.int(2 ** 32 - 1);
     const membership = exchange.enter({ held, ticket: null, opening, shared: true });
+    const onChanged = (): void => this.#discard(swarm);
     const swarm: Swarm = new Swarm(this.#env, {
-      source: this.#sourceOf(digest, () => this.#discard(swarm)),
+      source: segment?.source(onChanged) ?? this.#sourceOf(digest, onChanged),
       membership,
       opening,
       onReceived,
-      reads: this.#reads,
       isThrottled: this.#deps.isThrottled,
+      // A copy waits for the read of its source, so it must not take that read's slot.
+      reads: segment?.isCopy ? new Slots(readsMax) : this.#reads,
       createTicket: (trust) => createTicket(digest, trust),
     });
     this.#open.set(digest, swarm);
@@ -165,7 +195,7 @@ export class Swarms {
       if (isProved || this.#open.get(digest) !== swarm) return;
       if (held.have.isFull) this.#denySources(swarm.readFrom, digest);
       // The next client starts a new swarm.
-      this.#close(swarm);
+      this.close(swarm);
     });
     return swarm;
   }
@@ -180,7 +210,7 @@ export class Swarms {
     const { held } = swarm.membership;
     this.#env.log.info("a file changed at its source during the download", { id: held.digest });
     held.forget();
-    this.#close(swarm);
+    this.close(swarm);
   }
 
   /** Handles a complete blob that does not match its digest. */
@@ -191,7 +221,7 @@ export class Swarms {
   }
 
   /** Opens the blob in the piece store, closing idle swarms if space is needed. */
-  async #hold(digest: Digest, bytes: number): Promise<HeldBlob> {
+  async #hold(digest: Digest, bytes: number, overdraftBytes: number): Promise<HeldBlob> {
     for (;;) {
       try {
         const held = await this.#deps.pieces.open(digest, bytes);
@@ -200,7 +230,10 @@ export class Swarms {
         held.forget();
         held.release();
       } catch (error) {
-        if (errorCode(error) !== "disk-full" || !this.#closeUnwanted()) throw error;
+        if (errorCode(error) !== "disk-full") throw error;
+        if (this.#closeUnwanted()) continue;
+        if (overdraftBytes === 0) throw error;
+        return await this.#deps.pieces.open(digest, bytes, overdraftBytes);
       }
     }
   }
@@ -210,10 +243,11 @@ export class Swarms {
     let oldest: Swarm | null = null;
     for (const swarm of this.#open.values()) {
       if (!mayClose(swarm.membership.held.digest)) continue;
-      if (oldest === null || swarm.wantedAt < oldest.wantedAt) oldest = swarm;
+      if (oldest !== null && swarm.wantedAt >= oldest.wantedAt) continue;
+      if (!(this.#segments.get(swarm)?.isNeeded() ?? this.#isWanted(swarm))) oldest = swarm;
     }
-    if (oldest === null || this.#isWanted(oldest)) return false;
-    this.#close(oldest);
+    if (oldest === null) return false;
+    this.close(oldest);
     return true;
   }
 
@@ -221,7 +255,7 @@ export class Swarms {
     return this.#env.clock.monotonic() - wantedAt < idleMs;
   }
 
-  #close(swarm: Swarm): void {
+  close(swarm: Swarm): void {
     const { digest } = swarm.membership.held;
     if (this.#open.get(digest) !== swarm) return;
     this.#open.delete(digest);

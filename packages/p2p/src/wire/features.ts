@@ -9,6 +9,8 @@
 export const allFeatures = [
   /** Swarms of files that are not registry blobs. */
   "files",
+  /** Segments of what does not fit in a cache, and tickets for a download that has begun. */
+  "segments",
   /** Compressed piece data. */
   "compression",
   /** Preheat requests from a supernode to an agent. */

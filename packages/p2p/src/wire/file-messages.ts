@@ -1,7 +1,7 @@
 // Messages about files, for links that support the `files` feature. An error is sent as `refused`.
 
 import type { Digest } from "@sampan/oci/model";
-import { type Field, FrameError, flag, list, record, text, u48 } from "./fields.ts";
+import { type Field, FrameError, flag, list, record, text, u32, u48 } from "./fields.ts";
 import { parseSwarmId } from "./file-id.ts";
 import { type Forms, form, headerBytesMax, request, ticket } from "./forms.ts";
 import type { RequestNumber } from "./messages.ts";
@@ -31,9 +31,40 @@ export type FileMessage =
       readonly version: string;
       readonly ranges: boolean;
       readonly headers: readonly WireHeader[];
-      /** Empty unless the request named the current version. */
+      /** Empty unless the request named the current version, or if there are only segments. */
       readonly ticket: Uint8Array;
+    }
+  /** Continues a download that `find` or `find-file` authorized. It needs the `segments` feature. */
+  | {
+      readonly type: "find-segment";
+      readonly request: RequestNumber;
+      readonly id: Digest;
+      readonly registry: string;
+      readonly offset: number;
+      /** The largest segment size that the agent can hold, or 0 for the whole file. */
+      readonly bytesMax: number;
+    }
+  | {
+      readonly type: "segment-found";
+      readonly request: RequestNumber;
+      /** The ID of the segment's own swarm. */
+      readonly id: Digest;
+      readonly start: number;
+      readonly bytes: number;
+      readonly ticket: Uint8Array;
+    }
+  /** A reader of segments needs nothing before `position`. */
+  | {
+      readonly type: "read-position";
+      readonly id: Digest;
+      readonly registry: string;
+      readonly reader: number;
+      readonly position: number;
     };
+
+/** Refusals of `find-segment` after which the agent authorizes again, or retries. */
+export const noLeaseStatus = 410;
+export const busyStatus = 429;
 
 /** The limit on a version, in characters. */
 export const versionCharsMax = 2_048;
@@ -73,4 +104,7 @@ export const fileForms: Forms<FileMessage> = {
     headers,
     ticket,
   }),
+  "find-segment": form(66, { request, id: swarmId, registry: value, offset: u48, bytesMax: u48 }),
+  "segment-found": form(67, { request, id: swarmId, start: u48, bytes: u48, ticket }),
+  "read-position": form(68, { id: swarmId, registry: value, reader: u32, position: u48 }),
 };

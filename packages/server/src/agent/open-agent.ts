@@ -46,6 +46,8 @@ export interface AgentDeps {
  * itself.
  */
 const sourceStallMs = 10_000;
+/** A server may build or fetch a file before it responds. */
+const fileResponseMs = 240_000;
 const sourceConnectionsMax = 32;
 /** The limit on pieces in flight to all neighbours together. */
 const sendingMax = 16;
@@ -77,6 +79,7 @@ export async function openAgent(
     hosts: null,
     certsDir: config.certsDir,
     stallMs: sourceStallMs,
+    responseMs: fileResponseMs,
     connectionsMax: sourceConnectionsMax,
   });
   closers.add("connections to the sources of files", () => origin.close());

@@ -70,7 +70,7 @@ export const agentSettings = {
     absent: "a tenth of the disk, at most 20GiB",
     description:
       "Disk space for the piece cache. The least recently used blobs are evicted first; a blob " +
-      "that does not fit is streamed without caching.",
+      "that does not fit is shared in segments.",
   }),
   peerCompression: setting(toggle, {
     default: "true",

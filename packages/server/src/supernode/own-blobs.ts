@@ -62,8 +62,8 @@ export function createOwnPieces(env: Env, deps: OwnBlobsDeps): PieceStore {
     return new OwnBlob(env, { digest, ...blobFile, file: await open(blobFile.path) });
   };
   return {
-    open: async (digest, bytes) => {
-      return (await openOwn(digest, bytes)) ?? (await pieces.open(digest, bytes));
+    open: async (digest, bytes, overdraftBytes) => {
+      return (await openOwn(digest, bytes)) ?? (await pieces.open(digest, bytes, overdraftBytes));
     },
     find: async (digest) => (await openOwn(digest, null)) ?? (await pieces.find(digest)),
     list: () => pieces.list(),

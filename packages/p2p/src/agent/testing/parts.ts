@@ -38,6 +38,7 @@ export interface SupernodeSettings {
   readonly name: string;
   readonly others: readonly string[];
   readonly upstreams?: readonly Upstream[];
+  readonly cacheBytes?: number | undefined;
   /** Defaults to all features. */
   readonly features?: readonly Feature[] | undefined;
 }
@@ -83,7 +84,7 @@ export function runAgent(
 export function runSupernode(
   env: Env,
   cluster: Cluster,
-  { name, others, upstreams = [], features }: SupernodeSettings,
+  { name, others, upstreams = [], features, cacheBytes = 256 * MiB }: SupernodeSettings,
 ): Running & { readonly supernode: Supernode } {
   const self = { ...nodeOf("supernode", name, `${name}:8002`), ...(features && { features }) };
   const supernode = createSupernode(
@@ -95,7 +96,7 @@ export function runSupernode(
       unsentPulls: unsentPullsOf(cluster, name),
       ...(cluster.files === undefined ? {} : { files: cluster.files }),
       dialer: cluster.network.dialer(self),
-      pieces: createMemoryPieces(env, { bytesMax: 256 * MiB }),
+      pieces: createMemoryPieces(env, { bytesMax: cacheBytes }),
     },
     { zone: "", uploadRate: null, supernodes: others, upstreams },
   );

@@ -55,8 +55,9 @@ export class VirtualCluster {
     name = "supernode",
     others: readonly string[] = [],
     features?: readonly Feature[],
+    cacheBytes?: number,
   ): VirtualSupernode {
-    return this.#track(runSupernode(this.#env(name), this, { name, others, features }));
+    return this.#track(runSupernode(this.#env(name), this, { name, others, features, cacheBytes }));
   }
 
   /** `pieces` is the cache left by an earlier agent. */

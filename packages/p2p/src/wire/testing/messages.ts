@@ -85,6 +85,23 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     filteredQueryParams: ["sig"],
     version: "v1",
   },
+  "find-segment": {
+    type: "find-segment",
+    request,
+    id: digest,
+    registry: "a",
+    offset: 1,
+    bytesMax: 2,
+  },
+  "segment-found": {
+    type: "segment-found",
+    request,
+    id: digest,
+    start: 1,
+    bytes: 2,
+    ticket: bytes,
+  },
+  "read-position": { type: "read-position", id: digest, registry: "a", reader: 1, position: 2 },
   "file-found": {
     type: "file-found",
     request,

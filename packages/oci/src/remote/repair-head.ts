@@ -1,0 +1,28 @@
+// Removes the header lines that curl ignores, but that Node's parser rejects even when lenient.
+
+import type { Socket } from "node:net";
+
+/** The parser's errors that `repairHead` can prevent. */
+export const repairableCodes: readonly (string | null)[] = [
+  "HPE_INVALID_HEADER_TOKEN",
+  "HPE_UNEXPECTED_CONTENT_LENGTH",
+];
+
+/** Drops invalid names and exact repetitions from the next response head, if it fits the limit. */
+export function repairHead(socket: Socket, bytesMax: number): void {
+  const { push } = socket;
+  let text = "";
+  socket.push = (chunk: Buffer | null): boolean => {
+    text += chunk?.toString("latin1") ?? "";
+    const end = text.search(/\r?\n\r?\n/);
+    if (end < 0 && chunk !== null && text.length <= bytesMax) return true;
+    socket.push = push;
+    if (end >= 0) {
+      const [status, ...lines] = text.slice(0, end).split(/\r?\n/);
+      const valid = new Set(lines.filter((line) => /^[\w!#$%&'*+.^`|~-]+:/.test(line)));
+      text = [status, ...valid].join("\r\n") + text.slice(end);
+    }
+    const hasRoom = socket.push(Buffer.from(text, "latin1"));
+    return chunk === null ? socket.push(null) : hasRoom;
+  };
+}
