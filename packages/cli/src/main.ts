@@ -45,7 +45,7 @@ import { addBackup } from "./backup/backup.ts";
 import { addCompletion } from "./completion.ts";
 import { addDocs } from "./docs.ts";
 import { addFlagAliases } from "./flag-aliases.ts";
-import { addGet, defineGet } from "./get/get.ts";
+import { addGet } from "./get/get.ts";
 import { addKv } from "./host/kv.ts";
 import { addPreheat } from "./host/preheat.ts";
 import { addResetPassword } from "./host/reset-password.ts";
@@ -61,6 +61,7 @@ import { applyVerb, exportVerb } from "./state/verbs.ts";
 import type { Terminal } from "./terminal.ts";
 import { addVersion } from "./version.ts";
 
+export { dfgetMain } from "./entry-point.ts";
 export type { Terminal } from "./terminal.ts";
 
 /** Runs the arguments (without the program name) and returns the exit code; see FailureExitCode. */
@@ -70,18 +71,6 @@ export async function main(argv: readonly string[], terminal: Terminal): Promise
     return 0;
   } catch (error) {
     return exitCodeOf(error, escapingTerminal(terminal), "sampan");
-  }
-}
-
-/** Runs the `dfget` program, which is `sampan get` under its own name. */
-export async function dfgetMain(argv: readonly string[], unescaped: Terminal): Promise<number> {
-  const terminal = escapingTerminal(unescaped);
-  try {
-    const program = defineGet(createRoot("dfget", terminal), terminal, "dfget");
-    await program.parseAsync([...argv], { from: "user" });
-    return 0;
-  } catch (error) {
-    return exitCodeOf(error, terminal, "dfget");
   }
 }
 

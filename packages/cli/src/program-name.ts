@@ -2,7 +2,7 @@
 
 import { realpathSync } from "node:fs";
 import { basename, delimiter, extname, isAbsolute, join, sep } from "node:path";
-import { isLoopback } from "@sampan/server/config";
+import { isLoopback } from "@sampan/env/parse";
 import type { Terminal } from "./terminal.ts";
 
 export interface Launch {

@@ -3,10 +3,10 @@
 import type { Log } from "@sampan/env";
 
 export class Closers {
-  readonly #log: Log;
+  readonly #log: Pick<Log, "error">;
   readonly #closers: { readonly name: string; readonly close: () => Promise<void> }[] = [];
 
-  constructor(log: Log) {
+  constructor(log: Pick<Log, "error">) {
     this.#log = log;
   }
 

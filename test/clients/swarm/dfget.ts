@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdir, mkdtemp, readdir, readFile } from "node:fs/promises";
+import { chmod, chown, mkdir, mkdtemp, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { Bench, Check, Client } from "../client.ts";
 import { type Daemon, run, startDaemon, tryRun } from "../command.ts";
@@ -44,13 +44,15 @@ interface World {
   /** Returns a path in a new, empty directory. */
   newOutput(): Promise<string>;
   /** Returns all that dfget printed. Throws if it exits with another code. */
-  get(args: readonly string[], code?: number): Promise<string>;
+  get(args: readonly string[], code?: number, wrapper?: readonly string[]): Promise<string>;
   /** Starts dfget, and waits until it has recorded some progress. */
   begin(url: string, output: string, args: readonly string[]): Promise<Daemon>;
 }
 
 async function prepare(bench: Bench): Promise<readonly Check[]> {
   const { folder, atEnd } = bench;
+  // Some checks run dfget as another user.
+  for (const path of [dirname(folder), folder]) await chmod(path, (await stat(path)).mode | 0o011);
   const sources = await startSources(bench);
   const supernode = await startSupernode(join(folder, "supernode"), sources.trust);
   atEnd(() => end(supernode.daemon));
@@ -80,8 +82,8 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
     content,
     temporary,
     newOutput: async () => join(await mkdtemp(join(folder, "out-")), "out"),
-    get: async (args, code = 0) => {
-      const result = await tryRun(program, args, { environment });
+    get: async (args, code = 0, wrapper = []) => {
+      const result = await tryRun("env", [...wrapper, program, ...args], { environment });
       const said = result.stderr + result.stdout;
       assert.equal(result.code, code, `dfget exited with ${result.code}:\n${said}`);
       return said;
@@ -101,6 +103,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
   return [
     ...sourceChecks(world),
     ...faultChecks(world),
+    ...handOverChecks(world),
     ...swarmChecks(world),
     ...(await proxyChecks(bench, sources, invitation)),
   ];
@@ -219,6 +222,94 @@ function faultChecks({ sources, content, get, begin, newOutput }: World): Check[
         } finally {
           await run("umount", [disk]);
         }
+      },
+    },
+  ];
+}
+
+function handOverChecks({ sources, agents, content, get, begin, newOutput }: World): Check[] {
+  const [agent, other] = agents;
+  const link = "--force-hard-link";
+  const through = (output: string, name = "file.bin", { mirror } = agent) => [
+    ...[`${sources.http}/${name}`, "-O", output, "--overwrite"],
+    ...["--agent", mirror, "--disable-back-to-source"],
+  ];
+  return [
+    {
+      name: "gives another user a copy of their own, or a link that they cannot change",
+      run: async () => {
+        const uid = 65534;
+        const asUser = ["setpriv", `--reuid=${uid}`, `--regid=${uid}`, "--clear-groups"];
+        const output = await newOutput();
+        await chmod(dirname(output), 0o755);
+        assert.match(await get([...through(output), link], 1, asUser), /permission denied/);
+        await chown(dirname(output), uid, uid);
+        assert.match(await get(through(output), 0, asUser), /from the supernode/);
+        await expectOnly(output, content);
+        assert.equal((await stat(output)).uid, uid);
+        assert.match(await get([...through(output), link], 0, asUser), /from the agent's cache/);
+        await expectOnly(output, content);
+        assert.equal((await stat(output)).nlink, 2);
+        for (const command of [
+          ["chmod", "u+w", output],
+          ["ls", join(agent.folder, "data", "pieces")],
+        ]) {
+          assert.match((await tryRun("env", [...asUser, ...command])).stderr, /permi/i);
+        }
+      },
+    },
+    {
+      name: "is not affected by an edit of a hard link, also while the agent is stopped",
+      run: async () => {
+        for (const name of ["running", "stopped"]) {
+          await sources.put(name, content);
+          const edited = await newOutput();
+          await get([...through(edited, name), link]);
+          if (name === "stopped") await agent.stop();
+          await writeFile(edited, Buffer.alloc(fileBytes), { flag: "r+" });
+          if (name === "stopped") await agent.restart();
+          for (const node of [other, agent]) {
+            const output = await newOutput();
+            await get(through(output, name, node));
+            await expectOnly(output, content);
+          }
+          await expectOnly(edited, Buffer.alloc(fileBytes));
+        }
+      },
+    },
+    {
+      name: "copies to another filesystem until it is full, and cannot link there",
+      run: async () => {
+        const output = await newOutput();
+        await run("mount", ["-t", "tmpfs", "-o", "size=12m", "tmpfs", dirname(output)]);
+        try {
+          assert.match(await get([...through(output), link], 1), /another mount/);
+          await get(through(output));
+          assert.match(await get(through(output), 1), /not enough space/);
+          await expectOnly(output, content);
+        } finally {
+          await run("umount", [dirname(output)]);
+        }
+      },
+    },
+    {
+      name: "streams in a mount namespace without the agent's cache",
+      run: async () => {
+        const script = 'mount -t tmpfs tmpfs "$0" && exec "$@"';
+        const apart = ["unshare", "--mount", "sh", "-c", script, agent.folder];
+        const output = await newOutput();
+        await get(through(output), 0, apart);
+        await expectOnly(output, content);
+        assert.match(await get([...through(output), link], 1, apart), /cannot open the agent's/);
+      },
+    },
+    {
+      name: "completes the ranges of a killed download from the agent's cache",
+      run: async () => {
+        const output = await newOutput();
+        await kill(await begin(`${sources.http}/file.bin`, output, slowly));
+        assert.match(await get(through(output)), /from an earlier run, .* from the agent's cache/);
+        await expectOnly(output, content);
       },
     },
   ];

@@ -76,6 +76,10 @@ test("invalid usage names the flag or variable, and not a secret", async (t) => 
     [[url], /DFGET_TIMEOUT: "99d" exceeds/, { DFGET_TIMEOUT: "99d" }],
     [[url, "--connections", "0"], /from 1 to 32/],
     [[url, "--storage-region", "x"], /no effect without an s3/],
+    [[url, "-I", "a"], /--include-files has no effect without --recursive/],
+    [[url, "-r", "-O", "d", "-I", "../a"], /--include-files "..\/a": expected a path below/],
+    [[url, "-l", "loud"], /--log-level: "loud" is not a level/],
+    [[url, "--force-hard-link", "--transfer-from-dfdaemon"], /no effect with --force-hard-link/],
     [[url, "--token", "secret"], /no effect without --supernode/],
     [[url, "--supernode", "127.0.0.1:1"], /needs a join token/],
   ];
@@ -85,6 +89,27 @@ test("invalid usage names the flag or variable, and not a secret", async (t) => 
     assert.match(terminal.errors(), expected);
     assert.doesNotMatch(terminal.errors(), /secret/);
   }
+});
+
+test("Dragonfly's flags label a download, or are ignored with a warning", async (t) => {
+  const { folder, address, requests } = await setUp(t);
+  const terminal = createTestTerminal({ environment });
+  const flags = "--tag v1 -p 3 --piece-length 4mib --ms-token secret --console -l trace".split(" ");
+  const args = [`http://${address}/a`, "-O", `${folder}/`, "-H", "X-Key: secret", ...flags];
+  assert.equal(await dfgetMain(args, terminal), 0, terminal.errors());
+  assert.match(requests.join(), /"x-dragonfly-tag":"v1"/);
+  assert.match(terminal.errors(), /warning: --priority has no effect.*a: 7 B from the source/s);
+  assert.doesNotMatch(terminal.errors(), /secret/);
+});
+
+test("--include-files selects paths, patterns and directories", async () => {
+  const flags = { output: "out", includeFiles: ["*.json", "sub/", "x/a.bin"] };
+  const { directory } = await readRequest("s3://bucket/", flags, {});
+  const paths = ["a.json", "sub/b/c", "x/a.bin", "a.bin", "x/a.json", "subway"];
+  assert.deepEqual(
+    paths.filter((path) => directory?.include?.(path)),
+    paths.slice(0, 3),
+  );
 });
 
 test("a flag overrides its variable, and only a named agent is required", async () => {

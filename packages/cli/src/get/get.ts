@@ -2,17 +2,20 @@
 // and meanings of Dragonfly's dfget.
 
 import { type Command, Option } from "commander";
+import { addFlagAliases } from "../flag-aliases.ts";
 import type { Terminal } from "../terminal.ts";
 import type { GetFlags } from "./request.ts";
+import { acceptUnusedFlags } from "./unused-flags.ts";
 
 export function addGet(program: Command, terminal: Terminal): void {
   const get = program.command("get").summary("download a file through the swarm (also: dfget)");
-  defineGet(get, terminal, "sampan get");
+  addFlagAliases(defineGet(get, terminal, "sampan get"));
 }
 
 /** `name` is the command as the user types it. */
 export function defineGet(command: Command, terminal: Terminal, name: string): Command {
   const append = (text: string, before: readonly string[] = []) => [...before, text];
+  acceptUnusedFlags(command, terminal);
   return (
     command
       .description(
@@ -34,8 +37,15 @@ export function defineGet(command: Command, terminal: Terminal, name: string): C
       .option("--rate-limit <SIZE>", "maximum bytes per second, such as 20MiB")
       .option("--connections <N>", "connections per file directly to the source (default: 4)")
       .option("--no-progress", "do not show a progress bar")
+      .option("--console", "print the log, which is mostly that of a temporary peer")
+      .option("-l, --log-level <LEVEL>", "for --console: debug, info (default), warn or error")
       .optionsGroup("Directories:")
       .option("-r, --recursive", "download all files under the URL")
+      .option(
+        "-I, --include-files <PATTERN>",
+        "only these, such as '*.json' or sub/; repeatable",
+        append,
+      )
       .option("--max-files <N>", "refuse a directory with more files (default: 100)")
       .option("--max-concurrent-requests <N>", "files to download at once (default: 5)")
       .optionsGroup("Swarm:")
@@ -44,12 +54,21 @@ export function defineGet(command: Command, terminal: Terminal, name: string): C
       .option("--token <TOKEN>", "join token for --supernode [SAMPAN_JOIN_TOKEN]")
       .option("--join-token-file <FILE>", "file with the join token [SAMPAN_JOIN_TOKEN_FILE]")
       .option("--disable-back-to-source", "fail if the swarm cannot supply the file")
+      .option("--force-hard-link", "make the output a read-only link to the agent's cache, or fail")
+      .option("--transfer-from-dfdaemon", "read the agent's socket instead of its cache")
+      .option("--tag <TEXT>", "share only with downloads that have this tag")
+      .option("--application <NAME>", "share only with downloads of this application")
       .optionsGroup("S3:")
       .option("--storage-endpoint <URL>", "endpoint of an S3-compatible service")
       .option("--storage-region <REGION>", "region of the bucket")
       .option("--storage-access-key-id <ID>", "access key ID")
       .option("--storage-access-key-secret <SECRET>", "secret access key")
       .option("--storage-session-token <TOKEN>", "session token of temporary credentials")
+      .option("--storage-security-token <TOKEN>", "the same as --storage-session-token")
+      .option(
+        "--storage-insecure-skip-verify <BOOLEAN>",
+        "accept any certificate; agents still verify",
+      )
       .optionsGroup("Options:")
       // The first version of Dragonfly spells the URL and the output like this.
       .addOption(new Option("-u, --url <URL>").hideHelp())

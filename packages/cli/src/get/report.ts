@@ -3,7 +3,7 @@
 
 import { basename } from "node:path";
 import type { Clock, Timer } from "@sampan/env";
-import type { DfgetObserver } from "@sampan/server/dfget";
+import type { DfgetObserver, Outcome } from "@sampan/server/dfget";
 import { barLine, formatBytes } from "../artifact/progress.ts";
 import { printable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
@@ -77,6 +77,7 @@ export function createReport(terminal: Terminal, options: ReportOptions): Report
       say("err", `downloading ${what} ${route}`);
       if (options.showsProgress && terminal.errorColumns() !== null) draw();
     },
+    notice: (message) => say("err", message),
     observe: (output) => ({
       started: (of, resumed) => {
         if (resumed > 0) say("err", `resuming ${output} after ${formatBytes(resumed)}`);
@@ -90,8 +91,10 @@ export function createReport(terminal: Terminal, options: ReportOptions): Report
     }),
     finished: (output, outcome) => {
       active.delete(output);
-      if (outcome.kind === "saved") say("out", `saved ${output} (${formatBytes(outcome.bytes)})`);
-      else if (outcome.kind === "exists") {
+      if (outcome.kind === "saved") {
+        say("out", `saved ${output} (${formatBytes(outcome.bytes)})`);
+        if (outcome.bytes > 0) say("err", `${output}: ${describeOrigins(outcome)}`);
+      } else if (outcome.kind === "exists") {
         say("out", `skipped ${output}: it exists; use --overwrite to replace it`);
       } else {
         counts.failed += 1;
@@ -103,4 +106,19 @@ export function createReport(terminal: Terminal, options: ReportOptions): Report
       erase();
     },
   };
+}
+
+function describeOrigins({ bytes, origins }: Extract<Outcome, { kind: "saved" }>): string {
+  const { agent = 0, cache = 0, peer = 0, source = 0, supernode = 0 } = origins ?? {};
+  const parts = {
+    "from an earlier run": bytes - agent - cache - peer - source - supernode,
+    "from the agent's cache": cache,
+    "from peers": peer,
+    "from the supernode": supernode,
+    "of unknown origin through the agent": agent,
+    "from the source": source,
+  };
+  return Object.entries(parts)
+    .flatMap(([origin, part]) => (part > 0 ? `${formatBytes(part)} ${origin}` : []))
+    .join(", ");
 }

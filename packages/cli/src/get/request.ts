@@ -2,8 +2,9 @@
 
 import { join } from "node:path";
 import { err, ok, type Result } from "@sampan/env";
+import type { LogLevel } from "@sampan/env/node";
 import { parseBoolean, parseDuration, parseSize } from "@sampan/env/parse";
-import { type Dfget, parseFileDigest } from "@sampan/server/dfget";
+import { type Dfget, parseFileDigest, parseIncludes } from "@sampan/server/dfget";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { cleanSecret, expectParsed, parseHostPort, rejectUnused } from "../input.ts";
@@ -19,6 +20,11 @@ type TextFlag =
   | "maxFiles"
   | "maxConcurrentRequests"
   | "agent"
+  | "tag"
+  | "application"
+  | "logLevel"
+  | "storageSecurityToken"
+  | "storageInsecureSkipVerify"
   | "storageEndpoint"
   | "storageRegion"
   | "storageAccessKeyId"
@@ -28,13 +34,15 @@ type TextFlag =
 export type GetFlags = Readonly<
   Partial<
     Record<TextFlag | "url" | "output" | "o" | "digest" | "token" | "joinTokenFile", string> &
-      Record<"header" | "filteredQueryParam" | "supernode", readonly string[]> &
-      Record<"overwrite" | "recursive" | "disableBackToSource" | "progress", boolean>
+      Record<"header" | "filteredQueryParam" | "includeFiles" | "supernode", readonly string[]> &
+      Record<"overwrite" | "recursive" | "disableBackToSource" | "progress", boolean> &
+      Record<"forceHardLink" | "transferFromDfdaemon" | "console", boolean>
   >
 >;
 
 export interface GetRequest extends Dfget {
   readonly showsProgress: boolean;
+  readonly logLevel: LogLevel;
 }
 
 const defaultAgent = "127.0.0.1:4001";
@@ -60,9 +68,7 @@ export async function readRequest(
   };
   const isSet = (name: string): boolean => {
     const value = environment[variableOf(name)]?.trim() || "false";
-    return naming(variableOf(name), () =>
-      expectParsed(value, parseBoolean(value), "true or false"),
-    );
+    return naming(variableOf(name), () => parseSwitch(value));
   };
 
   if (argument !== undefined) rejectUnused({ "--url": flags.url }, "beside a URL argument");
@@ -72,7 +78,11 @@ export async function readRequest(
   const given = (names: readonly (keyof GetFlags)[]) =>
     Object.fromEntries(names.map((name) => [flagOf(name), flags[name]]));
   if (isDirectory) rejectUnused(given(["digest"]), "on a directory");
-  else rejectUnused(given(["maxFiles", "maxConcurrentRequests"]), "without --recursive");
+  else
+    rejectUnused(
+      given(["includeFiles", "maxFiles", "maxConcurrentRequests"]),
+      "without --recursive",
+    );
   if (url.protocol !== "s3:") rejectUnused(given(storageFlags), "without an s3:// URL");
   if (url.protocol.startsWith("ftp")) rejectUnused(given(["header"]), "on an FTP source");
 
@@ -80,11 +90,22 @@ export async function readRequest(
     address.trim().toLowerCase() === "off" ? null : parseHostPort(address, defaultAgent, ["http"]),
   );
   const timeoutMs = read("timeout", "2h", parseTimeout);
+  const rate = read("rateLimit", "0", parseRate);
+  const logLevel = read("logLevel", "info", parseLogLevel);
+  const isLink = flags.forceHardLink ?? isSet("forceHardLink");
+  if (isLink) rejectUnused(given(["transferFromDfdaemon"]), "with --force-hard-link");
+  const isStream = rate !== null || (flags.transferFromDfdaemon ?? isSet("transferFromDfdaemon"));
+  // Headers are part of a file's identity, so each label has a swarm of its own.
+  const labels = (["application", "tag"] as const)
+    .map((name) => [`x-dragonfly-${name}`, encodeURIComponent(text(name) ?? "")] as const)
+    .filter(([, value]) => value !== "");
+  const include = flags.includeFiles && (await parseIncludes(flags.includeFiles));
+  if (include?.ok === false) throw new CommandFailure(`--include-files ${include.error}`, 2);
   const { digest } = flags;
   return {
     file: {
       url: url.href,
-      headers: (flags.header ?? []).map(parseHeader),
+      headers: [...(flags.header ?? []).map(parseHeader), ...labels],
       filteredQueryParams: flags.filteredQueryParam ?? signatureParams,
     },
     output: outputOf(flags.output ?? flags.o, url, isDirectory),
@@ -94,12 +115,14 @@ export async function readRequest(
         ? null
         : naming("--digest", () => expectParsed(digest, parseFileDigest(digest), "sha256:HEX")),
     timeoutMs,
-    rate: read("rateLimit", "0", parseRate),
+    rate,
+    delivery: isLink ? "link" : isStream ? "stream" : "copy",
     connections: read("connections", "4", countUpTo(connectionsMax)),
     directory: isDirectory
       ? {
           filesMax: read("maxFiles", "100", countUpTo(filesMax)),
           concurrentFiles: read("maxConcurrentRequests", "5", countUpTo(concurrentFilesMax)),
+          ...(include && { include: include.value }),
         }
       : null,
     agent: agent === null ? null : { address: agent, required: text("agent") !== undefined },
@@ -110,10 +133,12 @@ export async function readRequest(
       region: text("storageRegion"),
       accessKeyId: text("storageAccessKeyId"),
       secretAccessKey: text("storageAccessKeySecret"),
-      sessionToken: text("storageSessionToken"),
+      sessionToken: text("storageSessionToken") ?? text("storageSecurityToken"),
       validMs: (timeoutMs ?? timeoutMsMax) + clockSkewMsMax,
       variables: environment,
     },
+    insecure: url.protocol === "s3:" && read("storageInsecureSkipVerify", "false", parseSwitch),
+    logLevel: (flags.console ?? isSet("console")) ? logLevel : "error",
     showsProgress: flags.progress !== false && !isSet("noProgress"),
   };
 }
@@ -124,6 +149,8 @@ const storageFlags = [
   "storageAccessKeyId",
   "storageAccessKeySecret",
   "storageSessionToken",
+  "storageSecurityToken",
+  "storageInsecureSkipVerify",
 ] as const;
 
 function flagOf(name: string): string {
@@ -206,6 +233,20 @@ async function readPeer(
   const token = await readJoinToken(environment, { token: flags.token, path });
   if (token !== undefined) return { supernodes, token, version: readVersion() };
   throw new CommandFailure("--supernode needs a join token, in --token or SAMPAN_JOIN_TOKEN", 2);
+}
+
+function parseSwitch(text: string): boolean {
+  return expectParsed(text, parseBoolean(text), "true or false");
+}
+
+function parseLogLevel(text: string): LogLevel {
+  const name = text.toLowerCase().replace("trace", "debug");
+  const level = (["debug", "info", "warn", "error"] as const).find((each) => each === name);
+  return expectParsed(
+    text,
+    level ? ok(level) : err("is not a level"),
+    "debug, info, warn or error",
+  );
 }
 
 function parseTimeout(text: string): number | null {

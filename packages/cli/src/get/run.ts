@@ -1,7 +1,7 @@
 // Runs `dfget` and turns its result into messages and an exit code.
 
 import { errorCode, errorMessage } from "@sampan/env";
-import { createNodeEnv } from "@sampan/env/node";
+import { createLazyNodeEnv } from "@sampan/env/node";
 import { runDfget } from "@sampan/server/dfget";
 import { CommandFailure } from "../failure.ts";
 import type { Terminal } from "../terminal.ts";
@@ -15,9 +15,9 @@ export async function runGet(
 ): Promise<void> {
   const request = await readRequest(url, flags, terminal.environment);
   const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
-  const env = createNodeEnv({
+  const env = createLazyNodeEnv({
     service: "dfget",
-    log: { level: "error", format: "pretty", color: terminal.logIsRead, ...stream },
+    log: { level: request.logLevel, format: "pretty", color: terminal.logIsRead, ...stream },
   });
   const { protocol, host, pathname } = new URL(request.file.url);
   const source = `${protocol}//${host}${pathname}`;

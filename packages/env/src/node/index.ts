@@ -43,3 +43,28 @@ export function createNodeEnv(options: NodeEnvOptions): NodeEnv {
     flush,
   };
 }
+
+/** For a short command: the libraries for logs and metrics load only if it uses either. */
+export function createLazyNodeEnv(options: NodeEnvOptions): NodeEnv {
+  let env: NodeEnv | undefined;
+  const load = (): NodeEnv => {
+    env ??= createNodeEnv(options);
+    return env;
+  };
+  return {
+    clock: createNodeClock(),
+    random: createNodeRandom(),
+    get log() {
+      return load().log;
+    },
+    get metrics() {
+      return load().metrics;
+    },
+    buggify: () => false,
+    renderMetrics: () => load().renderMetrics(),
+    get metricsContentType() {
+      return load().metricsContentType;
+    },
+    flush: () => env?.flush(),
+  };
+}

@@ -2,7 +2,7 @@
 // so the last lines before an exit or a crash are not lost.
 
 import { createRequire } from "node:module";
-import pino from "pino";
+import type Pino from "pino";
 import type * as pinoPretty from "pino-pretty";
 import type { Log, LogFields } from "../env.ts";
 
@@ -28,11 +28,13 @@ export interface NodeLogOptions {
 const redactedFields = ["authorization", "password", "secret", "token"];
 
 const standardErrorFd = 2;
+const require = createRequire(import.meta.url);
 
 export function createNodeLog(
   service: string,
   options: NodeLogOptions,
 ): { readonly log: Log; flush(): void } {
+  const pino = require("pino") as typeof Pino;
   const standardError =
     options.stream === undefined ? pino.destination({ fd: standardErrorFd, sync: true }) : null;
   const lines = options.stream ?? standardError ?? { write: () => undefined };
@@ -51,8 +53,6 @@ export function createNodeLog(
 }
 
 /** The pretty format is always one line per event: `12:03:04.123 INFO: message key="two words"`. */
-const require = createRequire(import.meta.url);
-
 function prettyLines(lines: LogStream, color: boolean): LogStream {
   // Loaded on demand, so that a service with JSON logs starts faster.
   const { prettyFactory } = require("pino-pretty") as typeof pinoPretty;
@@ -100,7 +100,7 @@ function errorChain(error: SerializedError): string {
     : error.message;
 }
 
-function wrap(logger: pino.Logger): Log {
+function wrap(logger: Pino.Logger): Log {
   return {
     debug: (message, fields) => logger.debug(fields ?? {}, message),
     info: (message, fields) => logger.info(fields ?? {}, message),

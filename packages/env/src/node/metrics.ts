@@ -1,15 +1,13 @@
 // Prometheus metrics. Each Env has its own registry, so two in one process share nothing.
 
-import {
-  collectDefaultMetrics,
-  Counter as PromCounter,
-  Gauge as PromGauge,
-  Histogram as PromHistogram,
-  Summary as PromSummary,
-  Registry,
-} from "prom-client";
+import { createRequire } from "node:module";
+import type { Registry } from "prom-client";
 import type { Counter, Gauge, Histogram, MetricOptions, Metrics } from "../env.ts";
 import { assert } from "../errors.ts";
+
+const require = createRequire(import.meta.url);
+/** Loads on first use, because short commands and worker threads have no metrics. */
+const prom = () => require("prom-client") as typeof import("prom-client");
 
 export interface NodeMetrics {
   readonly metrics: Metrics;
@@ -27,6 +25,7 @@ export interface ProcessMetricsOptions {
 
 /** Collects no process metrics if `process` is null. */
 export function createNodeMetrics(process: ProcessMetricsOptions | null): NodeMetrics {
+  const { collectDefaultMetrics, Registry } = prom();
   const registry = new Registry();
   if (process !== null) {
     const { lagLookMs: eventLoopMonitoringPrecision } = process;
@@ -45,6 +44,7 @@ export function createNodeMetrics(process: ProcessMetricsOptions | null): NodeMe
 }
 
 function counter(registry: Registry, name: string, options: MetricOptions): Counter {
+  const PromCounter = prom().Counter;
   const known = registry.getSingleMetric(name);
   assert(known === undefined || known instanceof PromCounter, `metric ${name} is not a counter`);
   const metric =
@@ -53,6 +53,7 @@ function counter(registry: Registry, name: string, options: MetricOptions): Coun
 }
 
 function gauge(registry: Registry, name: string, options: MetricOptions): Gauge {
+  const PromGauge = prom().Gauge;
   const known = registry.getSingleMetric(name);
   assert(known === undefined || known instanceof PromGauge, `metric ${name} is not a gauge`);
   const metric = known ?? new PromGauge({ ...configuration(name, options), registers: [registry] });
@@ -60,6 +61,7 @@ function gauge(registry: Registry, name: string, options: MetricOptions): Gauge 
 }
 
 function histogram(registry: Registry, name: string, options: MetricOptions): Histogram {
+  const PromHistogram = prom().Histogram;
   const known = registry.getSingleMetric(name);
   assert(
     known === undefined || known instanceof PromHistogram,
@@ -73,6 +75,7 @@ function histogram(registry: Registry, name: string, options: MetricOptions): Hi
 }
 
 function summary(registry: Registry, name: string, options: MetricOptions): Histogram {
+  const PromSummary = prom().Summary;
   const known = registry.getSingleMetric(name);
   assert(known === undefined || known instanceof PromSummary, `metric ${name} is not a summary`);
   const quantiles = { percentiles: [0.5, 0.9, 0.99], maxAgeSeconds: 600, ageBuckets: 2 };

@@ -3,7 +3,13 @@
 // All are pure. An error is a clause that names the cause and has the input as its subject, such as
 // `has no unit`. The caller puts the source and the input in front: `--quota: "50" has no unit`.
 
-export { type Address, type AddressOptions, formatAddress, parseAddress } from "./address.ts";
+export {
+  type Address,
+  type AddressOptions,
+  formatAddress,
+  isLoopback,
+  parseAddress,
+} from "./address.ts";
 export { parseBoolean } from "./boolean.ts";
 export { parseDate } from "./date.ts";
 export { type DurationOptions, parseDuration } from "./duration.ts";

@@ -2,14 +2,14 @@
 
 import type { Env } from "@sampan/env";
 import { type ByteRange, pieceIndexAt, pieceRange } from "@sampan/oci/model";
+import type { ByteCounts } from "../files/agent-events.ts";
 import { isFileCaller } from "../files/file-caller.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Download } from "./download.ts";
 import type { Downloads } from "./downloads.ts";
 import { verifyCached } from "./range-reads.ts";
 
-/** `cache` counts what the node had when the read began, and `source` what bypassed the swarm. */
-export type ByteCounts = Record<"cache" | "peer" | "supernode" | "source", number>;
+export type { ByteCounts };
 
 export interface Part {
   readonly download: Download;
@@ -73,8 +73,9 @@ export async function openPart(
     download,
     range,
     async ready(start, signal) {
-      await read(start, new Uint8Array(1), signal);
       const piece = pieceIndexAt(bytes, start);
+      if (!have.has(piece)) await read(start, new Uint8Array(1), signal);
+      returned.start = Math.min(returned.start, start);
       returned.end = Math.min(pieceRange(bytes, have.firstMissing(piece) - 1).end, range.end);
       return returned.end;
     },

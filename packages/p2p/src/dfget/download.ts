@@ -5,19 +5,24 @@ import { createHash } from "node:crypto";
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@sampan/env";
+import type { AgentFileSource } from "../files/agent-file-source.ts";
 import type { FileInfo, FileRequest, FileSource } from "../files/file-source.ts";
 import { computeDigest, type FileDigest } from "./digest.ts";
 import { accepted, isNetworkFailure, isTransient, withRetries } from "./failures.ts";
-import { checkOutput, explainDiskError, freeSpace } from "./output.ts";
+import { HandOver } from "./hand-over.ts";
+import { addOrigins, noOrigins, type Origins } from "./origins.ts";
+import { checkOutput, contentOf, explainDiskError, freeSpace, publish } from "./output.ts";
 import { PartialFile } from "./partial-file.ts";
 import { bytesIn } from "./ranges.ts";
 import { type AcquireLock, openStaging } from "./staging.ts";
-import { type Transfer, transferRanges, transferWhole } from "./transfer.ts";
+import { recordProgress, type Transfer, transferRanges, transferWhole } from "./transfer.ts";
 
 export interface Route {
   readonly source: FileSource;
   /** The number of ranges to read at once. */
   readonly connections: number;
+  /** The same as `source`, if that is an agent. */
+  readonly agent?: AgentFileSource;
 }
 
 export interface DownloadDeps {
@@ -36,6 +41,8 @@ export interface Download {
   readonly digest: FileDigest | null;
   /** Null means no limit. */
   readonly timeoutMs: number | null;
+  /** How the output gets the file in an agent's cache. The default is `copy`, else `stream`. */
+  readonly delivery?: "copy" | "link" | "stream";
   readonly observer: DownloadObserver;
 }
 
@@ -50,6 +57,8 @@ export interface Downloaded {
   readonly bytes: number;
   /** The part that an earlier run or route had already fetched. */
   readonly resumedBytes: number;
+  /** The origins of the bytes that this run has fetched. */
+  readonly origins?: Origins;
 }
 
 /** The limit on versions to try of a file that keeps changing. */
@@ -72,7 +81,14 @@ export async function downloadFile(
     const staging = await openStaging(output, deps.acquireLock);
     try {
       return await withAnySignal([outer, timeout.signal], (signal) =>
-        downloadAnyVersion({ env, deps, download, directory: staging.path, signal }),
+        downloadAnyVersion({
+          env,
+          deps,
+          download,
+          directory: staging.path,
+          origins: noOrigins(),
+          signal,
+        }),
       );
     } finally {
       await staging.close();
@@ -91,6 +107,7 @@ interface Job {
   readonly deps: DownloadDeps;
   readonly download: Download;
   readonly directory: string;
+  readonly origins: Origins;
   readonly signal: AbortSignal;
 }
 
@@ -109,6 +126,8 @@ async function downloadAnyVersion(job: Job): Promise<Downloaded> {
       if (isNetworkFailure(error) && deps.fallback !== null && route !== deps.fallback) {
         download.observer.notice(`${errorMessage(error)}; continuing from the source`);
         route = deps.fallback;
+      } else if (errorCode(error) === "modified" && versions++ < versionsMax) {
+        download.observer.notice(`${errorMessage(error)}; starting again`);
       } else if (errorCode(error) !== "changed") {
         throw error;
       } else if (versions++ < versionsMax) {
@@ -124,12 +143,14 @@ async function downloadAnyVersion(job: Job): Promise<Downloaded> {
 async function downloadVersion(job: Job, route: Route, info: FileInfo): Promise<Downloaded> {
   const { env, deps, download, directory, signal } = job;
   const { file, observer, output } = download;
-  const key = isResumable(info) ? resumeKey(download, info) : env.random.uuid();
+  const isLink = download.delivery === "link" && info.bytes !== 0;
+  const key = isResumable(info) && !isLink ? resumeKey(download, info) : env.random.uuid();
   const partial = await PartialFile.open(directory, key);
   let keep = false;
   try {
     const resumedBytes = bytesIn(partial.done);
-    if (info.bytes !== null) await checkSpace(output, info.bytes - resumedBytes);
+    if (resumedBytes === 0) Object.assign(job.origins, noOrigins());
+    if (info.bytes !== null && !isLink) await checkSpace(output, info.bytes - resumedBytes);
     observer.started(info.bytes, resumedBytes);
     const transfer: Transfer = {
       clock: env.clock,
@@ -139,18 +160,20 @@ async function downloadVersion(job: Job, route: Route, info: FileInfo): Promise<
       partial,
       received: (bytes, until) => {
         observer.received(bytes);
-        return deps.throttle(bytes, until);
+        return deps.throttle(isLink ? 0 : bytes, until);
       },
     };
-    if (isResumable(info)) {
-      await transferRanges(transfer, { bytes: info.bytes, connections: route.connections }, signal);
-    } else await transferWhole(transfer, signal);
-    if (download.digest === null) await checkUnchanged(transfer, signal);
-    else await checkDigest(transfer, download.digest, signal);
-    await partial.publish(output, download.overwrite);
-    return { bytes: bytesIn(partial.done), resumedBytes };
+    if (isLink) await saveLink(job, route, transfer);
+    else {
+      const isHandedOver = await fill(job, route, transfer);
+      await checkDigest(job, transfer, partial.content(signal));
+      // The supernode has checked the version of a file in the cache.
+      if (download.digest === null && !isHandedOver) await checkUnchanged(transfer, signal);
+      await partial.publish(output, download.overwrite);
+    }
+    return { bytes: info.bytes ?? bytesIn(partial.done), resumedBytes, origins: job.origins };
   } catch (error) {
-    const isWrong = ["changed", "digest", "protocol"].includes(errorCode(error) ?? "");
+    const isWrong = ["changed", "digest", "modified", "protocol"].includes(errorCode(error) ?? "");
     keep = isResumable(info) && !isWrong && partial.done.length > 0;
     // If the disk has no room for this record, the previous one still holds.
     if (keep) await partial.checkpoint().catch(() => {});
@@ -158,6 +181,83 @@ async function downloadVersion(job: Job, route: Route, info: FileInfo): Promise<
   } finally {
     await partial.close(keep);
   }
+}
+
+/** Takes what it can from an agent's cache, and reads the rest. Returns true if there was no rest. */
+async function fill(job: Job, route: Route, transfer: Transfer): Promise<boolean> {
+  const { env, directory, download, origins, signal } = job;
+  const { info, partial } = transfer;
+  const { agent } = route;
+  const mayCopy = agent && download.delivery !== "stream" && info.version !== null && info.bytes;
+  const handOver = mayCopy
+    ? new HandOver(env, transfer, { agent, directory, hardLink: false })
+    : null;
+  const before = bytesIn(partial.done);
+  const streamed = noOrigins();
+  let copied = 0;
+  try {
+    if (handOver !== null) {
+      const isCopied = await copyFromCache(handOver, transfer, signal);
+      copied = bytesIn(partial.done) - before;
+      addOrigins(origins, copied, handOver.counts);
+      if (isCopied) return true;
+    }
+    const source = agent?.counting(streamed) ?? route.source;
+    if (isResumable(info)) {
+      const plan = { bytes: info.bytes, connections: route.connections };
+      await transferRanges({ ...transfer, source }, plan, signal);
+    } else await transferWhole({ ...transfer, source }, signal);
+    // The hand-over started the agent's download, so the stream took its first pieces for cached.
+    if (copied === 0 && streamed.source === 0)
+      Object.assign(streamed, await handOver?.finalCounts());
+    return false;
+  } finally {
+    const bytes = bytesIn(partial.done) - before - copied;
+    if (agent) addOrigins(origins, bytes, streamed);
+    else origins.source += bytes;
+    await handOver?.close();
+  }
+}
+
+/** Returns false if the agent must stream the rest, which has its own retries and fallback. */
+async function copyFromCache(handOver: HandOver, transfer: Transfer, signal: AbortSignal) {
+  const stop = new AbortController();
+  const [copied, recorded] = await Promise.allSettled([
+    handOver.copy(signal).finally(() => stop.abort()),
+    recordProgress(transfer, stop.signal),
+  ]);
+  if (recorded.status === "rejected") throw recorded.reason;
+  if (copied.status === "fulfilled") return true;
+  const error: unknown = copied.reason;
+  if (signal.aborted || !(error instanceof IoError)) throw error;
+  if (["changed", "modified"].includes(error.code)) throw error;
+  return false;
+}
+
+async function saveLink(job: Job, { agent }: Route, transfer: Transfer): Promise<void> {
+  const { env, directory, download, signal } = job;
+  const { bytes, version } = transfer.info;
+  const refuse = (cause: string) =>
+    new IoError(
+      "link",
+      `cannot link ${download.output}: ${cause}; omit --force-hard-link to copy it`,
+    );
+  if (agent === undefined) throw refuse("there is no agent");
+  if (bytes === null || version === null) throw refuse("the source gives no size or version");
+  await withRetries(env.clock, signal, async () => {
+    download.observer.started(bytes, 0);
+    const handOver = new HandOver(env, transfer, { agent, directory, hardLink: true });
+    try {
+      const { path, handle } = await handOver.link(download.output, signal);
+      await checkDigest(job, transfer, contentOf(handle, signal));
+      await publish(path, download.output, download.overwrite);
+      addOrigins(job.origins, bytes, handOver.counts);
+    } catch (error) {
+      throw errorCode(error) === "uncached" ? refuse(errorMessage(error)) : error;
+    } finally {
+      await handOver.close();
+    }
+  });
 }
 
 function isResumable(info: FileInfo): info is FileInfo & { readonly bytes: number } {
@@ -190,9 +290,14 @@ async function checkUnchanged({ source, file, info }: Transfer, signal: AbortSig
   }
 }
 
-async function checkDigest(transfer: Transfer, expected: FileDigest, signal: AbortSignal) {
-  const { algorithm, value } = expected;
-  const actual = await computeDigest(algorithm, transfer.partial.content(signal));
+async function checkDigest(
+  { download, signal }: Job,
+  transfer: Transfer,
+  content: AsyncIterable<Uint8Array>,
+) {
+  if (download.digest === null) return;
+  const { algorithm, value } = download.digest;
+  const actual = await computeDigest(algorithm, content);
   if (actual === value) return;
   await checkUnchanged(transfer, signal);
   throw new IoError(

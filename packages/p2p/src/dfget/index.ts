@@ -1,5 +1,6 @@
 // Public API of the downloader behind `dfget`.
 
+export { createAgentFileSource, servesFiles } from "../files/agent-file-source.ts";
 export { type FileDigest, parseFileDigest } from "./digest.ts";
 export {
   type Download,

@@ -1,8 +1,10 @@
 // Checks the path that a download is written to, and gives a finished file that name.
 
-import { link, lstat, open, rename } from "node:fs/promises";
+import { type FileHandle, link, lstat, open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
+
+const readChunkBytes = 1024 * 1024;
 
 /** Throws IoError `exists` for a file that may not be replaced, and `output` for a non-file. */
 export async function checkOutput(output: string, overwrite: boolean): Promise<void> {
@@ -20,7 +22,19 @@ export async function checkOutput(output: string, overwrite: boolean): Promise<v
   }
 }
 
-/** Names a complete, synced file `output`. The caller removes the old name if it remains. */
+/** Each chunk is valid only until the next one is requested. */
+export async function* contentOf(file: FileHandle, signal: AbortSignal): AsyncIterable<Uint8Array> {
+  const buffer = Buffer.allocUnsafe(readChunkBytes);
+  for (let position = 0; ; ) {
+    signal.throwIfAborted();
+    const { bytesRead } = await file.read(buffer, 0, buffer.length, position);
+    if (bytesRead === 0) return;
+    position += bytesRead;
+    yield buffer.subarray(0, bytesRead);
+  }
+}
+
+/** Names a complete file `output`. The caller removes the old name if it remains. */
 export async function publish(file: string, output: string, overwrite: boolean): Promise<void> {
   // Unlike a rename, a link never replaces a file that has appeared during the download.
   const isLinked = await link(file, output).then(

@@ -7,6 +7,7 @@
 
 import { constants } from "node:fs";
 import {
+  copyFile,
   type FileHandle,
   open,
   readdir,
@@ -18,10 +19,11 @@ import {
 } from "node:fs/promises";
 import { join } from "node:path";
 import { IoError } from "@sampan/env";
-import { publish } from "./output.ts";
+import { contentOf, publish } from "./output.ts";
 import { addSpan, type Span } from "./ranges.ts";
 
-const readChunkBytes = 1024 * 1024;
+/** A copy by the kernel can be neither interrupted nor resumed, so a larger file is only cloned. */
+const kernelCopyBytesMax = 2 * 1024 ** 3;
 
 export class PartialFile {
   readonly #base: string;
@@ -37,15 +39,16 @@ export class PartialFile {
   /** Opens the download with this key, and deletes those of other versions and URLs. */
   static async open(directory: string, key: string): Promise<PartialFile> {
     for (const name of await readdir(directory)) {
-      const isStale = /\.(data|done|next)$/.test(name) && !name.startsWith(`${key}.`);
-      if (isStale) await rm(join(directory, name), { force: true });
+      const isStale = /\.(data|done|next|inbox)$/.test(name) && !name.startsWith(`${key}.`);
+      if (isStale) await rm(join(directory, name), { recursive: true, force: true });
     }
     const base = join(directory, key);
     const found = await stat(`${base}.data`).catch(() => null);
     // A second name means that a kill came just after the file was published.
-    if (found !== null && found.nlink > 1) await rm(`${base}.data`);
     const done = found?.nlink === 1 ? await readRecord(`${base}.done`, found.size) : [];
-    if (done.length === 0) await rm(`${base}.done`, { force: true });
+    if (done.length === 0) {
+      for (const suffix of ["done", "data"]) await rm(`${base}.${suffix}`, { force: true });
+    }
     const handle = await open(`${base}.data`, constants.O_RDWR | constants.O_CREAT);
     return new PartialFile(base, handle, done);
   }
@@ -59,7 +62,30 @@ export class PartialFile {
     for (let at = 0; at < chunk.length; ) {
       at += (await this.#handle.write(chunk, at, chunk.length - at, position + at)).bytesWritten;
     }
-    if (chunk.length > 0) this.#done = addSpan(this.#done, [position, position + chunk.length]);
+    if (chunk.length > 0) this.add([position, position + chunk.length]);
+  }
+
+  add(span: Span): void {
+    this.#done = addSpan(this.#done, span);
+  }
+
+  /** Lets the kernel clone or copy a whole file into this empty one. Returns false if it cannot. */
+  async clone(source: FileHandle, bytes: number): Promise<boolean> {
+    const { mode } = await this.#handle.stat();
+    const how = bytes > kernelCopyBytesMax ? "COPYFILE_FICLONE_FORCE" : "COPYFILE_FICLONE";
+    try {
+      await copyFile(
+        `/proc/self/fd/${source.fd}`,
+        `/proc/self/fd/${this.#handle.fd}`,
+        constants[how],
+      );
+      return true;
+    } catch {
+      return false;
+    } finally {
+      // The copy takes the mode of its source. Some filesystems have no modes.
+      await this.#handle.chmod(mode).catch(() => {});
+    }
   }
 
   /** Records the progress durably. Calls must not overlap. */
@@ -71,16 +97,8 @@ export class PartialFile {
     await rename(`${this.#base}.next`, `${this.#base}.done`);
   }
 
-  /** Each chunk is valid only until the next one is requested. */
-  async *content(signal: AbortSignal): AsyncIterable<Uint8Array> {
-    const buffer = Buffer.allocUnsafe(readChunkBytes);
-    for (let position = 0; ; ) {
-      signal.throwIfAborted();
-      const { bytesRead } = await this.#handle.read(buffer, 0, buffer.length, position);
-      if (bytesRead === 0) return;
-      position += bytesRead;
-      yield buffer.subarray(0, bytesRead);
-    }
+  content(signal: AbortSignal): AsyncIterable<Uint8Array> {
+    return contentOf(this.#handle, signal);
   }
 
   async publish(output: string, overwrite: boolean): Promise<void> {

@@ -4,6 +4,7 @@
 //     lock        names the process that is downloading
 //     KEY.data    the content; KEY identifies the URL and its version (partial-file.ts)
 //     KEY.done    the ranges of KEY.data that are on disk
+//     HASH.inbox/ briefly holds a link to the file in the agent's cache (hand-over.ts)
 //
 // It is on the output's filesystem, so the finished file gets its name in one atomic step.
 

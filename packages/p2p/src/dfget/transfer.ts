@@ -60,20 +60,22 @@ export async function transferRanges(
     }
     workers -= 1;
   };
-  const record = async (signal: AbortSignal): Promise<void> => {
-    while (await sleepUnlessAborted(clock, checkpointMs, signal)) await partial.checkpoint();
-  };
 
   const finished = Symbol("finished");
   await withAnySignal([outer, stop.signal], async (signal) => {
     // The first failure stops the rest, and all writes end before the file is closed.
     const fail = (error: unknown) => stop.abort(error);
-    const recording = record(signal).catch(fail);
+    const recording = recordProgress(transfer, signal).catch(fail);
     await Promise.all(Array.from({ length: workers }, () => work(signal).catch(fail)));
     stop.abort(finished);
     await recording;
   });
   if (stop.signal.reason !== finished) throw stop.signal.reason;
+}
+
+/** Takes checkpoints until the signal aborts. */
+export async function recordProgress({ clock, partial }: Transfer, signal: AbortSignal) {
+  while (await sleepUnlessAborted(clock, checkpointMs, signal)) await partial.checkpoint();
 }
 
 /** Advances `range.start` as it writes, so that a retry asks only for the rest. */

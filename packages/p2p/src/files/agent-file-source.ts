@@ -1,12 +1,15 @@
 // Reads files through the agent on this machine.
 
 import { type Env, err, errorCode, IoError, ok, type Result } from "@sampan/env";
-import { createHttpClient, type HttpResponse } from "@sampan/oci/remote";
+import { createHttpClient, type HttpResponse } from "@sampan/oci/remote/http";
 import type { Refusal } from "../source/source.ts";
+import { type AgentEvent, type ByteCounts, eventsType, readEvents } from "./agent-events.ts";
 import {
   type AgentFileFailure,
   type AgentFileQuery,
   failureStatus,
+  type HandOverRequest,
+  handOverPath,
   isFileInfo,
   jsonBytesMax,
   parseJsonObject,
@@ -24,14 +27,28 @@ export interface AgentFileSourceOptions {
 }
 
 export interface AgentFileSource extends FileSource {
+  /** Returns a source whose reads add to `counts` when they end, if the agent reports any. */
+  counting(counts: ByteCounts): FileSource;
+  /** Makes the agent cache the file. Throws IoError `uncached` if it can only stream it. */
+  handOver(
+    file: FileRequest,
+    info: FileInfo,
+    request: HandOverRequest,
+    signal: AbortSignal,
+  ): Promise<Result<AsyncGenerator<AgentEvent>, Refusal>>;
   /** Closes idle connections. */
   close(): void;
 }
 
-/** Longer than the agent's timeouts. A piece can also take long on a slow link. */
+/**
+ * The kernel reports a dead agent at once, and the watchdog kills one that hangs. A silent agent is
+ * therefore only busy, and all its clients going to the source would make that worse.
+ */
 const stallMs = 300_000;
-const probeMs = 3_000;
-const connectionsMax = 64;
+const probesMax = 4;
+const probePauseMs = 250;
+/** Each of dfget's 64 files can have a hand-over and a read. */
+const connectionsMax = 128;
 
 /** Its methods throw IoError `unreachable` if no agent listens at the address. */
 export function createAgentFileSource(env: Env, options: AgentFileSourceOptions): AgentFileSource {
@@ -53,7 +70,7 @@ export function createAgentFileSource(env: Env, options: AgentFileSourceOptions)
     const response = await http.send({
       method: "POST",
       url: new URL(path, base),
-      headers: { "content-type": "application/json" },
+      headers: { "content-type": "application/json", accept: eventsType },
       body: {
         bytes: json.length,
         async *open() {
@@ -65,6 +82,10 @@ export function createAgentFileSource(env: Env, options: AgentFileSourceOptions)
     });
     if (response.status === 200) return ok(response);
     const body = await jsonOf(response);
+    if (response.status === 408) throw new IoError("stalled", "the agent is busy");
+    if (response.status !== failureStatus && path === handOverPath) {
+      throw new IoError("uncached", "the agent is older than release 0.3.0");
+    }
     if (response.status !== failureStatus || body === null) return err(unsupported(response));
     const failure = body as AgentFileFailure;
     if ("refusal" in failure) return err(failure.refusal);
@@ -83,7 +104,7 @@ export function createAgentFileSource(env: Env, options: AgentFileSourceOptions)
     return isFileInfo(info) ? ok(info) : err(unsupported(response.value));
   };
 
-  /** A closed connection gives no reason, so this asks whether the file has changed. */
+  /** An agent of 0.2.0 gives no reason when it closes, so this asks whether the file has changed. */
   async function* explained(
     response: HttpResponse,
     { file, info }: { readonly file: FileRequest; readonly info: FileInfo },
@@ -98,14 +119,45 @@ export function createAgentFileSource(env: Env, options: AgentFileSourceOptions)
     }
   }
 
-  return {
+  const counting = (counts?: ByteCounts): FileSource => ({
     stat,
     async read(file, info, range, signal) {
       const response = await post(readPath, { file, info, range }, signal);
-      return response.ok ? ok(explained(response.value, { file, info }, signal)) : response;
+      if (!response.ok) return response;
+      const hasEvents = response.value.header("content-type") === eventsType;
+      return ok(
+        hasEvents
+          ? dataOf(response.value, counts)
+          : explained(response.value, { file, info }, signal),
+      );
+    },
+  });
+
+  return {
+    ...counting(),
+    counting,
+    async handOver(file, info, handOver, signal) {
+      const response = await post(handOverPath, { file, info, handOver }, signal);
+      return response.ok ? ok(eventsOf(response.value)) : response;
     },
     close: () => http.close(),
   };
+}
+
+async function* dataOf(response: HttpResponse, counts?: ByteCounts): AsyncGenerator<Uint8Array> {
+  for await (const item of readEvents(response.stream())) {
+    if (item instanceof Uint8Array) yield item;
+    else if (counts !== undefined && item.counts !== undefined) {
+      for (const name of ["cache", "peer", "supernode", "source"] as const)
+        counts[name] += item.counts[name];
+    }
+  }
+}
+
+async function* eventsOf(response: HttpResponse): AsyncGenerator<AgentEvent> {
+  for await (const item of readEvents(response.stream())) {
+    if (!(item instanceof Uint8Array)) yield item;
+  }
 }
 
 /**
@@ -117,14 +169,26 @@ export async function servesFiles(
   address: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const http = createHttpClient(env, { stallMs: probeMs, connectionsMax: 1 });
+  const http = createHttpClient(env, { stallMs, connectionsMax: 1 });
   try {
     const url = new URL(statPath, baseOf(address));
     const headers = { "content-type": "application/json" };
-    const response = await http.send({ method: "POST", url, headers, repeatable: true, signal });
-    // An agent rejects the empty query as invalid.
-    const failure = (await jsonOf(response)) as { refusal?: Refusal } | null;
-    return response.status === failureStatus && failure?.refusal?.status === 400;
+    for (let probes = 1; probes <= probesMax; probes++) {
+      // A busy agent resets a connection over its limit, and times out one that it reads too late.
+      const response = await http
+        .send({ method: "POST", url, headers, repeatable: true, signal })
+        .catch((error: Error) => {
+          if (errorCode(error.cause) !== "ECONNRESET") throw error;
+        });
+      if (response !== undefined && response.status !== 408) {
+        // An agent rejects the empty query as invalid.
+        const failure = (await jsonOf(response)) as { refusal?: Refusal } | null;
+        return response.status === failureStatus && failure?.refusal?.status === 400;
+      }
+      response?.discard();
+      await env.clock.sleep(probes * probePauseMs, signal);
+    }
+    return false;
   } catch {
     return false;
   } finally {

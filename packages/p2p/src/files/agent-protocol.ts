@@ -1,16 +1,19 @@
 // The HTTP protocol between a local program and the agent, on the mirror's port.
 //
-//   POST /sampan/v1/files/stat   AgentFileQuery → 200 FileInfo
-//   POST /sampan/v1/files/read   AgentFileQuery with info and range → 200 and the bytes
+//   POST /sampan/v1/files/stat        AgentFileQuery → 200 FileInfo
+//   POST /sampan/v1/files/read        with info and range → 200 and the bytes
+//   POST /sampan/v1/files/hand-over   with info and handOver → 200 and events, until the client closes
 //
-// Any other outcome has status 422 and an AgentFileFailure. A failure after the first byte closes
-// the connection.
+// Any other outcome has status 422 and an AgentFileFailure. A read returns events (agent-events.ts)
+// if the client accepts them. Otherwise a failure after the first byte closes the connection.
 
+import { createHash } from "node:crypto";
 import type { Refusal } from "../source/source.ts";
 import type { FileInfo, FileRange, FileRequest } from "./file-source.ts";
 
 export const statPath = "/sampan/v1/files/stat";
 export const readPath = "/sampan/v1/files/read";
+export const handOverPath = "/sampan/v1/files/hand-over";
 export const failureStatus = 422;
 /** The limit on a JSON body in either direction. */
 export const jsonBytesMax = 256 * 1024;
@@ -20,6 +23,19 @@ export interface AgentFileQuery {
   readonly disableBackToSource: boolean;
   readonly info?: FileInfo;
   readonly range?: FileRange;
+  readonly handOver?: HandOverRequest;
+}
+
+export interface HandOverRequest {
+  readonly start: number;
+  /** True if the client will link to the file, which the agent then makes read-only. */
+  readonly hardLink: boolean;
+  /** A directory in which the agent may put a link, for a client that cannot open the cache. */
+  readonly inbox: { readonly path: string; readonly secret: string } | null;
+}
+
+export function inboxName(secret: string): string {
+  return `${createHash("sha256").update(secret).digest("hex")}.inbox`;
 }
 
 export type AgentFileFailure =
@@ -31,10 +47,12 @@ export type AgentFileFailure =
 export function parseAgentFileQuery(text: string): AgentFileQuery | null {
   const query = parseJsonObject(text);
   if (query === null) return null;
-  const { disableBackToSource, file, info, range } = query;
+  const { disableBackToSource, file, handOver, info, range } = query;
   if (!isFileRequest(file) || typeof disableBackToSource !== "boolean") return null;
   if (info === undefined && range === undefined) return { file, disableBackToSource };
-  return isFileInfo(info) && isRange(range) ? { file, disableBackToSource, info, range } : null;
+  if (!isFileInfo(info)) return null;
+  if (isHandOver(handOver, info)) return { file, disableBackToSource, info, handOver };
+  return isRange(range) ? { file, disableBackToSource, info, range } : null;
 }
 
 /** Returns null if the text is not a JSON object. */
@@ -68,6 +86,14 @@ function isFileRequest(value: unknown): value is FileRequest {
     Array.isArray(headers) &&
     headers.every((header) => isStrings(header) && header.length === 2)
   );
+}
+
+function isHandOver(value: unknown, { bytes }: FileInfo): value is HandOverRequest {
+  if (!isObject(value)) return false;
+  const { hardLink, inbox, start } = value;
+  const isInbox =
+    inbox === null || (isObject(inbox) && isStrings([inbox["path"], inbox["secret"]]));
+  return isInbox && typeof hardLink === "boolean" && isOffset(start) && start < (bytes ?? 0);
 }
 
 function isRange(value: unknown): value is FileRange {

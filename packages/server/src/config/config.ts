@@ -2,6 +2,7 @@
 // settings.
 
 import { err, ok, type Result } from "@sampan/env";
+import { isLoopback } from "@sampan/env/parse";
 import { type BucketLocation, formatBucketLocation } from "./blob-location.ts";
 import { type Address, formatAddress } from "./kind.ts";
 import type { Layer } from "./layer.ts";
@@ -60,9 +61,7 @@ export function resolveConfig(layers: readonly Layer[]): Result<ResolvedConfig, 
   });
 }
 
-export function isLoopback(host: string): boolean {
-  return host === "localhost" || host === "::1" || /^127(\.\d{1,3}){3}$/.test(host);
-}
+export { isLoopback };
 
 /** Returns a URL at which this machine can reach the listener. */
 export function localUrl({ host, port }: Address, scheme: "http" | "https" = "http"): string {

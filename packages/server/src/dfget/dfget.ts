@@ -14,21 +14,19 @@ import {
   type DownloadObserver,
   downloadFile,
 } from "@sampan/p2p/dfget";
-import {
-  createOriginSource,
-  type FileRequest,
-  listFiles,
-  resolveS3,
-  type S3Options,
-} from "@sampan/p2p/files";
+import type { FileRequest, FileSource, OriginSource, S3Options } from "@sampan/p2p/files";
 import { Closers } from "../closers.ts";
 import { acquireLock } from "../data-directory/directory-lock.ts";
 import { openRoutes, type RouteOptions } from "./routes.ts";
 
 export { type DownloadObserver, parseFileDigest } from "@sampan/p2p/dfget";
 
+export { parseIncludes } from "./includes.ts";
+
 export interface Dfget extends Omit<Download, "observer">, RouteOptions {
   readonly s3: S3Options;
+  /** Skips certificate verification when this process reads the source. */
+  readonly insecure?: boolean;
   /** Null if the URL names one file. Otherwise the output is a directory. */
   readonly directory: DirectoryOptions | null;
 }
@@ -36,6 +34,8 @@ export interface Dfget extends Omit<Download, "observer">, RouteOptions {
 export interface DirectoryOptions {
   readonly filesMax: number;
   readonly concurrentFiles: number;
+  /** Selects files by their path below the URL. */
+  readonly include?: (path: string) => boolean;
 }
 
 export type Outcome =
@@ -46,11 +46,16 @@ export type Outcome =
 export interface DfgetObserver {
   /** `route` completes the sentence "downloading …". */
   planned(files: number, route: string): void;
+  notice?(message: string): void;
   observe(output: string): DownloadObserver;
   finished(output: string, outcome: Outcome): void;
 }
 
 const sourceStallMs = 30_000;
+const sourceResponseMs = 240_000;
+
+/** The sources load on first use, because a download through an agent needs none of them. */
+const sources = () => import("@sampan/p2p/files");
 
 /**
  * Throws an IoError if a single file fails. The failure of a file in a directory is an outcome,
@@ -63,23 +68,39 @@ export async function runDfget(
   signal: AbortSignal,
 ): Promise<void> {
   const { directory, s3 } = options;
-  const closers = new Closers(env.log);
+  const closers = new Closers({ error: (...line) => env.log.error(...line) });
   try {
-    const origin = createOriginSource(env, {
-      hosts: null,
-      stallMs: sourceStallMs,
-      connectionsMax: options.connections * (directory?.concurrentFiles ?? 1),
-    });
-    closers.add("connections to the source", async () => origin.close());
+    let opened: Promise<OriginSource> | undefined;
+    const openOrigin = (): Promise<OriginSource> => {
+      opened ??= sources().then(({ createOriginSource }) =>
+        createOriginSource(env, {
+          hosts: null,
+          stallMs: sourceStallMs,
+          responseMs: sourceResponseMs,
+          connectionsMax: options.connections * (directory?.concurrentFiles ?? 1),
+          insecure: options.insecure ?? false,
+        }),
+      );
+      return opened;
+    };
+    closers.add("connections to the source", async () => (await opened)?.close());
+    const origin: FileSource = {
+      stat: async (...args) => (await openOrigin()).stat(...args),
+      read: async (...args) => (await openOrigin()).read(...args),
+    };
+    const notice = (message: string) => observer.notice?.(message);
     if (directory === null) await checkOutput(options.output, options.overwrite);
-    const routes = await openRoutes(env, { origin, closers }, options, signal);
+    const routes = await openRoutes(env, { origin, closers, notice }, options, signal);
     const deps = {
-      ...routes,
+      route: routes.route,
+      fallback: options.delivery === "link" ? null : routes.fallback,
       acquireLock: lock,
       throttle: createThrottle(env.clock, options.rate),
     };
     const save = async (named: FileRequest, output: string): Promise<Outcome> => {
-      const file = accepted(await resolveS3(env, named, s3));
+      const file = /^s3:/i.test(named.url)
+        ? accepted(await (await sources()).resolveS3(env, named, s3))
+        : named;
       const download = { ...options, file, output, observer: observer.observe(output) };
       return { kind: "saved", ...(await downloadFile(env, deps, download, signal)) };
     };
@@ -89,9 +110,13 @@ export async function runDfget(
       return;
     }
 
-    const listing = { origin, s3, filesMax: directory.filesMax };
+    const listing = { ...directory, origin: await openOrigin(), s3 };
+    const { listFiles } = await sources();
     const listed = accepted(await listFiles(options.file, listing, signal));
-    if (listed.length === 0) throw new IoError("empty", "it lists no files; check the URL");
+    if (listed.length === 0) {
+      const cause = directory.include ? "no file matches --include-files" : "it lists no files";
+      throw new IoError("empty", `${cause}; check the URL`);
+    }
     observer.planned(listed.length, routes.description);
     const slots = new Semaphore(directory.concurrentFiles);
     const saveListed = async (file: FileRequest, output: string): Promise<void> => {

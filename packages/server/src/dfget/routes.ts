@@ -1,9 +1,9 @@
 // Chooses where `dfget` reads from: the local agent, a temporary peer, or the source itself.
 
-import { IoError } from "@sampan/env";
+import { IoError, withAnySignal } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
-import type { DownloadDeps } from "@sampan/p2p/dfget";
-import { createAgentFileSource, type OriginSource, servesFiles } from "@sampan/p2p/files";
+import { createAgentFileSource, type DownloadDeps, servesFiles } from "@sampan/p2p/dfget";
+import type { FileSource } from "@sampan/p2p/files";
 import type { Closers } from "../closers.ts";
 import type { PeerOptions } from "./temporary-peer.ts";
 
@@ -17,6 +17,7 @@ export interface RouteOptions {
   readonly connections: number;
   /** Bytes per second, or null for no limit. */
   readonly rate: number | null;
+  readonly timeoutMs: number | null;
 }
 
 export interface Routes extends Pick<DownloadDeps, "route" | "fallback"> {
@@ -24,9 +25,17 @@ export interface Routes extends Pick<DownloadDeps, "route" | "fallback"> {
   readonly description: string;
 }
 
+export interface RouteDeps {
+  readonly origin: FileSource;
+  readonly closers: Closers;
+  notice(message: string): void;
+}
+
+const noticeMs = 3_000;
+
 export async function openRoutes(
   env: NodeEnv,
-  { origin, closers }: { readonly origin: OriginSource; readonly closers: Closers },
+  { origin, closers, notice }: RouteDeps,
   options: RouteOptions,
   signal: AbortSignal,
 ): Promise<Routes> {
@@ -36,11 +45,23 @@ export async function openRoutes(
     const source = createAgentFileSource(env, { address, disableBackToSource });
     closers.add("connections to the agent", async () => source.close());
     // The agent already fetches pieces in parallel.
-    const route = { source, connections: 1 };
+    const route = { source, agent: source, connections: 1 };
     return { route, fallback: disableBackToSource ? null : direct, description };
   };
+  const answers = async (address: string): Promise<boolean> => {
+    const waiting = `waiting for the agent at ${address}; --agent off skips it`;
+    const timeout = new AbortController();
+    const timers = [env.clock.timer(noticeMs, () => notice(waiting))];
+    if (options.timeoutMs) timers.push(env.clock.timer(options.timeoutMs, () => timeout.abort()));
+    const isAgent = await withAnySignal([signal, timeout.signal], (until) =>
+      servesFiles(env, address, until),
+    );
+    for (const timer of timers) timer.cancel();
+    if (!timeout.signal.aborted) return isAgent;
+    throw new IoError("timeout", `the time limit has passed while ${waiting}`);
+  };
 
-  if (agent !== null && (await servesFiles(env, agent.address, signal))) {
+  if (agent !== null && (await answers(agent.address))) {
     return through(agent.address, `through the agent at ${agent.address}`);
   }
   signal.throwIfAborted();

@@ -1,0 +1,169 @@
+// Takes a file from the agent's cache instead of its socket: as a hard link, a clone or a copy. This
+// process writes the output, with its own permissions. agent/hand-over.ts is the other end.
+
+import { constants } from "node:fs";
+import { type FileHandle, link, lstat, mkdir, open, rm } from "node:fs/promises";
+import { basename, dirname, join, resolve } from "node:path";
+import { type Env, errorCode, IoError } from "@sampan/env";
+import {
+  type AgentEvent,
+  type ByteCounts,
+  type CachedFile,
+  inodeOf,
+} from "../files/agent-events.ts";
+import type { AgentFileSource } from "../files/agent-file-source.ts";
+import { inboxName } from "../files/agent-protocol.ts";
+import { accepted } from "./failures.ts";
+import { planSegments } from "./ranges.ts";
+import type { Transfer } from "./transfer.ts";
+
+const chunkBytes = 2 * 1024 * 1024;
+
+export interface HandOverOptions {
+  readonly agent: Pick<AgentFileSource, "handOver">;
+  /** The staging directory. */
+  readonly directory: string;
+  readonly hardLink: boolean;
+}
+
+/**
+ * Its methods throw IoError `uncached` if this process cannot use the agent's file, and `modified`
+ * if the owner of a hard link has changed it meanwhile.
+ */
+export class HandOver {
+  /** Where the agent got the bytes that it has reported so far. */
+  counts: ByteCounts | null = null;
+  readonly #transfer: Transfer;
+  readonly #options: HandOverOptions;
+  readonly #inbox: { readonly path: string; readonly secret: string };
+  #events: AsyncGenerator<AgentEvent> | null = null;
+  #cached: CachedFile | null = null;
+  #handle: FileHandle | null = null;
+
+  constructor(env: Env, transfer: Transfer, options: HandOverOptions) {
+    this.#transfer = transfer;
+    this.#options = options;
+    const secret = env.random.uuid();
+    this.#inbox = { path: resolve(options.directory, inboxName(secret)), secret };
+  }
+
+  /** Fills the partial file while the agent downloads. */
+  async copy(signal: AbortSignal): Promise<void> {
+    const { info, partial, received } = this.#transfer;
+    const bytes = info.bytes ?? 0;
+    const gaps = planSegments(partial.done, bytes, 1);
+    if (gaps[0] === undefined) return;
+    let cached = await this.#start(gaps[0][0], signal);
+    const handle = await this.#open(cached);
+    await rm(this.#inbox.path, { recursive: true, force: true });
+    if (cached.end === bytes && partial.done.length === 0 && (await partial.clone(handle, bytes))) {
+      await checkSame(handle, cached);
+      partial.add([0, bytes]);
+      return await received(bytes, signal);
+    }
+    const buffer = Buffer.allocUnsafe(chunkBytes);
+    for (let [start, end] of gaps) {
+      while (start < end) {
+        signal.throwIfAborted();
+        while (cached.end <= start) cached = await this.#next();
+        const length = Math.min(chunkBytes, end - start, cached.end - start);
+        const { bytesRead } = await handle.read(buffer, 0, length, start);
+        if (bytesRead === 0) throw modifiedError();
+        await checkSame(handle, cached);
+        await partial.write(start, buffer.subarray(0, bytesRead));
+        start += bytesRead;
+        await received(bytesRead, signal);
+      }
+    }
+  }
+
+  /** Waits for the whole file, and returns a link to it in the staging directory, unless `output` is one. */
+  async link(
+    output: string,
+    signal: AbortSignal,
+  ): Promise<{ readonly path: string; readonly handle: FileHandle }> {
+    const { info, received } = this.#transfer;
+    let cached = await this.#start(0, signal);
+    const otherMount = new IoError("uncached", "the agent's cache is on another mount");
+    if (!cached.inode.startsWith(`${(await lstat(this.#inbox.path)).dev}:`)) throw otherMount;
+    await received(cached.end, signal);
+    while (cached.end !== info.bytes) {
+      const { end } = cached;
+      cached = await this.#next();
+      await received(cached.end - end, signal);
+    }
+    const handle = await this.#open(cached);
+    const isLink = async (path: string) =>
+      (await lstat(path, { bigint: true }).then(inodeOf, () => null)) === cached.inode;
+    const path = (await isLink(output)) ? output : join(this.#inbox.path, basename(cached.path));
+    if (path !== output && dirname(cached.path) !== this.#inbox.path) {
+      await link(cached.path, path).catch((error: unknown) => {
+        throw errorCode(error) === "EXDEV" ? otherMount : error;
+      });
+    }
+    if (!(await isLink(path))) throw modifiedError();
+    await checkSame(handle, cached);
+    return { path, handle };
+  }
+
+  /** Returns the counts of the agent's whole download, or null if that has failed. */
+  async finalCounts(): Promise<ByteCounts | null> {
+    try {
+      while (this.#cached?.end !== this.#transfer.info.bytes) await this.#next();
+      return this.counts;
+    } catch {
+      return null;
+    }
+  }
+
+  /** The agent holds the file until this call. */
+  async close(): Promise<void> {
+    await this.#handle?.close();
+    await rm(this.#inbox.path, { recursive: true, force: true });
+    await this.#events?.return(undefined);
+  }
+
+  async #start(start: number, signal: AbortSignal): Promise<CachedFile> {
+    const { file, info } = this.#transfer;
+    const { agent, hardLink } = this.#options;
+    await mkdir(this.#inbox.path, { mode: 0o700 });
+    const request = { start, hardLink, inbox: process.geteuid?.() === 0 ? null : this.#inbox };
+    this.#events = accepted(await agent.handOver(file, info, request, signal));
+    return await this.#next();
+  }
+
+  async #open(cached: CachedFile): Promise<FileHandle> {
+    // Any user can listen on the agent's port, and must not make this process copy a private file.
+    if (/^\/.*\/file-[0-9a-f]+\.data$/s.test(cached.path)) {
+      const flags = constants.O_NOFOLLOW | constants.O_NONBLOCK;
+      this.#handle = await open(cached.path, flags).catch(() => null);
+    }
+    const found = await this.#handle?.stat({ bigint: true });
+    if (this.#handle === null || !found?.isFile() || inodeOf(found) !== cached.inode) {
+      throw new IoError("uncached", "this user cannot open the agent's cache from here");
+    }
+    return this.#handle;
+  }
+
+  async #next(): Promise<CachedFile> {
+    for (;;) {
+      const event = await this.#events?.next();
+      if (event?.done !== false) throw new IoError("interrupted", "the agent ended the download");
+      const { cached, counts = null } = event.value;
+      if (cached === undefined) continue;
+      this.counts = counts;
+      this.#cached = cached;
+      return cached;
+    }
+  }
+}
+
+async function checkSame(handle: FileHandle, { inode, modified }: CachedFile): Promise<void> {
+  const found = await handle.stat({ bigint: true });
+  const isWritten = modified !== null && modified !== String(found.mtimeNs);
+  if (isWritten || inodeOf(found) !== inode) throw modifiedError();
+}
+
+function modifiedError(): IoError {
+  return new IoError("modified", "the agent's copy of the file has changed");
+}
