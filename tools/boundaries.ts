@@ -51,8 +51,13 @@ const p2pFolders: readonly Area[] = [
     types: ["wire"],
     why: "a file source must work without a swarm",
   }),
+  p2pFolder("transfer", {
+    values: ["wire", "pieces/file-space.ts", "pieces/piece-mark.ts"],
+    types: ["core", "pieces", "exchange/token-bucket.ts"],
+    why: "it moves the bytes of pieces in any thread, and the exchange makes the decisions",
+  }),
   p2pFolder("exchange", {
-    values: ["core", "wire", "identity"],
+    values: ["core", "wire", "identity", "transfer"],
     types: ["pieces"],
     why: "its owner decides on authorization and reads the source",
   }),

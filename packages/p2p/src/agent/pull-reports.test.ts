@@ -80,7 +80,7 @@ for (const type of ["harbor", "sampan"] as const) {
       const old = runSupernode(
         cluster.world.process("old").env,
         { network, keys, source: { ...source, manifest: cached } },
-        { name: "supernode", others: [], features: ["files", "compression", "preheat", "want"] },
+        { name: "supernode", others: [], features: ["files", "preheat", "want"] },
       );
       const agent = cluster.agent("a");
       for (const options of [{}, head]) {

@@ -14,7 +14,7 @@ export interface DemandsDeps {
   readonly swarm: SwarmNumber;
   readonly verifier: Pick<PieceVerifier, "mayShare">;
   readonly sessions: ReadonlyMap<PeerNumber, PeerSession>;
-  readonly tell: (event: MeshEvent) => void;
+  readonly dispatch: (event: MeshEvent) => void;
 }
 
 export class Demands {
@@ -64,7 +64,8 @@ export class Demands {
       ({ first, count }) => first <= piece && piece < first + count,
     );
     // A pending run may include a piece that was stored and then found corrupt.
-    if (isPending) this.#deps.tell({ type: "demand", swarm: this.#deps.swarm, ...run, only: true });
+    if (isPending)
+      this.#deps.dispatch({ type: "demand", swarm: this.#deps.swarm, ...run, only: true });
     else this.wantFirst(run);
   }
 
@@ -77,10 +78,10 @@ export class Demands {
   }
 
   #announce(run: PieceRun): void {
-    const { sessions, swarm, tell } = this.#deps;
+    const { sessions, swarm, dispatch } = this.#deps;
     const demand = { ...run, only: this.isOnDemand };
     for (const session of sessions.values()) this.#send(session, demand);
-    tell({ type: "demand", swarm, ...demand });
+    dispatch({ type: "demand", swarm, ...demand });
   }
 
   #send({ peer: { link }, claim }: PeerSession, demand: Demand): void {

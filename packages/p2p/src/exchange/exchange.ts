@@ -1,5 +1,5 @@
-// Contract of the exchange, the IO layer around the mesh on both agents and supernodes. It reads
-// and writes links, verifies and stores pieces, feeds events to the mesh and performs its actions.
+// Contract of the exchange, the IO layer around the mesh on both agents and supernodes. It turns
+// messages into events for the mesh and performs its actions; transfer/ moves the bytes of pieces.
 // Its owner, the agent or the supernode, decides on authorization and peer discovery.
 
 import type { Mesh, PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
@@ -7,6 +7,7 @@ import type { Signer, Verifier } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import type { Message, MessageOf, NodeId, PeerAddress } from "../wire/messages.ts";
+import type { TlsIdentity } from "../wire/tls-peer.ts";
 
 export interface Exchange {
   /**
@@ -61,6 +62,15 @@ export interface ExchangeOptions {
   /** Bytes per second across all links, or null for no limit. */
   readonly uploadRate: number | null;
   readonly downloadRate: number | null;
+  /** Lets worker threads receive large downloads. It requires TLS links and a store on disk. */
+  readonly threads?: ThreadOptions;
+}
+
+export interface ThreadOptions {
+  /** Called for each data link, because certificates are renewed. */
+  readonly identity: () => TlsIdentity;
+  /** The speed, the size of the download and the bytes from one peer that a data link requires. */
+  readonly thresholds?: Readonly<Record<"bytesPerMs" | "downloadBytes" | "peerBytes", number>>;
 }
 
 /**

@@ -1,22 +1,26 @@
 // Turns peer messages into mesh events. A protocol violation affects only the offending peer.
 
 import type { MeshEvent } from "../core/index.ts";
+import { codecs } from "../wire/features.ts";
 import type { Message, MessageOf } from "../wire/messages.ts";
 import type { ExchangeDeps } from "./exchange.ts";
-import type { InboundTransfers } from "./inbound-transfers.ts";
-import type { Claim, Peer, PeerSession } from "./peer-session.ts";
+import type { Swarm } from "./membership.ts";
+import { type Claim, type Peer, type PeerSession, plainDelivery } from "./peer-session.ts";
 import type { Peers } from "./peers.ts";
-import type { Swarm } from "./swarm.ts";
+import type { PieceRequests } from "./piece-requests.ts";
 
 export interface ListenerDeps extends Pick<ExchangeDeps, "word" | "others"> {
-  readonly tell: (event: MeshEvent) => void;
-  readonly inbound: InboundTransfers;
+  readonly dispatch: (event: MeshEvent) => void;
+  readonly requests: PieceRequests;
   readonly peers: Peers;
 }
 
 const noSuchPiece = "sent a piece index that is out of range";
 
-type SwarmMessage = Exclude<Extract<Message, { readonly channel: number }>, { type: "enter" }>;
+type SwarmMessage = Exclude<
+  Extract<Message, { readonly channel: number }>,
+  { type: "enter" | "piece" | "data" }
+>;
 
 export class Listener {
   readonly #deps: ListenerDeps;
@@ -26,7 +30,10 @@ export class Listener {
   }
 
   handleMessage(peer: Peer, message: Message): void {
-    if (message.type === "data") this.#deps.inbound.data(peer, message);
+    const { requests } = this.#deps;
+    if (message.type === "data" || message.type === "piece")
+      requests.receiverOf(peer).handle(message);
+    else if (message.type === "data-link-accepted") requests.dataLinks?.onAccepted(peer);
     else if (message.type === "enter") this.#deps.peers.entered(peer, message);
     else if ("channel" in message) this.#aboutSwarm(peer, message);
     else this.#deps.others(peer.link, message);
@@ -42,7 +49,7 @@ export class Listener {
     }
     switch (message.type) {
       case "ticket":
-        this.#deps.peers.showedTicket(claim, message.ticket);
+        this.#deps.peers.onTicket(claim, message.ticket);
         break;
       case "leave":
         this.#deps.peers.hasLeft(claim);
@@ -63,7 +70,7 @@ export class Listener {
     for (const piece of pieces) have.add(piece);
     if (session === null) return;
     const { swarm } = session;
-    this.#deps.tell({ type: "have", swarm: swarm.number, peer: peer.number, pieces });
+    this.#deps.dispatch({ type: "have", swarm: swarm.number, peer: peer.number, pieces });
   }
 
   #fromSession(
@@ -75,33 +82,41 @@ export class Listener {
     switch (message.type) {
       case "offer": {
         const piece = message.piece < 0 ? null : message.piece;
-        this.#deps.inbound.whenRoom(() => {
-          this.#deps.tell({ type: "offer", ...about, piece });
+        this.#deps.requests.whenRoom(() => {
+          this.#deps.dispatch({ type: "offer", ...about, piece });
         });
         break;
       }
+      case "request": {
+        const { peer } = session;
+        const codec = codecs.find((name) => name === message.codec && peer.link.supports(name));
+        peer.lastRequest = { codec: codec ?? null, onDataLink: message.onDataLink };
+        this.#take(swarm, session, message);
+        break;
+      }
       case "take":
+        session.peer.lastRequest = plainDelivery;
         this.#take(swarm, session, message);
         break;
       case "pass":
-        this.#deps.tell({ type: "pass", ...about });
+        this.#deps.dispatch({ type: "pass", ...about });
         break;
       case "got":
       case "cancel":
-        this.#deps.tell({ type: message.type, ...about, piece: message.piece });
+        this.#deps.dispatch({ type: message.type, ...about, piece: message.piece });
         break;
       case "abort":
         this.#abort(session, message);
         break;
       case "hashes":
-        if (swarm.hashesCame(session, message)) return;
+        if (swarm.onHashes(session, message)) return;
         this.#deps.peers.ban(session.peer, "sent piece hashes with an invalid signature");
         break;
       case "ask-hashes":
         if (session.mayLearn) swarm.hashes.asked(session, message);
         break;
       case "ask-digest":
-        void swarm.use(swarm.digestVerifier.respond(session));
+        void swarm.keepOpen(swarm.digestVerifier.respond(session));
         break;
       case "signed-digest":
         swarm.digestVerifier.receive(session, message.signature);
@@ -110,10 +125,8 @@ export class Listener {
         this.#want(swarm, session, message);
         break;
       case "void":
-        if (session.peer.link.role === "supernode") swarm.takenBack();
+        if (session.peer.link.role === "supernode") swarm.onRevoked();
         break;
-      case "data":
-        return;
       default:
         this.#deps.word(swarm, session.peer.link, message);
         break;
@@ -121,14 +134,18 @@ export class Listener {
   }
 
   /** Aborts a request without a ticket or for a withheld piece. The mesh sees it as a pass. */
-  #take(swarm: Swarm, { peer, mayReceive }: PeerSession, { piece }: MessageOf<"take">): void {
+  #take(
+    swarm: Swarm,
+    { peer, mayReceive }: PeerSession,
+    { piece }: MessageOf<"take" | "request">,
+  ): void {
     const about = { swarm: swarm.number, peer: peer.number };
     if (mayReceive && swarm.verifier.mayShare(piece)) {
-      this.#deps.tell({ type: "take", ...about, piece });
+      this.#deps.dispatch({ type: "take", ...about, piece });
       return;
     }
     peer.link.send({ type: "abort", channel: swarm.number, piece });
-    this.#deps.tell({ type: "pass", ...about });
+    this.#deps.dispatch({ type: "pass", ...about });
   }
 
   #want(swarm: Swarm, { peer, mayReceive }: PeerSession, message: MessageOf<"want">): void {
@@ -138,15 +155,14 @@ export class Listener {
       return;
     }
     const about = { swarm: swarm.number, peer: peer.number };
-    this.#deps.tell({ type: "peer-demand", ...about, first, count, only });
+    this.#deps.dispatch({ type: "peer-demand", ...about, first, count, only });
     if (mayReceive) this.#deps.word(swarm, peer.link, message);
   }
 
   #abort(session: PeerSession, { piece }: MessageOf<"abort">): void {
-    const transfer = session.inbound.get(piece);
-    if (transfer !== undefined) this.#deps.inbound.drop(transfer);
+    this.#deps.requests.cancel(session, piece);
     const { swarm, peer } = session;
-    this.#deps.tell({ type: "abort", swarm: swarm.number, peer: peer.number, piece });
+    this.#deps.dispatch({ type: "abort", swarm: swarm.number, peer: peer.number, piece });
   }
 }
 

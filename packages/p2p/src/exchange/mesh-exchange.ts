@@ -4,17 +4,19 @@
 import { assert, type Env, type Timer } from "@sampan/env";
 import { type Digest, pieceBytes } from "@sampan/oci/model";
 import type { MeshAction, MeshEvent, SwarmNumber } from "../core/index.ts";
+import { BufferPool } from "../transfer/buffer-pool.ts";
+import { CompressedPieces } from "../transfer/compressed-pieces.ts";
+import { Sender } from "../transfer/sender.ts";
 import type { Link } from "../wire/link.ts";
-import { BufferPool } from "./buffer-pool.ts";
 import type { Exchange, ExchangeDeps, ExchangeOptions, Membership, SwarmBlob } from "./exchange.ts";
-import { InboundTransfers } from "./inbound-transfers.ts";
 import { Listener } from "./listener.ts";
-import { OutboundTransfers } from "./outbound-transfers.ts";
+import { Swarm } from "./membership.ts";
 import type { PeerSession } from "./peer-session.ts";
 import { Peers } from "./peers.ts";
-import { Swarm } from "./swarm.ts";
+import { PieceRequests } from "./piece-requests.ts";
 import { TokenBucket } from "./token-bucket.ts";
 import { TrafficMetrics } from "./traffic-metrics.ts";
+import { Uploads } from "./uploads.ts";
 
 /** Interval between checks for expired tickets, idle links and missing hashes. */
 const sweepMs = 1_000;
@@ -28,8 +30,9 @@ class MeshExchange implements Exchange {
   readonly #deps: ExchangeDeps;
   readonly #metrics: TrafficMetrics;
   readonly #buffers = new BufferPool();
-  readonly #inbound: InboundTransfers;
-  readonly #outbound: OutboundTransfers;
+  readonly #compressed: CompressedPieces;
+  readonly #requests: PieceRequests;
+  readonly #uploads: Uploads;
   readonly #peers: Peers;
   readonly #swarms = new Map<SwarmNumber, Swarm>();
   readonly #byDigest = new Map<Digest, Swarm>();
@@ -45,28 +48,32 @@ class MeshExchange implements Exchange {
     this.#deps = deps;
     this.#metrics = new TrafficMetrics(env.metrics);
     const { clock } = env;
-    const tell = (event: MeshEvent): void => this.#tell(event);
-    this.#inbound = new InboundTransfers(clock, {
+    const dispatch = (event: MeshEvent): void => this.#dispatch(event);
+    this.#compressed = new CompressedPieces(clock);
+    this.#requests = new PieceRequests(env, {
       buffers: this.#buffers,
       limit: new TokenBucket(clock, options.downloadRate),
-      flooded: (peer) => this.#peers.ban(peer, "sent data that was not requested"),
+      threads: options.threads,
+      dispatch,
+      ban: (peer, reason) => this.#peers.ban(peer, reason),
     });
-    this.#outbound = new OutboundTransfers(env, {
+    const sender = new Sender(env, {
       buffers: this.#buffers,
-      limit: new TokenBucket(clock, options.uploadRate),
-      tell,
+      compressed: this.#compressed,
+      limit: options.uploadRate === null ? null : new TokenBucket(clock, options.uploadRate),
     });
+    this.#uploads = new Uploads(env.log, { sender, dispatch });
     this.#peers = new Peers(env, {
       ...deps,
-      tell,
+      dispatch,
       zone: options.zone,
       swarms: this.#byDigest,
       handle: (peer, message) => listener.handleMessage(peer, message),
-      parted: (session) => this.#parted(session),
+      onSessionEnd: (session) => this.#onSessionEnd(session),
     });
     const listener = new Listener({
-      tell,
-      inbound: this.#inbound,
+      dispatch,
+      requests: this.#requests,
       peers: this.#peers,
       word: deps.word,
       others: deps.others,
@@ -74,7 +81,8 @@ class MeshExchange implements Exchange {
   }
 
   attach(link: Link): void {
-    this.#peers.attach(link);
+    if (link.isDataLink) this.#peers.attachDataLink(link);
+    else this.#peers.attach(link);
   }
 
   enter(blob: SwarmBlob): Membership {
@@ -85,13 +93,13 @@ class MeshExchange implements Exchange {
     const swarm = new Swarm(this.#env, this.#swarmDeps(), { ...blob, number });
     this.#swarms.set(number, swarm);
     this.#byDigest.set(held.digest, swarm);
-    this.#tell({
+    this.#dispatch({
       type: "open",
       swarm: number,
       have: held.have,
       pieceBytes: pieceBytes(held.bytes),
     });
-    this.#peers.greet(swarm);
+    this.#peers.announce(swarm);
     if (held.have.isFull) swarm.prove();
     return swarm;
   }
@@ -102,7 +110,7 @@ class MeshExchange implements Exchange {
 
   async run(signal: AbortSignal): Promise<void> {
     this.#running = true;
-    this.#tell({ type: "tick" });
+    this.#dispatch({ type: "tick" });
     try {
       while (!signal.aborted) {
         await this.#env.clock.sleep(sweepMs, signal).catch(() => undefined);
@@ -114,6 +122,7 @@ class MeshExchange implements Exchange {
       for (const swarm of [...this.#swarms.values()]) swarm.leave();
       this.#peers.close();
       this.#buffers.clear();
+      await this.#requests.dataLinks?.close();
     }
   }
 
@@ -121,12 +130,12 @@ class MeshExchange implements Exchange {
     return {
       ...this.#deps,
       metrics: this.#metrics,
-      tell: (event) => this.#tell(event),
-      meet: (swarm, peers) => this.#peers.meet(swarm, peers),
+      dispatch: (event) => this.#dispatch(event),
+      addPeers: (swarm, peers) => this.#peers.addPeers(swarm, peers),
       numberOf: (link) => this.#peers.numberOf(link),
-      end: (arrived) => this.#inbound.end(arrived),
+      compressed: this.#compressed,
       left: (swarm) => this.#left(swarm),
-      tookBack: (opening) => this.#peers.tookBack(opening),
+      revoke: (opening) => this.#peers.revoke(opening),
     };
   }
 
@@ -134,13 +143,15 @@ class MeshExchange implements Exchange {
     this.#swarms.delete(swarm.number);
     for (const session of [...swarm.sessions.values()]) this.#peers.leave(session);
     this.#byDigest.delete(swarm.held.digest);
-    this.#tell({ type: "close", swarm: swarm.number });
+    this.#dispatch({ type: "close", swarm: swarm.number });
   }
 
   #sweep(): void {
     this.#peers.sweep();
-    for (const swarm of this.#swarms.values()) swarm.intake.sweep();
-    if (this.#inbound.bytes === 0) this.#buffers.clear();
+    for (const swarm of this.#swarms.values()) swarm.writer.retry();
+    this.#requests.dataLinks?.sweep();
+    this.#compressed.evict();
+    if (this.#requests.bytes === 0) this.#buffers.clear();
   }
 
   // Mesh events and actions.
@@ -148,7 +159,7 @@ class MeshExchange implements Exchange {
   /**
    * An action may raise an event synchronously. It is queued until the current actions are done.
    */
-  #tell(event: MeshEvent): void {
+  #dispatch(event: MeshEvent): void {
     this.#events.push(event);
     if (this.#stepping) return;
     this.#stepping = true;
@@ -167,7 +178,7 @@ class MeshExchange implements Exchange {
     this.#wakeMs = wakeAt;
     this.#wake = this.#env.clock.timer(wakeAt - this.#env.clock.monotonic(), () => {
       this.#wakeMs = Number.POSITIVE_INFINITY;
-      this.#tell({ type: "tick" });
+      this.#dispatch({ type: "tick" });
     });
   }
 
@@ -180,7 +191,7 @@ class MeshExchange implements Exchange {
     if (swarm === undefined) return;
     switch (action.type) {
       case "have":
-        swarm.tellHave(action.peers, action.pieces);
+        swarm.announce(action.peers, action.pieces);
         break;
       case "seek":
         swarm.askSupernode({ type: "seek" });
@@ -209,20 +220,19 @@ class MeshExchange implements Exchange {
         link.send({ type: "offer", channel, piece: action.piece ?? -1 });
         break;
       case "take":
-        this.#inbound.expect(session, action.piece);
-        link.send({ type: "take", channel, piece: action.piece });
+        this.#requests.request(session, action.piece);
         break;
       case "pass":
         link.send({ type: "pass", channel });
         break;
       case "send":
-        this.#outbound.send(session, action.piece);
+        void this.#uploads.start(session, action.piece);
         break;
       case "stop":
-        this.#outbound.stop(session, action.piece);
+        this.#uploads.stop(session, action.piece);
         break;
       case "cancel":
-        this.#dropInbound(session, action.piece);
+        this.#requests.cancel(session, action.piece);
         link.send({ type: "cancel", channel, piece: action.piece });
         break;
       case "abort":
@@ -234,14 +244,9 @@ class MeshExchange implements Exchange {
     }
   }
 
-  #dropInbound(session: PeerSession, piece: number): void {
-    const transfer = session.inbound.get(piece);
-    if (transfer !== undefined) this.#inbound.drop(transfer);
-  }
-
   /** Cancels all transfers of a session that has ended. */
-  #parted(session: PeerSession): void {
-    for (const transfer of [...session.inbound.values()]) this.#inbound.drop(transfer);
-    for (const piece of [...session.outbound.keys()]) this.#outbound.stop(session, piece);
+  #onSessionEnd(session: PeerSession): void {
+    this.#requests.cancel(session);
+    for (const piece of [...session.uploads.keys()]) this.#uploads.stop(session, piece);
   }
 }

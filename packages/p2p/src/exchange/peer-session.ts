@@ -5,9 +5,19 @@ import type { Digest } from "@sampan/oci/model";
 import { type PeerNumber, type PieceIndex, PieceSet, type SwarmNumber } from "../core/index.ts";
 import type { Trust } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
+import type { LinkReceiver, ReceivedPiece } from "../transfer/receiver.ts";
+import type { Upload } from "../transfer/sender.ts";
+import type { Codec } from "../wire/features.ts";
 import type { Link } from "../wire/link.ts";
 import type { Channel } from "../wire/messages.ts";
 import type { PieceOrigin } from "./exchange.ts";
+
+interface Delivery {
+  readonly codec: Codec | null;
+  readonly onDataLink: boolean;
+}
+
+export const plainDelivery: Delivery = { codec: null, onDataLink: false };
 
 export class Peer {
   readonly number: PeerNumber;
@@ -15,15 +25,18 @@ export class Peer {
   readonly claims = new Map<Channel, Claim>();
   /** Total pieces of all blobs in `claims`. */
   claimedPieces = 0;
-  /** Bytes that may still arrive for cancelled pieces. Below 0, the peer is flooding this node. */
-  lateBytes = 0;
   /** The number of swarms that both nodes are in. */
   shared = 0;
   /** Monotonic time since which no swarm has been shared. */
   idleSinceMs: number;
   gone = false;
-  /** The number of active uploads to this peer, and the queued ones. */
-  readonly leaving = { flows: 0, waiting: [] as (() => Promise<void>)[] };
+  receivedBytes = 0;
+  /** Receives the pieces that arrive on `link`. It is created with the first one. */
+  receiver: LinkReceiver | null = null;
+  /** The link that the peer has opened to receive pieces in a worker thread. */
+  dataLink: Link | null = null;
+  /** How the peer wants the piece that it requested last. The mesh decides before the next request. */
+  lastRequest: Delivery = plainDelivery;
 
   constructor(number: PeerNumber, link: Link, nowMs: number) {
     this.number = number;
@@ -52,42 +65,21 @@ export interface Right extends Trust {
   readonly endsMs: number;
 }
 
-/** One piece requested from a peer. */
-export interface InboundTransfer {
-  readonly session: PeerSession;
-  readonly piece: PieceIndex;
-  readonly bytes: number;
-  received: number;
-  /** Null until the first data arrives. */
-  content: Uint8Array | null;
-}
-
-/** A fully received piece. `end` returns its buffer to the pool. */
-export interface ArrivedPiece {
-  readonly session: PeerSession;
-  readonly piece: PieceIndex;
-  readonly content: Uint8Array;
-}
-
-/** One piece that a peer has requested. */
-export interface OutboundTransfer {
-  readonly piece: PieceIndex;
-  stopped: boolean;
-}
-
 /** The part of a swarm that transfers need. It gives no access to other peers. */
 export interface TransferHost {
   readonly number: SwarmNumber;
   readonly held: Pick<HeldBlob, "digest" | "bytes" | "have" | "read">;
-  /** Verifies and stores a piece, then frees its buffer. */
-  receive(arrived: ArrivedPiece): void;
-  /** Sends the piece's signed hash, unless the peer has it or there is none. */
-  sendHash(session: PeerSession, piece: PieceIndex): void;
+  readonly isOnDemand: boolean;
+  needsHash(from: Peer, piece: PieceIndex): boolean;
+  /** Verifies and stores a piece, and reports the result to the mesh. Never rejects. */
+  fromPeer(peer: Peer, piece: PieceIndex, received: ReceivedPiece): Promise<void>;
+  /** Sends the piece's signed hash, unless the peer has it. Returns false if there is none. */
+  sendHash(session: PeerSession, piece: PieceIndex): boolean;
   count(to: PieceOrigin | "sent", bytes: number): void;
   /** Reports a piece that the store found corrupt. */
   lost(piece: PieceIndex): void;
   /** Defers the release of the blob until `work` settles. */
-  use<Value>(work: Promise<Value>): Promise<Value>;
+  keepOpen<Value>(work: Promise<Value>): Promise<Value>;
 }
 
 /** A swarm entered with one peer. `claim` is null until the peer responds. */
@@ -99,8 +91,7 @@ export class PeerSession {
   mayReceive = false;
   /** True if the peer has been sent this node's pieces and gets further announcements. */
   informed = false;
-  readonly inbound = new Map<PieceIndex, InboundTransfer>();
-  readonly outbound = new Map<PieceIndex, OutboundTransfer>();
+  readonly uploads = new Map<PieceIndex, Upload>();
   /** Pieces whose signed hash the peer already has. */
   readonly knowsHash: PieceSet;
 

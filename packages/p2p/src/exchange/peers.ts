@@ -9,10 +9,9 @@ import type { Link } from "../wire/link.ts";
 import type { Message, MessageOf, NodeId, PeerAddress } from "../wire/messages.ts";
 import { Claims } from "./claims.ts";
 import type { ExchangeDeps } from "./exchange.ts";
-import { arrivingBytesMax } from "./inbound-transfers.ts";
+import type { Swarm } from "./membership.ts";
 import { NeighbourDialing } from "./neighbour-dialing.ts";
 import { type Claim, Peer, PeerSession, type Right } from "./peer-session.ts";
-import type { Swarm } from "./swarm.ts";
 
 /** Maximum swarms per peer. A peer that enters more is banned. */
 const claimsMax = 4_096;
@@ -26,15 +25,15 @@ const banMs = 60_000;
 /** Maximum entries in the ban list. The oldest is evicted first. */
 const bannedMax = 1_000;
 /** Maximum revoked openings. The oldest is evicted first. */
-const tookBackMax = 1_000;
+const revokedMax = 1_000;
 
 export interface PeersDeps extends Pick<ExchangeDeps, "node" | "signer" | "verifier" | "dialer"> {
   readonly zone: string;
   readonly swarms: ReadonlyMap<Digest, Swarm>;
-  readonly tell: (event: MeshEvent) => void;
+  readonly dispatch: (event: MeshEvent) => void;
   readonly handle: (peer: Peer, message: Message) => void;
   /** Cancels the session's transfers. */
-  readonly parted: (session: PeerSession) => void;
+  readonly onSessionEnd: (session: PeerSession) => void;
 }
 
 export class Peers {
@@ -45,11 +44,11 @@ export class Peers {
   readonly #peers = new Map<PeerNumber, Peer>();
   readonly #byNode = new Map<NodeId, Peer>();
   /** Swarms to enter with a node once it is connected. */
-  readonly #toMeet = new Map<NodeId, Set<Swarm>>();
+  readonly #pendingSwarms = new Map<NodeId, Set<Swarm>>();
   /** Monotonic time at which each ban ends. */
   readonly #banned = new Map<NodeId, number>();
   /** Openings that this supernode revoked after a digest mismatch. */
-  readonly #tookBack = new Set<number>();
+  readonly #revoked = new Set<number>();
   #peersMade = 0;
   #isClosed = false;
 
@@ -59,7 +58,7 @@ export class Peers {
     this.#dialing = new NeighbourDialing(env, {
       dialer: deps.dialer,
       dialed: (link) => this.attach(link),
-      failed: (node) => this.#toMeet.delete(node),
+      failed: (node) => this.#pendingSwarms.delete(node),
     });
   }
 
@@ -80,10 +79,26 @@ export class Peers {
       if (!peer.gone) this.#deps.handle(peer, message);
     });
     if (link.role === "supernode") this.#enterAll(peer);
-    for (const swarm of this.#toMeet.get(link.node) ?? []) {
-      if (this.#deps.swarms.get(swarm.held.digest) === swarm) this.#sayEnter(swarm, peer);
+    for (const swarm of this.#pendingSwarms.get(link.node) ?? []) {
+      if (this.#deps.swarms.get(swarm.held.digest) === swarm) this.#enter(swarm, peer);
     }
-    this.#toMeet.delete(link.node);
+    this.#pendingSwarms.delete(link.node);
+  }
+
+  /** A data link grants nothing: it carries only what its node requests on the control link. */
+  attachDataLink(link: Link): void {
+    const peer = this.#byNode.get(link.node);
+    if (peer === undefined || !peer.link.supports("requests")) {
+      link.close("a data link requires a control link");
+      return;
+    }
+    peer.dataLink?.close(linkedTwice);
+    peer.dataLink = link;
+    void link.closed.then(() => {
+      if (peer.dataLink === link) peer.dataLink = null;
+    });
+    link.receive(({ type }) => link.close(`malformed: ${type} message on a data link`));
+    peer.link.send({ type: "data-link-accepted" });
   }
 
   numberOf(link: Link): PeerNumber | null {
@@ -99,18 +114,18 @@ export class Peers {
   }
 
   /** Announces a new swarm to the supernodes and to the peers that entered it earlier. */
-  greet(swarm: Swarm): void {
+  announce(swarm: Swarm): void {
     for (const claim of this.#claims.of(swarm.held.digest)) this.#join(swarm, claim);
-    for (const peer of this.#supernodes()) this.#sayEnter(swarm, peer);
+    for (const peer of this.#supernodes()) this.#enter(swarm, peer);
   }
 
-  meet(swarm: Swarm, addresses: readonly PeerAddress[]): void {
+  addPeers(swarm: Swarm, addresses: readonly PeerAddress[]): void {
     for (const address of addresses) {
       const { node } = address;
       if (node === this.#deps.node || this.#isBanned(node)) continue;
       const peer = this.#byNode.get(node);
-      if (peer !== undefined) this.#sayEnter(swarm, peer);
-      else if (this.#dialing.dial(address)) this.#meetLater(swarm, node);
+      if (peer !== undefined) this.#enter(swarm, peer);
+      else if (this.#dialing.dial(address)) this.#enterOnConnect(swarm, node);
     }
   }
 
@@ -140,13 +155,13 @@ export class Peers {
   }
 
   /** Records a revoked opening on a supernode. See `SwarmDeps`. */
-  tookBack(opening: number): void {
-    this.#tookBack.add(opening);
-    const [oldest] = this.#tookBack;
-    if (this.#tookBack.size > tookBackMax && oldest !== undefined) this.#tookBack.delete(oldest);
+  revoke(opening: number): void {
+    this.#revoked.add(opening);
+    const [oldest] = this.#revoked;
+    if (this.#revoked.size > revokedMax && oldest !== undefined) this.#revoked.delete(oldest);
   }
 
-  showedTicket(claim: Claim, ticket: Uint8Array): void {
+  onTicket(claim: Claim, ticket: Uint8Array): void {
     claim.right = this.#rightOf(claim.peer, claim.digest, ticket);
     if (claim.session !== null) this.#updateRight(claim.session, claim);
   }
@@ -154,7 +169,7 @@ export class Peers {
   /** Handles a peer that left the swarm or is entering it again. */
   hasLeft(claim: Claim): void {
     this.#claims.forget(claim);
-    if (claim.session !== null) this.#part(claim.session);
+    if (claim.session !== null) this.#endSession(claim.session);
   }
 
   /** Ends the session. Both sides discard the other's announcement. */
@@ -162,7 +177,7 @@ export class Peers {
     const { peer, swarm, claim } = session;
     peer.link.send({ type: "leave", channel: swarm.number });
     if (claim !== null) this.#claims.forget(claim);
-    this.#part(session);
+    this.#endSession(session);
   }
 
   banNumber(number: PeerNumber, reason: string): void {
@@ -178,7 +193,6 @@ export class Peers {
     const { node, hello, role } = peer.link;
     this.#env.log.warn("temporarily banning a peer", { node, name: hello.name, reason });
     if (role === "supernode") {
-      peer.lateBytes = arrivingBytesMax;
       for (const { session } of [...peer.claims.values()]) {
         if (session !== null) this.leave(session);
       }
@@ -233,17 +247,17 @@ export class Peers {
   }
 
   #enterAll(peer: Peer): void {
-    for (const swarm of this.#deps.swarms.values()) this.#sayEnter(swarm, peer);
+    for (const swarm of this.#deps.swarms.values()) this.#enter(swarm, peer);
   }
 
-  #meetLater(swarm: Swarm, node: NodeId): void {
-    const swarms = this.#toMeet.get(node);
-    if (swarms === undefined) this.#toMeet.set(node, new Set([swarm]));
+  #enterOnConnect(swarm: Swarm, node: NodeId): void {
+    const swarms = this.#pendingSwarms.get(node);
+    if (swarms === undefined) this.#pendingSwarms.set(node, new Set([swarm]));
     else swarms.add(swarm);
   }
 
   /** Sends an empty bitfield, because the peer's ticket has not been seen yet. */
-  #sayEnter(swarm: Swarm, peer: Peer): void {
+  #enter(swarm: Swarm, peer: Peer): void {
     if (swarm.sessions.has(peer.number)) return;
     if (isFileId(swarm.held.digest) && !peer.link.supports("files")) return;
     const session = new PeerSession(swarm, peer);
@@ -266,8 +280,8 @@ export class Peers {
     session.claim = claim;
     claim.session = session;
     peer.shared += 1;
-    if (this.#tookBack.has(claim.right.opening)) {
-      this.#sayVoid(swarm, session);
+    if (this.#revoked.has(claim.right.opening)) {
+      this.#sendRevocation(swarm, session);
       return;
     }
     session.mayReceive = this.#mayReceive(swarm, claim.right);
@@ -282,7 +296,7 @@ export class Peers {
       swarm.inform(session);
     }
     swarm.joined(session);
-    this.#deps.tell({
+    this.#deps.dispatch({
       type: "joined",
       swarm: swarm.number,
       peer: peer.number,
@@ -294,7 +308,7 @@ export class Peers {
   }
 
   /** The peer missed the revocation while disconnected. This makes it discard its pieces. */
-  #sayVoid(swarm: Swarm, session: PeerSession): void {
+  #sendRevocation(swarm: Swarm, session: PeerSession): void {
     const { claim, peer } = session;
     if (!swarm.sessions.has(peer.number)) {
       swarm.sessions.set(peer.number, session);
@@ -312,7 +326,7 @@ export class Peers {
     const { peer } = session;
     if (!session.mayLearn) session.informed = false;
     else if (!session.informed) swarm.inform(session);
-    this.#deps.tell({
+    this.#deps.dispatch({
       type: "may-receive",
       swarm: swarm.number,
       peer: peer.number,
@@ -345,16 +359,16 @@ export class Peers {
     return none;
   }
 
-  #part(session: PeerSession): void {
+  #endSession(session: PeerSession): void {
     const { peer, claim } = session;
     const swarm = this.swarmOf(session);
     if (!swarm.sessions.delete(peer.number)) return;
     swarm.hashes.forget(session);
-    this.#deps.parted(session);
+    this.#deps.onSessionEnd(session);
     if (claim === null) return;
     claim.session = null;
     peer.shared -= 1;
-    this.#deps.tell({ type: "left", swarm: swarm.number, peer: peer.number });
+    this.#deps.dispatch({ type: "left", swarm: swarm.number, peer: peer.number });
   }
 
   #close(peer: Peer, reason: string): void {
@@ -366,6 +380,7 @@ export class Peers {
   #gone(peer: Peer, reason: string): void {
     if (peer.gone) return;
     peer.gone = true;
+    peer.dataLink?.close(reason);
     const { node } = peer.link;
     this.#peers.delete(peer.number);
     if (this.#byNode.get(node) === peer) this.#byNode.delete(node);
@@ -373,9 +388,9 @@ export class Peers {
     for (const swarm of this.#deps.swarms.values()) {
       const session = swarm.sessions.get(peer.number);
       if (session === undefined) continue;
-      this.#part(session);
-      if (other !== undefined) this.#sayEnter(swarm, other);
-      else if (reason === linkedTwice) this.#meetLater(swarm, node);
+      this.#endSession(session);
+      if (other !== undefined) this.#enter(swarm, other);
+      else if (reason === linkedTwice) this.#enterOnConnect(swarm, node);
     }
     for (const claim of [...peer.claims.values()]) this.#claims.forget(claim);
   }

@@ -154,6 +154,10 @@ export function createSupernode(
   return {
     preheat,
     accept(link) {
+      if (link.isDataLink) {
+        exchange.attach(link);
+        return;
+      }
       if (link.role === "supernode") {
         roster.accept(link, (message) => worker.take(link, message));
         return;

@@ -33,7 +33,6 @@ import {
   ticket,
 } from "./forms.ts";
 import {
-  dataBytesMax,
   frameBytesMax,
   inlineBytesMax,
   type Message,
@@ -66,6 +65,7 @@ const pieceSetBytesMax = 32 * 1024;
 const manifestBytesMax = frameBytesMax - 2 * 1024;
 
 const piece = u32;
+const codec = text(featureNameBytesMax);
 const pieces = list(u32, piecesMax);
 const publicKey = bytes(512);
 const signature = bytes(128);
@@ -141,11 +141,10 @@ const forms: Forms<ControlMessage> = {
   hashes: form(41, { channel, first: piece, hashes: bytes(32 * hashesMax), signature }),
   "ask-hashes": form(42, { channel, first: piece, count: u32 }),
   void: form(43, { channel }),
-  "compressed-data": form(44, {
-    header: record({ channel, piece, offset: u32 }),
-    bytes: u32,
-    content: bytes(dataBytesMax),
-  }),
+  // Release 0.2.0 uses 44.
+  request: form(46, { channel, piece, codec, onDataLink: flag }),
+  piece: form(47, { channel, piece, codec, bytes: u32, isSigned: flag }),
+  "data-link-accepted": form(48, {}),
   "ask-digest": form(56, { channel }),
   "signed-digest": form(57, { channel, signature }),
   want: form(55, { channel, first: piece, count: u32, only: flag }),

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { allFeatures } from "./features.ts";
+import { featuresOf } from "./features.ts";
 import { controlBytesMax } from "./framed-link.ts";
 import type { Link } from "./link.ts";
 import { dataBytesMax, type Message, type MessageOf } from "./messages.ts";
@@ -36,8 +36,8 @@ export function linkConformance(name: string, createPair: () => Promise<LinkPair
     assert.deepEqual([left.hello.name, right.hello.name], ["right", "left"]);
   });
 
-  check("both sides support every feature by default", async ({ left, right }) => {
-    for (const feature of allFeatures) assert.ok(left.supports(feature) && right.supports(feature));
+  check("both sides support every feature but compression by default", async ({ left, right }) => {
+    for (const feature of featuresOf({ peerCompression: false })) assert.ok(left.supports(feature) && right.supports(feature));
   });
 
   check(

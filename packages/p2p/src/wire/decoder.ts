@@ -5,7 +5,7 @@
 import { assert } from "@sampan/env";
 import { bodyBytesMax, dataFieldsBytes, decode, headBytes, typeOf } from "./codec.ts";
 import { FrameError } from "./fields.ts";
-import { dataBytesMax, type Message, type MessageOf, type MessageType } from "./messages.ts";
+import { largeDataBytesMax, type Message, type MessageOf, type MessageType } from "./messages.ts";
 
 const nothing = Buffer.alloc(0);
 
@@ -63,7 +63,7 @@ export class Decoder {
       throw new FrameError(`${type} message is not allowed here`);
     this.#bodyBytes = head.readUInt32BE(0) - 1;
     const least = type === "data" ? dataFieldsBytes + 1 : 0;
-    const most = type === "data" ? dataFieldsBytes + dataBytesMax : bodyBytesMax(type);
+    const most = type === "data" ? dataFieldsBytes + largeDataBytesMax : bodyBytesMax(type);
     if (this.#bodyBytes < least || this.#bodyBytes > most) {
       throw new FrameError(`invalid length for ${type} message: ${this.#bodyBytes} bytes`);
     }

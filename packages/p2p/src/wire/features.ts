@@ -5,14 +5,21 @@
 // handshake (ALPN), which other nodes ignore. Each side then sends a `features` frame before its
 // hello. Unknown names in that frame are ignored, so a release adds a feature by adding a name.
 
-/** The names are part of the protocol: never change or reuse one. */
+import zlib from "node:zlib";
+
+/** The compression formats for pieces, best first. Each is a feature, and requires `requests`. */
+export const codecs = ["zstd", "brotli"] as const;
+export type Codec = (typeof codecs)[number];
+
+/** The names are part of the protocol: never change or reuse one, such as 0.2.0's `compression`. */
 export const allFeatures = [
   /** Swarms of files that are not registry blobs. */
   "files",
   /** Segments of what does not fit in a cache, and tickets for a download that has begun. */
   "segments",
-  /** Compressed piece data. */
-  "compression",
+  /** The `request` and `piece` messages, large data frames and data links. */
+  "requests",
+  ...codecs,
   /** Preheat requests from a supernode to an agent. */
   "preheat",
   /** An agent asks a supernode for the pieces that a reader is waiting for. */
@@ -33,10 +40,16 @@ export type Feature = (typeof allFeatures)[number];
 
 /** Returns the features of a node with these settings. */
 export function featuresOf(settings: { readonly peerCompression: boolean }): readonly Feature[] {
-  return allFeatures.filter((feature) => feature !== "compression" || settings.peerCompression);
+  // Node has zstd from version 22.15.
+  const missing: readonly Feature[] = codecs.filter(
+    (codec) => !settings.peerCompression || !(`${codec}Compress` in zlib),
+  );
+  return allFeatures.filter((feature) => !missing.includes(feature));
 }
 
 export const negotiatingProtocol = "sampan-p2p/1";
+/** A dialer selects this instead to open a data link, which negotiates in the same way. */
+export const dataLinkProtocol = "sampan-p2p-data/1";
 
 /** Limits of a `features` frame. */
 export const featuresMax = 256;

@@ -4,10 +4,8 @@
 import type { Duplex } from "node:stream";
 import { assert, type Env, errorMessage, IoError, type Timer } from "@sampan/env";
 import { type ControlMessage, encode, encodeDataHead } from "./codec.ts";
-import { CompressingSender } from "./compressing-sender.ts";
-import { type Compressor, decompress } from "./compressor.ts";
 import { Decoder, type DecoderOptions } from "./decoder.ts";
-import { allFeatures, type Feature } from "./features.ts";
+import { type Feature, featuresOf } from "./features.ts";
 import { FrameError } from "./fields.ts";
 import type { Link, NodeRole } from "./link.ts";
 import {
@@ -20,9 +18,11 @@ import {
 
 /** What a node tells its peers about itself. */
 export interface Introduction extends Omit<MessageOf<"hello">, "type" | "version"> {
-  /** Defaults to all features. */
+  /** Defaults to all features but compression, whose real threads a simulation cannot use. */
   readonly features?: readonly Feature[];
 }
+
+const defaultFeatures = featuresOf({ peerCompression: false });
 
 /** Limit on the send queue. A control message that would exceed it closes the link. */
 export const controlBytesMax = 4 * 1024 * 1024;
@@ -40,8 +40,9 @@ export interface FramedLinkOptions {
   readonly introduction: Introduction;
   /** True if the peer understands the `features` frame. */
   readonly negotiates: boolean;
-  /** Without one, data is sent uncompressed. Simulations have none, since it uses real threads. */
-  readonly compressor?: Compressor;
+  readonly isDataLink?: boolean;
+  /** The address that this side dialed. */
+  readonly address?: string;
   /** Enables keepalives. In-memory links do not need them. */
   readonly watched: boolean;
   /** Wall-clock expiry of the peer's certificate, which closes the link. Null for none. */
@@ -58,7 +59,7 @@ export class FramedLink implements Link {
   readonly dialed: boolean;
   readonly closed: Promise<string>;
   lastReceivedMs = 0;
-  readonly #env: Env;
+  readonly #env: Pick<Env, "clock">;
   readonly #stream: Duplex;
   readonly #options: FramedLinkOptions;
   readonly #decoder: Decoder;
@@ -72,20 +73,13 @@ export class FramedLink implements Link {
   #reason: string | null = null;
   #timer: Timer | null = null;
   /** True if the peer was active since the timer was set. */
-  #heard = false;
-  #asked = false;
+  #wasActive = false;
+  #pinged = false;
   #gathers = false;
   /** Settles when the `data` frame in flight has been written. */
   #part: Promise<boolean> | null = null;
-  /** Created with the first `data` frame, if the link compresses. */
-  #sender: CompressingSender | null = null;
-  /**
-   * Non-null while a frame is being decompressed. The link reads nothing meanwhile, which keeps the
-   * order and bounds the memory, and the stream's final events wait here.
-   */
-  #deferred: (() => void)[] | null = null;
 
-  constructor(env: Env, stream: Duplex, options: FramedLinkOptions) {
+  constructor(env: Pick<Env, "clock">, stream: Duplex, options: FramedLinkOptions) {
     this.node = options.node;
     this.role = options.role;
     this.dialed = options.dialed;
@@ -94,17 +88,25 @@ export class FramedLink implements Link {
     this.#options = options;
     this.#decoder = new Decoder(options.only === undefined ? {} : { only: options.only });
     this.closed = new Promise((resolve) => {
-      stream.once("close", () => this.#inOrder(() => resolve(this.#onClose())));
+      stream.once("close", () => resolve(this.#onClose()));
     });
-    stream.on("error", (error) => this.#inOrder(() => this.#note(errorMessage(error))));
+    stream.on("error", (error) => this.#setReason(errorMessage(error)));
     stream.on("data", (chunk: Buffer) => this.take(chunk));
     // An end without `bye` means that the peer died or the network dropped the connection.
-    stream.on("end", () => this.#inOrder(() => this.#note("the other side closed the connection")));
+    stream.on("end", () => this.#setReason("the other side closed the connection"));
   }
 
   get hello(): MessageOf<"hello"> {
     assert(this.#hello !== null, "the hello has not been received yet");
     return this.#hello;
+  }
+
+  get isDataLink(): boolean {
+    return this.#options.isDataLink === true;
+  }
+
+  get address(): string {
+    return this.#options.address ?? this.hello.address;
   }
 
   supports(feature: Feature): boolean {
@@ -120,7 +122,7 @@ export class FramedLink implements Link {
    * peer's reason, `version`, or `unreachable` if there is no response.
    */
   async greet(): Promise<void> {
-    const { name, address, zone, features = allFeatures } = this.#options.introduction;
+    const { name, address, zone, features = defaultFeatures } = this.#options.introduction;
     if (this.#options.negotiates) this.send({ type: "features", names: features });
     this.send({ type: "hello", version: wireVersion, name, address, zone });
     const failure = await new Promise<IoError | null>((resolve) => {
@@ -135,7 +137,7 @@ export class FramedLink implements Link {
     assert(this.#handle === null, "the link already has a receiver");
     this.#handle = handle;
     this.#drain();
-    if (this.#deferred === null) this.#stream.resume();
+    this.#stream.resume();
   }
 
   /** Routes certificate renewal requests to `renew` instead of the receiver. */
@@ -146,7 +148,7 @@ export class FramedLink implements Link {
   /** Processes received bytes. The caller may reuse the chunk afterwards. */
   take(chunk: Buffer): void {
     if (this.#reason !== null) return;
-    this.#heard = true;
+    this.#wasActive = true;
     this.lastReceivedMs = this.#env.clock.now();
     this.#decoder.push(chunk);
     this.#drain();
@@ -178,20 +180,10 @@ export class FramedLink implements Link {
   async sendData(message: MessageOf<"data">): Promise<boolean> {
     while (this.#part !== null) await this.#part;
     if (this.#reason !== null) return false;
-    this.#sender ??= this.#createSender();
-    this.#part = (this.#sender?.send(message) ?? this.#write(message)).finally(() => {
+    this.#part = this.#write(message).finally(() => {
       this.#part = null;
     });
     return await this.#part;
-  }
-
-  #createSender(): CompressingSender | null {
-    const { compressor } = this.#options;
-    if (compressor === undefined || !this.supports("compression")) return null;
-    return new CompressingSender(this.#env.clock, compressor, {
-      write: (message) => this.#write(message),
-      ping: (number) => this.send({ type: "ping", number }),
-    });
   }
 
   close(reason: string): void {
@@ -211,15 +203,14 @@ export class FramedLink implements Link {
     this.close(reason);
   }
 
-  #write(message: MessageOf<"data" | "compressed-data">): Promise<boolean> {
-    if (this.#reason !== null) return Promise.resolve(false);
+  #write(message: MessageOf<"data">): Promise<boolean> {
     const stream = this.#stream;
     return new Promise((resolve) => {
       stream.cork();
-      if (message.type === "data") stream.write(encodeDataHead(message));
-      stream.write(message.type === "data" ? message.content : encode(message), (error) => {
+      stream.write(encodeDataHead(message));
+      stream.write(message.content, (error) => {
         // A completed write shows that the peer is alive, even if its pong is delayed.
-        this.#heard = true;
+        this.#wasActive = true;
         resolve(error === null || error === undefined);
       });
       stream.uncork();
@@ -229,14 +220,14 @@ export class FramedLink implements Link {
   /** Dispatches received messages. Pauses the stream while they cannot be delivered. */
   #drain(): void {
     while (this.#reason === null) {
-      if (this.#deferred !== null || (this.#hello !== null && this.#handle === null)) {
+      if (this.#hello !== null && this.#handle === null) {
         this.#stream.pause();
         this.#decoder.keep();
         return;
       }
       const message = this.#next();
       if (message === null) return;
-      this.#hear(message);
+      this.#onMessage(message);
     }
   }
 
@@ -250,44 +241,16 @@ export class FramedLink implements Link {
     }
   }
 
-  #hear(message: Message): void {
+  #onMessage(message: Message): void {
     if (message.type === "bye") {
-      this.#note(message.reason);
+      this.#setReason(message.reason);
       this.#greeted?.(new IoError("refused", message.reason));
       this.#stream.end();
     } else if (message.type === "features") this.#onFeatures(message);
     else if (this.#hello === null) this.#onHello(message);
     else if (message.type === "ping") this.send({ type: "pong", number: message.number });
     else if (message.type === "renew" && this.#renew !== null) this.#renew(message);
-    else if (message.type === "pong") this.#sender?.pong(message.number);
-    else if (message.type === "compressed-data") void this.#onCompressed(message);
-    else this.#handle?.(message);
-  }
-
-  async #onCompressed(message: MessageOf<"compressed-data">): Promise<void> {
-    if (!this.supports("compression")) {
-      this.close("malformed: compression was not negotiated");
-      return;
-    }
-    const deferred: (() => void)[] = [];
-    this.#deferred = deferred;
-    const content = await decompress(message.content, message.bytes).catch((error: unknown) => {
-      this.close(`malformed: ${errorMessage(error)}`);
-      return null;
-    });
-    this.#deferred = null;
-    if (content !== null && this.#reason === null) {
-      this.#handle?.({ type: "data", ...message.header, content });
-    }
-    this.#drain();
-    if (this.#deferred === null) this.#stream.resume();
-    for (const act of deferred) this.#inOrder(act);
-  }
-
-  /** Runs `act` once the messages that have arrived are delivered. */
-  #inOrder(act: () => void): void {
-    if (this.#deferred === null) act();
-    else this.#deferred.push(act);
+    else if (message.type !== "pong") this.#handle?.(message);
   }
 
   #onFeatures({ names }: MessageOf<"features">): void {
@@ -295,7 +258,7 @@ export class FramedLink implements Link {
       this.close("malformed: unexpected features message");
       return;
     }
-    const own = this.#options.introduction.features ?? allFeatures;
+    const own = this.#options.introduction.features ?? defaultFeatures;
     this.#features = new Set(own.filter((feature) => names.includes(feature)));
   }
 
@@ -318,28 +281,28 @@ export class FramedLink implements Link {
 
   #watch(): void {
     if (!this.#options.watched || this.#reason !== null) return;
-    this.#timer = this.#env.clock.timer(silenceMs, () => this.#look());
+    this.#timer = this.#env.clock.timer(silenceMs, () => this.#checkAlive());
   }
 
-  #look(): void {
+  #checkAlive(): void {
     const { expiresMs } = this.#options;
     if (expiresMs !== null && this.#env.clock.now() > expiresMs) {
       this.close("the certificate of the other side has expired");
       return;
     }
-    if (!this.#heard && this.#asked) {
-      this.#note("keepalive timeout: no response to ping");
+    if (!this.#wasActive && this.#pinged) {
+      this.#setReason("keepalive timeout: no response to ping");
       this.#stream.destroy();
       return;
     }
-    this.#asked = !this.#heard;
-    if (this.#asked) this.send({ type: "ping", number: 0 });
-    this.#heard = false;
+    this.#pinged = !this.#wasActive;
+    if (this.#pinged) this.send({ type: "ping", number: 0 });
+    this.#wasActive = false;
     this.#watch();
   }
 
   /** Records the close reason. The first one wins. */
-  #note(reason: string): void {
+  #setReason(reason: string): void {
     this.#reason ??= reason;
   }
 

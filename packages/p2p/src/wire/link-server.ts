@@ -6,8 +6,7 @@ import { createServer, type Server, type TLSSocket } from "node:tls";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { NodeIdentity, Registrar } from "../identity/identity.ts";
 import { formatAddress, parseAddress } from "./address.ts";
-import { Compressor } from "./compressor.ts";
-import { negotiatingProtocol } from "./features.ts";
+import { dataLinkProtocol, negotiatingProtocol } from "./features.ts";
 import {
   type FramedLink,
   helloMs,
@@ -91,7 +90,6 @@ class Acceptor {
   /** Unauthenticated connections by remote address and port, oldest first. */
   readonly #arriving = new Map<string, Socket>();
   readonly #links = new Set<FramedLink>();
-  readonly #compressor: Compressor;
   #nodes = 0;
   #identity: NodeIdentity;
 
@@ -99,11 +97,10 @@ class Acceptor {
     this.#env = env;
     this.#connectionsMax = connectionsMax;
     this.#deps = deps;
-    this.#compressor = new Compressor(env);
     this.#identity = deps.identity();
     this.server = createServer({
       ...contextOptions(this.#identity),
-      ALPNProtocols: [negotiatingProtocol],
+      ALPNProtocols: [negotiatingProtocol, dataLinkProtocol],
       // Verify after the handshake: rejected nodes get a reason, and joining ones have no cert.
       requestCert: true,
       rejectUnauthorized: false,
@@ -179,7 +176,7 @@ class Acceptor {
   }
 
   #linkOptions(): TlsLinkOptions {
-    return { dialed: false, introduction: this.#deps.introduction(), compressor: this.#compressor };
+    return { dialed: false, introduction: this.#deps.introduction() };
   }
 
   async #greet(link: FramedLink, then: () => void): Promise<void> {

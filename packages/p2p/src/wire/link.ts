@@ -12,6 +12,10 @@ export interface Link {
   readonly role: NodeRole;
   /** True if this side opened the connection. */
   readonly dialed: boolean;
+  /** True for a second link to a node, which only carries pieces to the side that dialed. */
+  readonly isDataLink: boolean;
+  /** The address that was dialed, or else the one in the peer's hello. */
+  readonly address: string;
   /** The peer's hello. */
   readonly hello: MessageOf<"hello">;
   /**
@@ -27,7 +31,6 @@ export interface Link {
   /**
    * Sends part of a piece and resolves when the next part may follow, so at most one part delays a
    * control message. The caller may then reuse the content. Returns false if the link is closed.
-   * The link may compress the part, and the peer receives the original bytes.
    */
   sendData(message: MessageOf<"data">): Promise<boolean>;
   /**

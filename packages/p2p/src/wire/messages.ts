@@ -18,6 +18,8 @@ export const frameBytesMax = 1024 * 1024;
 
 /** Maximum content of a `data` frame, small enough not to delay control messages on a slow link. */
 export const dataBytesMax = 64 * 1024;
+/** The same with the feature `requests`. Larger frames cost less CPU time. */
+export const largeDataBytesMax = 256 * 1024;
 
 /** Blobs up to this size are sent inline in the supernode's response. */
 export const inlineBytesMax = 256 * 1024;
@@ -176,23 +178,34 @@ export type Message =
       /** The offset within the piece. Parts are sent in order and without gaps. */
       readonly offset: number;
       /**
-       * 1 to `dataBytesMax` bytes. They are delivered as they arrive, so one sent message may be
+       * At least one byte. They are delivered as they arrive, so one sent message may be
        * received as several. This is a view of the receive buffer, valid only during the handler
        * call. The byte strings of all other messages are copies.
        */
       readonly content: Uint8Array;
     }
-  /** A `data` frame of `bytes` bytes, compressed. The link delivers it as a `data` message. */
+  /** Like `take`, with the form of delivery. This and the next two require the feature `requests`. */
   | {
-      readonly type: "compressed-data";
-      readonly header: {
-        readonly channel: Channel;
-        readonly piece: PieceIndex;
-        readonly offset: number;
-      };
-      readonly bytes: number;
-      readonly content: Uint8Array;
+      readonly type: "request";
+      readonly channel: Channel;
+      readonly piece: PieceIndex;
+      /** The compression that the sender may use, or empty. */
+      readonly codec: string;
+      readonly onDataLink: boolean;
     }
+  /** Precedes the `data` frames of a piece, on the same link. They carry `bytes` bytes in all. */
+  | {
+      readonly type: "piece";
+      readonly channel: Channel;
+      readonly piece: PieceIndex;
+      /** The compression of the whole piece, or empty. */
+      readonly codec: string;
+      readonly bytes: number;
+      /** True if its signed hash has been sent, which a piece on a data link can overtake. */
+      readonly isSigned: boolean;
+    }
+  /** Confirms on the control link that requests may now name the peer's data link. */
+  | { readonly type: "data-link-accepted" }
   | { readonly type: "got"; readonly channel: Channel; readonly piece: PieceIndex }
   | { readonly type: "cancel"; readonly channel: Channel; readonly piece: PieceIndex }
   | { readonly type: "abort"; readonly channel: Channel; readonly piece: PieceIndex }

@@ -9,6 +9,7 @@ import { createTestCluster, type TestCluster } from "../identity/testing/test-cl
 import { type ControlMessage, encode } from "./codec.ts";
 import { linkConformance } from "./conformance.ts";
 import { Decoder } from "./decoder.ts";
+import { type Feature, featuresOf } from "./features.ts";
 import type { Link } from "./link.ts";
 import { dataBytesMax, type Message } from "./messages.ts";
 import { serveLinks, type TestServer } from "./testing/link-server.ts";
@@ -323,4 +324,19 @@ test("a server shows its newest certificate", async (context) => {
   shown = other.cluster.identity();
   const [second] = await meet(server);
   assert.deepEqual([first.node, second.node], [supernode().node, shown.node]);
+});
+
+test("a link has the features of both nodes, and ignores those of a later release", async (context) => {
+  const server = await serve(context);
+  const features = ["teleport" as Feature, ...featuresOf({ peerCompression: true })];
+  const dialer = createDialer(
+    env,
+    () => agent,
+    () => ({ ...introduction(), features }),
+  );
+  for (const link of [await dialer.dial(server.address, {}, signal), await server.next()]) {
+    link.receive(() => undefined);
+    const shared = features.filter((name) => link.supports(name));
+    assert.deepEqual(shared, featuresOf({ peerCompression: false }));
+  }
 });

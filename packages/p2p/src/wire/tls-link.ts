@@ -9,14 +9,20 @@ import {
   type SecureContext,
   type TLSSocket,
 } from "node:tls";
-import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import type { NodeIdentity } from "../identity/identity.ts";
+import { errorCode, errorMessage, IoError } from "@sampan/env";
 import { parseAddress } from "./address.ts";
-import { Compressor } from "./compressor.ts";
-import { negotiatingProtocol } from "./features.ts";
+import { dataLinkProtocol, negotiatingProtocol } from "./features.ts";
 import type { FramedLink, Introduction } from "./framed-link.ts";
 import type { Dialer, ExpectedNode } from "./link.ts";
-import { contextOptions, handshakeMs, linkOver, type Peer, peerOf } from "./tls-peer.ts";
+import {
+  contextOptions,
+  handshakeMs,
+  type LinkEnv,
+  linkOver,
+  type Peer,
+  peerOf,
+  type TlsIdentity,
+} from "./tls-peer.ts";
 
 /** Maximum cached TLS sessions, of 2 KB each. Resuming one saves both sides a signature. */
 const sessionsMax = 1024;
@@ -26,19 +32,20 @@ const sessionsMax = 1024;
  * are cached until the certificate changes.
  */
 export function createDialer(
-  env: Env,
-  identity: () => NodeIdentity,
+  env: LinkEnv,
+  identity: () => TlsIdentity,
   introduction: () => Introduction,
+  { dataLinks = false } = {},
 ): Dialer {
+  const protocol = dataLinks ? dataLinkProtocol : negotiatingProtocol;
   let cached: CachedContext | null = null;
-  const compressor = new Compressor(env);
   return {
     dial: async (address, expected, signal) => {
       // Hundreds of dials may share one signal. Each removes its listener when it ends.
       setMaxListeners(0, signal);
       const shown = identity();
       if (cached?.identity !== shown) cached = createContext(shown);
-      const { socket, peer, inlet } = await openSocket(env, { address, cached, signal });
+      const { socket, peer, inlet } = await openSocket(env, { address, protocol, cached, signal });
       const fault = faultOf(peer, expected);
       if (peer.type !== "node" || fault !== null) {
         socket.destroy();
@@ -47,7 +54,7 @@ export function createDialer(
       const link = linkOver(env, socket, peer.node, {
         dialed: true,
         introduction: introduction(),
-        compressor,
+        address,
       });
       inlet.take = (chunk) => link.take(chunk);
       await greet(link, address, signal);
@@ -57,7 +64,7 @@ export function createDialer(
 }
 
 interface CachedContext {
-  readonly identity: NodeIdentity;
+  readonly identity: TlsIdentity;
   readonly secureContext: SecureContext;
   readonly sessions: Map<string, CachedSession>;
   readonly buffer: Buffer;
@@ -69,27 +76,28 @@ interface CachedSession {
   readonly peer: Peer;
 }
 
-function createContext(identity: NodeIdentity): CachedContext {
+function createContext(identity: TlsIdentity): CachedContext {
   const secureContext = createSecureContext(contextOptions(identity));
   const buffer = Buffer.allocUnsafeSlow(readBytes);
   return { identity, secureContext, sessions: new Map(), buffer };
 }
 
-interface Opening {
+interface SocketOptions {
   readonly address: string;
+  readonly protocol: string;
   readonly cached: CachedContext;
   readonly signal: AbortSignal;
 }
 
 async function openSocket(
-  env: Env,
-  { address, cached: { secureContext, sessions, buffer }, signal }: Opening,
+  env: LinkEnv,
+  { address, protocol, cached: { secureContext, sessions, buffer }, signal }: SocketOptions,
 ): Promise<Connection & { readonly peer: Peer }> {
   const known = sessions.get(address);
   const { socket, inlet } = await connectTls(env, address, signal, {
     secureContext,
     buffer,
-    ALPNProtocols: [negotiatingProtocol],
+    ALPNProtocols: [protocol],
     ...(known === undefined ? {} : { session: known.session }),
   });
   const resumed = known !== undefined && socket.isSessionReused();
@@ -134,7 +142,7 @@ export interface Connection {
  * Resolves after the handshake. Throws IoError `unreachable` or `untrusted`, or the abort reason.
  */
 export async function connectTls(
-  env: Env,
+  env: LinkEnv,
   address: string,
   signal: AbortSignal,
   options: TlsOptions,
@@ -146,7 +154,7 @@ export async function connectTls(
   const host = endpoint.host === "" ? "localhost" : endpoint.host;
   const { buffer, ...secure } = options;
   const inlet: Inlet = { take: null };
-  const callback = (bytes: number): boolean => pour(socket, inlet, buffer.subarray(0, bytes));
+  const callback = (bytes: number): boolean => deliver(socket, inlet, buffer.subarray(0, bytes));
   const connectOptions: ConnectionOptions & Pick<ConnectOpts, "onread"> = {
     host,
     port: endpoint.port,
@@ -183,7 +191,7 @@ export async function connectTls(
 }
 
 /** Delivers a chunk. Returns false to pause the socket until its stream is read. */
-function pour(socket: TLSSocket, { take }: Inlet, chunk: Buffer): boolean {
+function deliver(socket: TLSSocket, { take }: Inlet, chunk: Buffer): boolean {
   if (take === null || socket.readableFlowing !== true || socket.readableLength > 0) {
     return socket.push(Buffer.from(chunk));
   }

@@ -1,12 +1,20 @@
 // TLS settings and peer authentication, shared by the client and the server.
 
 import type { SecureContextOptions, TLSSocket } from "node:tls";
-import type { Env } from "@sampan/env";
+import type { Clock, Log } from "@sampan/env";
 import { type CertifiedNode, readCertificate } from "../identity/certificate.ts";
 import type { NodeIdentity } from "../identity/identity.ts";
 import { reachableAddress } from "./address.ts";
-import { negotiatingProtocol } from "./features.ts";
+import { dataLinkProtocol, negotiatingProtocol } from "./features.ts";
 import { FramedLink, type FramedLinkOptions, type Introduction } from "./framed-link.ts";
+
+/** The part of Env that a link needs, which a worker thread can create cheaply. */
+export interface LinkEnv {
+  readonly clock: Clock;
+  readonly log: Pick<Log, "mark">;
+}
+
+export type TlsIdentity = Pick<NodeIdentity, "certificate" | "key" | "authority">;
 
 /** Timeout for the TLS handshake. */
 export const handshakeMs = 10_000;
@@ -17,7 +25,7 @@ export const protocolOptions = {
   ciphers: "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256",
 } as const satisfies SecureContextOptions;
 
-export function contextOptions(identity: NodeIdentity): SecureContextOptions {
+export function contextOptions(identity: TlsIdentity): SecureContextOptions {
   const { certificate: cert, key, authority: ca } = identity;
   return { ...protocolOptions, cert, key, ca };
 }
@@ -34,7 +42,7 @@ export type Peer =
  * which is checked again because it may have expired. On a client it has none, and Node returns the
  * original only once.
  */
-export function peerOf(env: Env, socket: TLSSocket): Peer {
+export function peerOf(env: LinkEnv, socket: TLSSocket): Peer {
   // `authorized` is not enough: it is also true for a resumed session without a certificate.
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return { type: "stranger" };
@@ -58,12 +66,12 @@ export function peerOf(env: Env, socket: TLSSocket): Peer {
   return { type: "node", node };
 }
 
-export interface TlsLinkOptions extends Pick<FramedLinkOptions, "dialed" | "only" | "compressor"> {
+export interface TlsLinkOptions extends Pick<FramedLinkOptions, "dialed" | "only" | "address"> {
   readonly introduction: Introduction;
 }
 
 export function linkOver(
-  env: Env,
+  env: LinkEnv,
   socket: TLSSocket,
   { node, role, expiresMs }: CertifiedNode,
   options: TlsLinkOptions,
@@ -71,12 +79,14 @@ export function linkOver(
   // Read the addresses now, because a closed socket no longer has them.
   const { localAddress, remoteAddress } = socket;
   const seen = { localAddress, remoteAddress };
+  const isDataLink = socket.alpnProtocol === dataLinkProtocol;
   return new FramedLink(env, socket, {
     ...options,
     node,
     role,
     expiresMs,
-    negotiates: socket.alpnProtocol === negotiatingProtocol,
+    isDataLink,
+    negotiates: isDataLink || socket.alpnProtocol === negotiatingProtocol,
     watched: true,
     complete: (hello) => ({ ...hello, address: reachableAddress(hello.address, seen) }),
   });

@@ -114,6 +114,7 @@ export async function openAgent(
           zone,
           uploadRate: uploadLimit,
           downloadRate: downloadLimit,
+          threads: { identity },
         });
       },
     },

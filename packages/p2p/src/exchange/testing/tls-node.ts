@@ -4,10 +4,11 @@ import type { Env } from "@sampan/env";
 import { createMesh } from "../../core/index.ts";
 import type { NodeIdentity, Signer } from "../../identity/identity.ts";
 import type { PieceStore } from "../../pieces/piece-store.ts";
+import { featuresOf } from "../../wire/features.ts";
 import type { Introduction } from "../../wire/framed-link.ts";
 import { createLinkServer } from "../../wire/link-server.ts";
 import { createDialer } from "../../wire/tls-link.ts";
-import type { Exchange } from "../exchange.ts";
+import type { Exchange, ThreadOptions } from "../exchange.ts";
 import { createExchange } from "../mesh-exchange.ts";
 import { introduceAll } from "./introductions.ts";
 
@@ -27,11 +28,14 @@ export interface TlsNodeDeps {
   readonly signer: Signer | null;
   /** See ExchangeOptions. */
   readonly uploadRate: number | null;
+  readonly threads?: ThreadOptions;
+  readonly compresses?: boolean;
 }
 
 export async function startTlsNode(env: Env, deps: TlsNodeDeps): Promise<TlsNode> {
   const { identity, pieces, signer } = deps;
-  const introduction: Introduction = { name: identity.role, address: "", zone: "" };
+  const features = featuresOf({ peerCompression: deps.compresses === true });
+  const introduction: Introduction = { name: identity.role, address: "", zone: "", features };
   const introduce = (): Introduction => ({ ...introduction, address: server.address });
   const dialer = createDialer(env, () => identity, introduce);
   const mesh = createMesh({
@@ -52,7 +56,7 @@ export async function startTlsNode(env: Env, deps: TlsNodeDeps): Promise<TlsNode
       word: introduceAll,
       readSource: async () => undefined,
     },
-    { zone: "", uploadRate: deps.uploadRate, downloadRate: null },
+    { ...deps, zone: "", downloadRate: null },
   );
   const server = await createLinkServer(
     env,

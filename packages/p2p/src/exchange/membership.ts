@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { pieceRange } from "@sampan/oci/model";
 import type {
   MeshEvent,
   PeerNumber,
@@ -11,6 +12,8 @@ import type {
   SwarmNumber,
 } from "../core/index.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
+import type { CompressedPieces } from "../transfer/compressed-pieces.ts";
+import type { ReceivedPiece } from "../transfer/receiver.ts";
 import type { Link } from "../wire/link.ts";
 import type { MessageOf, PeerAddress } from "../wire/messages.ts";
 import { Demands } from "./demands.ts";
@@ -24,9 +27,9 @@ import type {
 } from "./exchange.ts";
 import { HashExchange } from "./hash-exchange.ts";
 import { HashQueue } from "./hash-queue.ts";
-import { Intake } from "./intake.ts";
-import type { ArrivedPiece, PeerSession, TransferHost } from "./peer-session.ts";
+import type { Peer, PeerSession, TransferHost } from "./peer-session.ts";
 import { PieceVerifier } from "./piece-verifier.ts";
+import { PieceWriter } from "./piece-writer.ts";
 import { Readers } from "./readers.ts";
 import type { TrafficMetrics } from "./traffic-metrics.ts";
 
@@ -35,15 +38,14 @@ const havePiecesMax = 1000;
 
 export interface SwarmDeps extends Pick<ExchangeDeps, "verifier" | "signer" | "readSource"> {
   readonly metrics: TrafficMetrics;
-  readonly tell: (event: MeshEvent) => void;
-  readonly meet: (swarm: Swarm, peers: readonly PeerAddress[]) => void;
+  readonly dispatch: (event: MeshEvent) => void;
+  readonly addPeers: (swarm: Swarm, peers: readonly PeerAddress[]) => void;
   /** Returns null if the link is not attached. */
   readonly numberOf: (link: Link) => PeerNumber | null;
-  /** Frees a piece's buffer. */
-  readonly end: (arrived: ArrivedPiece) => void;
+  readonly compressed: CompressedPieces;
   readonly left: (swarm: Swarm) => void;
   /** Revokes an opening after a digest mismatch. Peers that enter with it later get `void`. */
-  readonly tookBack: (opening: number) => void;
+  readonly revoke: (opening: number) => void;
 }
 
 export class Swarm implements Membership, TransferHost {
@@ -54,7 +56,7 @@ export class Swarm implements Membership, TransferHost {
   readonly verifier: PieceVerifier;
   readonly digestVerifier: DigestVerifier;
   readonly hashes: HashExchange;
-  readonly intake: Intake;
+  readonly writer: PieceWriter;
   ticket: Uint8Array | null;
   /** The opening under which this node joined, or 0 if it only seeds. */
   opening: number;
@@ -68,7 +70,7 @@ export class Swarm implements Membership, TransferHost {
   readonly #hashQueue: HashQueue;
   readonly #leaving = new AbortController();
   /** Messages queued while no supernode was in the swarm. */
-  readonly #unasked = new Map<TrackerMessage["type"], TrackerMessage>();
+  readonly #unsent = new Map<TrackerMessage["type"], TrackerMessage>();
   #settleComplete: (proved: boolean) => void = () => undefined;
   #proving = false;
   /** True from the last piece until the next lost one. */
@@ -106,19 +108,8 @@ export class Swarm implements Membership, TransferHost {
       hashQueue: this.#hashQueue,
       signal: this.#leaving.signal,
     });
-    this.#demands = new Demands({ swarm: number, verifier, sessions, tell: deps.tell });
-    this.intake = new Intake(env, {
-      swarm: number,
-      held,
-      verifier: this.verifier,
-      hashExchange: this.hashes,
-      isOnDemand: () => this.isOnDemand,
-      tell: deps.tell,
-      end: deps.end,
-      use: (work) => this.use(work),
-      stored: (arrived) => this.#storedFrom(arrived),
-      failed: (error) => this.#end(error),
-    });
+    this.#demands = new Demands({ swarm: number, verifier, sessions, dispatch: deps.dispatch });
+    this.writer = new PieceWriter(env.clock, held, verifier);
   }
 
   // The owner's API.
@@ -134,7 +125,7 @@ export class Swarm implements Membership, TransferHost {
   }
 
   meet(peers: readonly PeerAddress[]): void {
-    if (!this.#hasLeft) this.#deps.meet(this, peers);
+    if (!this.#hasLeft) this.#deps.addPeers(this, peers);
   }
 
   renew(ticket: Uint8Array): void {
@@ -146,7 +137,7 @@ export class Swarm implements Membership, TransferHost {
   }
 
   hint(rarest: readonly PieceIndex[]): void {
-    this.#deps.tell({ type: "rarest", swarm: this.number, pieces: rarest });
+    this.#deps.dispatch({ type: "rarest", swarm: this.number, pieces: rarest });
   }
 
   tell(link: Link, trackerMessage: TrackerMessage): void {
@@ -158,7 +149,7 @@ export class Swarm implements Membership, TransferHost {
 
   allowSource(pieces: number): void {
     if (pieces === Number.POSITIVE_INFINITY) this.wantAll();
-    this.#deps.tell({ type: "source-allowed", swarm: this.number, pieces });
+    this.#deps.dispatch({ type: "source-allowed", swarm: this.number, pieces });
   }
 
   wantOnly(pieces: PieceRun): void {
@@ -191,7 +182,7 @@ export class Swarm implements Membership, TransferHost {
     // The owner may have found the piece corrupt, which the mesh has not seen yet.
     this.lost(piece);
     this.#demands.need(piece);
-    if (this.#readers.oldest === piece) this.#hurry(piece);
+    if (this.#readers.oldest === piece) this.#prioritize(piece);
     return stored;
   }
 
@@ -205,7 +196,7 @@ export class Swarm implements Membership, TransferHost {
     }
     if (this.held.have.has(piece)) return;
     if (matches === null) this.verifier.withhold(piece);
-    await this.use(this.held.write(piece, content, hash));
+    await this.keepOpen(this.held.write(piece, content, hash));
     this.count("source", content.byteLength);
     this.#stored(piece, null);
     // Signed hashes may have arrived during the write.
@@ -215,7 +206,7 @@ export class Swarm implements Membership, TransferHost {
   }
 
   leave(): void {
-    this.#end(leftError());
+    this.#close(leftError());
   }
 
   // Actions of the mesh.
@@ -236,11 +227,11 @@ export class Swarm implements Membership, TransferHost {
       peer.link.send({ ...trackerMessage, channel: this.number });
       return;
     }
-    this.#unasked.set(trackerMessage.type, trackerMessage);
+    this.#unsent.set(trackerMessage.type, trackerMessage);
   }
 
   /** Announces the shareable pieces to those of `peers` that may see them. */
-  tellHave(peers: Iterable<PeerNumber>, pieces: readonly PieceIndex[]): void {
+  announce(peers: Iterable<PeerNumber>, pieces: readonly PieceIndex[]): void {
     const shareable = pieces.filter((piece) => this.verifier.mayShare(piece));
     if (shareable.length === 0) return;
     for (const number of peers) {
@@ -254,7 +245,7 @@ export class Swarm implements Membership, TransferHost {
     this.#wasFull = true;
     if (this.#proving || this.#hasLeft) return;
     this.#proving = true;
-    void this.use(this.digestVerifier.verify()).then(
+    void this.keepOpen(this.digestVerifier.verify()).then(
       (proved) => this.#proved(proved),
       (error: unknown) => this.#notProved(error),
     );
@@ -266,9 +257,9 @@ export class Swarm implements Membership, TransferHost {
   joined(session: PeerSession): void {
     this.#demands.joined(session);
     if (session.peer.link.role !== "supernode") return;
-    for (const trackerMessage of this.#unasked.values()) this.askSupernode(trackerMessage);
-    this.#unasked.clear();
-    this.hashes.ask([...this.verifier.withheld, ...this.intake.waiting]);
+    for (const trackerMessage of this.#unsent.values()) this.askSupernode(trackerMessage);
+    this.#unsent.clear();
+    this.hashes.ask([...this.verifier.withheld, ...this.writer.waiting]);
   }
 
   /** Announces all shareable pieces to an authorized peer. */
@@ -278,18 +269,18 @@ export class Swarm implements Membership, TransferHost {
   }
 
   /** Returns false if the hashes are forged. */
-  hashesCame(session: PeerSession, message: MessageOf<"hashes">): boolean {
+  onHashes(session: PeerSession, message: MessageOf<"hashes">): boolean {
     if (!this.hashes.heard(session, message)) return false;
-    this.intake.verifyWaiting();
+    this.writer.retry();
     this.#shareConfirmed();
     return true;
   }
 
   /** Handles `void` from a supernode: deletes the blob unless its digest is verified locally. */
-  takenBack(): void {
+  onRevoked(): void {
     if (this.held.proved || this.#hasLeft) return;
     this.held.forget();
-    this.#end(
+    this.#close(
       new IoError(
         "spoilt",
         `digest mismatch: the supernode revoked its pieces of ${this.held.digest}`,
@@ -299,12 +290,34 @@ export class Swarm implements Membership, TransferHost {
 
   // Used by transfers.
 
-  receive(arrived: ArrivedPiece): void {
-    this.intake.take(arrived);
+  /**
+   * A piece that a supernode sends without a hash is not hashed: TLS authenticates the sender, and
+   * the whole digest is checked at the end. An on-demand download has no such check.
+   */
+  needsHash(from: Peer, piece: PieceIndex): boolean {
+    return from.link.role !== "supernode" || this.isOnDemand || this.verifier.hasHash(piece);
   }
 
-  sendHash(session: PeerSession, piece: PieceIndex): void {
+  async fromPeer(peer: Peer, piece: PieceIndex, received: ReceivedPiece): Promise<void> {
+    const about = { swarm: this.number, peer: peer.number, piece };
+    const written = this.writer.write(piece, received, () => {
+      this.#deps.dispatch({ type: "unproved", ...about });
+      this.hashes.ask([piece]);
+    });
+    const result = await this.keepOpen(written).catch((error: unknown) => this.#close(error));
+    if (result === "corrupt" || result === "abort") this.#deps.dispatch({ type: result, ...about });
+    if (result !== "stored") return;
+    if (received.compressed !== null) this.#deps.compressed.add(this, piece, received.compressed);
+    this.verifier.release(piece);
+    this.#confirming.wake(piece);
+    const { start, end } = pieceRange(this.held.bytes, piece);
+    this.count(peer.link.role === "supernode" ? "supernode" : "peer", end - start);
+    this.#stored(piece, peer.number);
+  }
+
+  sendHash(session: PeerSession, piece: PieceIndex): boolean {
     this.hashes.tell(session, piece);
+    return session.knowsHash.has(piece);
   }
 
   count(to: PieceOrigin | "sent", bytes: number): void {
@@ -313,12 +326,12 @@ export class Swarm implements Membership, TransferHost {
   }
 
   lost(piece: PieceIndex): void {
-    this.#deps.tell({ type: "lost", swarm: this.number, piece });
+    this.#deps.dispatch({ type: "lost", swarm: this.number, piece });
     // The store drops all corrupt pieces of a complete blob at once.
     if (this.#wasFull) this.#reportMissing();
   }
 
-  async use<Value>(work: Promise<Value>): Promise<Value> {
+  async keepOpen<Value>(work: Promise<Value>): Promise<Value> {
     this.#uses += 1;
     try {
       return await work;
@@ -340,7 +353,7 @@ export class Swarm implements Membership, TransferHost {
   /** Hashes a piece that was stored without a hash. */
   #queueHash(piece: PieceIndex): void {
     if (this.#hasLeft || !this.held.have.has(piece) || this.held.hash(piece) !== null) return;
-    void this.use(this.#hashQueue.want(piece));
+    void this.keepOpen(this.#hashQueue.want(piece));
   }
 
   /** Shares the pieces from the source that signed hashes confirm. A mismatch deletes the blob. */
@@ -352,33 +365,26 @@ export class Swarm implements Membership, TransferHost {
     }
     const message = `stored pieces of ${this.held.digest} do not match their signed hashes; blob deleted`;
     this.held.forget();
-    this.#end(new IoError("spoilt", message));
+    this.#close(new IoError("spoilt", message));
   }
 
   #share(confirmed: readonly PieceIndex[]): void {
-    this.tellHave(this.sessions.keys(), confirmed);
+    this.announce(this.sessions.keys(), confirmed);
     for (const piece of confirmed) this.#confirming.wake(piece);
-  }
-
-  #storedFrom({ session: { peer }, piece, content }: ArrivedPiece): void {
-    this.verifier.release(piece);
-    this.#confirming.wake(piece);
-    this.count(peer.link.role === "supernode" ? "supernode" : "peer", content.byteLength);
-    this.#stored(piece, peer.number);
   }
 
   #stored(piece: PieceIndex, from: PeerNumber | null): void {
     this.digestVerifier.stored(piece);
-    this.#deps.tell({ type: "stored", swarm: this.number, piece, from });
+    this.#deps.dispatch({ type: "stored", swarm: this.number, piece, from });
     const wasUrgent = this.#readers.oldest === piece;
     this.#readers.wake(piece);
     const next = wasUrgent ? this.#readers.oldest : null;
-    if (next !== null) this.#hurry(next);
+    if (next !== null) this.#prioritize(next);
   }
 
   /** The mesh prioritizes one reader at a time, oldest first. */
-  #hurry(piece: PieceIndex): void {
-    this.#deps.tell({ type: "urgent", swarm: this.number, piece });
+  #prioritize(piece: PieceIndex): void {
+    this.#deps.dispatch({ type: "urgent", swarm: this.number, piece });
   }
 
   #sourceRead(first: PieceIndex, count: number): void {
@@ -388,7 +394,7 @@ export class Swarm implements Membership, TransferHost {
       if (!this.held.have.has(piece)) missing.push(piece);
     }
     if (missing.length === 0) return;
-    this.#deps.tell({ type: "source-failed", swarm: this.number, pieces: missing });
+    this.#deps.dispatch({ type: "source-failed", swarm: this.number, pieces: missing });
     for (const piece of missing) {
       if ([...this.neighbours()].some(({ have }) => have.has(piece))) continue;
       const message = `no peer has piece ${piece}, and reading it from the upstream registry failed`;
@@ -400,9 +406,9 @@ export class Swarm implements Membership, TransferHost {
     this.#proving = false;
     if (this.#hasLeft) return;
     if (!proved) {
-      if (this.#deps.signer !== null) this.#takeBack();
+      if (this.#deps.signer !== null) this.#revoke();
       const message = `digest mismatch: the pieces do not add up to ${this.held.digest}; blob deleted`;
-      this.#end(new IoError("spoilt", message));
+      this.#close(new IoError("spoilt", message));
       return;
     }
     this.#share(this.verifier.releaseAll());
@@ -410,8 +416,8 @@ export class Swarm implements Membership, TransferHost {
   }
 
   /** Revokes the hashes that this supernode signed for the blob. */
-  #takeBack(): void {
-    this.#deps.tookBack(this.opening);
+  #revoke(): void {
+    this.#deps.revoke(this.opening);
     for (const { peer, claim } of this.sessions.values()) {
       if (claim !== null) peer.link.send({ type: "void", channel: this.number });
     }
@@ -422,7 +428,7 @@ export class Swarm implements Membership, TransferHost {
     this.#proving = false;
     const { have } = this.held;
     if (errorCode(error) !== "corrupt" || have.isFull) {
-      this.#end(error);
+      this.#close(error);
       return;
     }
     this.#reportMissing();
@@ -441,14 +447,14 @@ export class Swarm implements Membership, TransferHost {
     }
   }
 
-  #end(reason: unknown): void {
+  #close(reason: unknown): void {
     if (this.#hasLeft) return;
     if (errorCode(reason) !== "left") {
       const what = { digest: this.held.digest, reason: errorMessage(reason) };
       this.#env.log.warn("leaving a swarm: the blob is corrupt or cannot be stored", what);
     }
     this.#leaving.abort(reason);
-    this.intake.close();
+    this.writer.close();
     this.#hashQueue.stop();
     this.#deps.left(this);
     this.#readers.failAll(reason);

@@ -1,0 +1,57 @@
+// Starts and stops the uploads that the mesh decides on, and reports their failures to it.
+
+import { errorCode, errorMessage, type Log } from "@sampan/env";
+import type { MeshEvent, PieceIndex } from "../core/index.ts";
+import type { Sender, Upload } from "../transfer/sender.ts";
+import type { PeerSession } from "./peer-session.ts";
+
+export interface UploadsDeps {
+  readonly sender: Sender;
+  readonly dispatch: (event: MeshEvent) => void;
+}
+
+export class Uploads {
+  readonly #log: Log;
+  readonly #deps: UploadsDeps;
+
+  constructor(log: Log, deps: UploadsDeps) {
+    this.#log = log;
+    this.#deps = deps;
+  }
+
+  async start(session: PeerSession, piece: PieceIndex): Promise<void> {
+    this.stop(session, piece);
+    const { swarm, peer, uploads } = session;
+    const { codec, onDataLink } = peer.lastRequest;
+    const link = onDataLink ? peer.dataLink : peer.link;
+    if (link === null) {
+      this.#abort(session, piece);
+      return;
+    }
+    const sendHash = () => swarm.sendHash(session, piece);
+    const upload: Upload = { link, blob: swarm, piece, codec, sendHash, stopped: false };
+    uploads.set(piece, upload);
+    try {
+      swarm.count("sent", await swarm.keepOpen(this.#deps.sender.send(upload)));
+    } catch (error) {
+      const what = { digest: swarm.held.digest, piece, error: errorMessage(error) };
+      this.#log.warn("cannot read a stored piece", what);
+      if (errorCode(error) === "corrupt") swarm.lost(piece);
+      if (!upload.stopped) this.#abort(session, piece);
+    } finally {
+      if (uploads.get(piece) === upload) uploads.delete(piece);
+    }
+  }
+
+  /** Stops immediately. Data not yet passed to the link is not sent. */
+  stop({ uploads }: PeerSession, piece: PieceIndex): void {
+    const upload = uploads.get(piece);
+    if (upload !== undefined) upload.stopped = true;
+    uploads.delete(piece);
+  }
+
+  #abort({ swarm, peer }: PeerSession, piece: PieceIndex): void {
+    peer.link.send({ type: "abort", channel: swarm.number, piece });
+    this.#deps.dispatch({ type: "cancel", swarm: swarm.number, peer: peer.number, piece });
+  }
+}

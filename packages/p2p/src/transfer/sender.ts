@@ -1,0 +1,159 @@
+// Sends pieces: reads them from the store in blocks, or takes their compressed form from memory, and
+// writes them to a link as data frames. This is a hot path.
+//
+// A link sends one piece at a time, because interleaved pieces would all finish as late as the last.
+// Each active link holds one block, and the mesh limits the number of pieces (`sendingMax`).
+
+import type { Clock, Counter, Env } from "@sampan/env";
+import { pieceRange } from "@sampan/oci/model";
+import type { PieceIndex } from "../core/index.ts";
+import type { TokenBucket } from "../exchange/token-bucket.ts";
+import type { Codec } from "../wire/features.ts";
+import type { Link } from "../wire/link.ts";
+import { dataBytesMax, largeDataBytesMax } from "../wire/messages.ts";
+import type { BufferPool } from "./buffer-pool.ts";
+import { looksCompressible } from "./codecs.ts";
+import type { CompressedPieces, SharedBlob } from "./compressed-pieces.ts";
+
+/** Read size with up to `fewMax` active links, and with more. */
+const blockBytes = { few: 1024 * 1024, many: 256 * 1024 };
+const fewMax = 16;
+
+/** How often a rate-limited upload checks whether it was stopped. */
+const stopPollMs = 200;
+
+export interface Upload {
+  readonly link: Link;
+  readonly blob: SharedBlob;
+  readonly piece: PieceIndex;
+  /** The compression that the receiver asked for. */
+  readonly codec: Codec | null;
+  /** Sends the piece's signed hash ahead of it. Returns false if there is none. */
+  sendHash(): boolean;
+  /** Once this is set, no further frame is sent. */
+  stopped: boolean;
+}
+
+export interface SenderDeps {
+  readonly buffers: BufferPool;
+  readonly compressed: CompressedPieces;
+  /** Counts uncompressed bytes. Null for no limit. */
+  readonly limit: TokenBucket | null;
+}
+
+type Outcome = "compressed" | "incompressible" | "fast_link" | "busy";
+
+export class Sender {
+  readonly #clock: Clock;
+  readonly #deps: SenderDeps;
+  /** The last upload in the queue of each active link. */
+  readonly #queues = new Map<Link, Promise<number>>();
+  readonly #outcomes: Counter;
+  readonly #saved: Counter;
+
+  constructor({ clock, metrics }: Env, deps: SenderDeps) {
+    this.#clock = clock;
+    this.#deps = deps;
+    this.#outcomes = metrics.counter("sampan_pieces_compression_bytes_total", {
+      help: "Uncompressed size of the pieces sent on links that support compression, by outcome.",
+      labels: ["outcome"],
+    });
+    this.#saved = metrics.counter("sampan_pieces_compression_saved_bytes_total", {
+      help: "Bytes that compression removed from the pieces sent to other nodes.",
+    });
+  }
+
+  /** Returns how much of the piece was sent, in uncompressed bytes. Throws the store's errors. */
+  async send(upload: Upload): Promise<number> {
+    const { link } = upload;
+    const start = () => this.#send(upload);
+    const sent = this.#queues.get(link)?.then(start, start) ?? start();
+    this.#queues.set(link, sent);
+    try {
+      return await sent;
+    } finally {
+      if (this.#queues.get(link) === sent) this.#queues.delete(link);
+    }
+  }
+
+  async #send(upload: Upload): Promise<number> {
+    if (upload.stopped) return 0;
+    const { blob, piece, codec } = upload;
+    const { buffers, compressed } = this.#deps;
+    const { start, end } = pieceRange(blob.held.bytes, piece);
+    const bytes = end - start;
+    const cached = codec && compressed.get(blob, piece, codec);
+    if (cached) return await this.#sendCompressed(upload, cached, bytes);
+
+    const size = Math.min(this.#queues.size > fewMax ? blockBytes.many : blockBytes.few, bytes);
+    const buffer = buffers.take(size);
+    const read = (at: number) => blob.held.read(at, Math.min(at + size, end), buffer);
+    try {
+      const first = await read(start);
+      let outcome: Outcome = codec === null ? "fast_link" : "incompressible";
+      if (codec !== null && cached === undefined && looksCompressible(first)) {
+        if (compressed.isBusy) outcome = "busy";
+        else {
+          const content = await compressed.compress(blob, piece, codec);
+          if (content !== null) return await this.#sendCompressed(upload, content, bytes);
+        }
+      }
+      this.#sendHeader(upload, null, bytes);
+      let sent = await this.#sendFrames(upload, first, 0);
+      while (sent < bytes && !upload.stopped) {
+        sent += await this.#sendFrames(upload, await read(start + sent), sent);
+      }
+      if (upload.link.supports("brotli")) this.#outcomes.add(sent, { outcome });
+      return sent;
+    } finally {
+      buffers.give(buffer);
+    }
+  }
+
+  async #sendCompressed(upload: Upload, content: Uint8Array, bytes: number): Promise<number> {
+    const ratio = bytes / content.length;
+    this.#sendHeader(upload, upload.codec, content.length);
+    const wireBytes = await this.#sendFrames(upload, content, 0, ratio);
+    const sent = Math.round(wireBytes * ratio);
+    this.#outcomes.add(sent, { outcome: "compressed" });
+    this.#saved.add(sent - wireBytes);
+    return sent;
+  }
+
+  #sendHeader(upload: Upload, codec: Codec | null, bytes: number): void {
+    if (upload.stopped) return;
+    const { link, blob, piece } = upload;
+    const isSigned = upload.sendHash();
+    if (!link.supports("requests")) return;
+    link.send({ type: "piece", channel: blob.number, piece, codec: codec ?? "", bytes, isSigned });
+  }
+
+  /** Returns the number of bytes written. Each counts `ratio` times towards the rate limit. */
+  async #sendFrames(upload: Upload, block: Uint8Array, start: number, ratio = 1): Promise<number> {
+    const { link, blob, piece } = upload;
+    const { limit } = this.#deps;
+    // Small frames keep a limited rate smooth.
+    const frameBytes =
+      limit === null && link.supports("requests") ? largeDataBytesMax : dataBytesMax;
+    let sent = 0;
+    while (sent < block.length && !upload.stopped) {
+      const debtMs = limit?.debtMs() ?? 0;
+      if (debtMs > 0) {
+        await this.#clock.sleep(Math.min(debtMs, stopPollMs));
+        continue;
+      }
+      const content = block.subarray(sent, sent + frameBytes);
+      limit?.spend(content.length * ratio);
+      const data = {
+        type: "data",
+        channel: blob.number,
+        piece,
+        offset: start + sent,
+        content,
+      } as const;
+      if (await link.sendData(data)) sent += content.length;
+      else upload.stopped = true;
+    }
+    return sent;
+  }
+}
