@@ -43,6 +43,7 @@ export interface SwarmDeps extends Pick<ExchangeDeps, "verifier" | "signer" | "r
   /** Returns null if the link is not attached. */
   readonly numberOf: (link: Link) => PeerNumber | null;
   readonly compressed: CompressedPieces;
+  readonly reenter: (swarm: Swarm) => void;
   readonly left: (swarm: Swarm) => void;
   /** Revokes an opening after a digest mismatch. Peers that enter with it later get `void`. */
   readonly revoke: (opening: number) => void;
@@ -438,6 +439,7 @@ export class Swarm implements Membership, TransferHost {
     const { have } = this.held;
     this.#wasFull = false;
     for (let piece = 0; piece < have.length; piece++) if (!have.has(piece)) this.lost(piece);
+    if (this.#deps.signer === null && !this.#hasLeft) this.#deps.reenter(this);
   }
 
   #sendHave({ peer }: PeerSession, pieces: readonly PieceIndex[]): void {

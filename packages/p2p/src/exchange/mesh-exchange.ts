@@ -132,6 +132,7 @@ class MeshExchange implements Exchange {
       metrics: this.#metrics,
       dispatch: (event) => this.#dispatch(event),
       addPeers: (swarm, peers) => this.#peers.addPeers(swarm, peers),
+      reenter: (swarm) => this.#peers.reenter(swarm),
       numberOf: (link) => this.#peers.numberOf(link),
       compressed: this.#compressed,
       left: (swarm) => this.#left(swarm),

@@ -180,6 +180,16 @@ export class Peers {
     this.#endSession(session);
   }
 
+  /** Replaces this node's bitfield at its peers, which do not offer pieces that it has announced. */
+  reenter(swarm: Swarm): void {
+    for (const session of [...swarm.sessions.values()]) {
+      // A session that the peer has not answered has announced nothing.
+      if (session.claim === null) continue;
+      this.leave(session);
+      this.#enter(swarm, session.peer);
+    }
+  }
+
   banNumber(number: PeerNumber, reason: string): void {
     const peer = this.#peers.get(number);
     if (peer !== undefined) this.ban(peer, reason);
