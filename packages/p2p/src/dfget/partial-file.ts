@@ -71,6 +71,8 @@ export class PartialFile {
 
   /** Lets the kernel clone or copy a whole file into this empty one. Returns false if it cannot. */
   async clone(source: FileHandle, bytes: number): Promise<boolean> {
+    // The owner of a hard link may have appended to it.
+    if ((await source.stat()).size !== bytes) return false;
     const { mode } = await this.#handle.stat();
     const how = bytes > kernelCopyBytesMax ? "COPYFILE_FICLONE_FORCE" : "COPYFILE_FICLONE";
     try {
