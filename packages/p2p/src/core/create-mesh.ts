@@ -1,5 +1,6 @@
 // One node's mesh state machine: dispatches each event to its handler. mesh.ts has the contract.
 
+import { announceOverdue } from "./announcements.ts";
 import { onDemand, onPeerDemand } from "./demand.ts";
 import { FanOut } from "./fan-out.ts";
 import { onOffer, passHeld, respond, respondToAll } from "./held-offers.ts";
@@ -8,7 +9,6 @@ import type { Mesh, MeshAction, MeshEvent, MeshOptions, Ms, PeerNumber } from ".
 import { ban, pruneNeighbours, removeNeighbour, seek } from "./neighbours.ts";
 import { act, type NodeState } from "./node-state.ts";
 import {
-  announce,
   expireUploads,
   fillUplink,
   onCancel,
@@ -24,8 +24,6 @@ import { measureSpread } from "./seeding.ts";
 import { askSource, onSourceFailed, readSource } from "./source-reads.ts";
 import { type Neighbour, SwarmState } from "./swarm-state.ts";
 
-/** Maximum delay before new pieces are announced. An offer may announce them earlier. */
-const announceEveryMs = 500;
 /** Interval between timeout checks while pieces are missing or in flight. */
 const sweepEveryMs = 100;
 /** A tick that is this late shows that the process did not run. */
@@ -240,14 +238,7 @@ function sweep(state: NodeState): void {
     seek(state, swarm);
     // Pieces that this node reads from the source have no signed hash to verify them.
     if (!swarm.have.isFull && !swarm.isOnDemand) askSource(state, swarm);
-    if (state.now >= swarm.announceAt && !state.options.superSeeds) announceToAll(state, swarm);
+    if (!state.options.superSeeds) announceOverdue(state, swarm);
   }
   expireUploads(state);
-}
-
-function announceToAll(state: NodeState, swarm: SwarmState): void {
-  swarm.announceAt = state.now + announceEveryMs;
-  for (const neighbour of swarm.neighbours) {
-    if (!neighbour.have.isFull) announce(state, neighbour);
-  }
 }

@@ -4,7 +4,7 @@
 // briefly, until the neighbour gets a new piece or a local slot becomes free.
 
 import type { Ms } from "./mesh.ts";
-import { act, type NodeState } from "./node-state.ts";
+import { act, hasManyNeighbours, type NodeState } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
 import { hasFreeSlot, pickToRequest, request } from "./requests.ts";
@@ -12,8 +12,9 @@ import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** Maximum held offers per neighbour. A correct node never has more outstanding. */
 const heldMax = 4;
-/** Kept short, because a held offer occupies one of the sender's upload slots. */
-const holdMs: Ms = 100;
+/** A held offer occupies one of the sender's upload slots, so it is held no longer than a piece takes. */
+const holdMsMin: Ms = 100;
+const holdMsMax: Ms = 500;
 
 export function onOffer(state: NodeState, from: Neighbour, named: PieceIndex | null): void {
   const { held, swarm } = from;
@@ -21,8 +22,7 @@ export function onOffer(state: NodeState, from: Neighbour, named: PieceIndex | n
   if (held.length === 0) from.heldSince = state.now;
   held.push(named ?? noPiece);
   respond(state, from);
-  const isCrowded = swarm.neighbours.length >= state.options.neighboursAim;
-  if (isCrowded || held.length > heldMax) passAll(state, from);
+  if (hasManyNeighbours(state, swarm) || held.length > heldMax) passAll(state, from);
 }
 
 /** Responds to as many held offers as possible, in order: the sender matches them by order. */
@@ -54,6 +54,7 @@ export function respondToAll(state: NodeState, swarm: SwarmState): void {
 }
 
 export function passHeld(state: NodeState, swarm: SwarmState): void {
+  const holdMs = Math.min(Math.max(state.down.byteMs * swarm.pieceBytes, holdMsMin), holdMsMax);
   for (const one of swarm.neighbours) {
     if (one.held.length > 0 && state.now - one.heldSince >= holdMs) passAll(state, one);
   }

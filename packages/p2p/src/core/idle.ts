@@ -1,6 +1,7 @@
 // Idle detection. A node usually has only complete blobs that no peer needs. It then sleeps until a
 // message arrives or the next search for neighbours is due.
 
+import { isUpToDate } from "./announcements.ts";
 import type { Ms } from "./mesh.ts";
 import { isSeeking } from "./neighbours.ts";
 import type { NodeState } from "./node-state.ts";
@@ -8,23 +9,18 @@ import type { SwarmState } from "./swarm-state.ts";
 
 /** Returns the time until which no tick is needed, or `now` if the node is busy. */
 export function idleUntil(state: NodeState): Ms {
-  const { up, now, options, swarms } = state;
+  const { up, now, swarms } = state;
   if (up.outgoing.length + up.offers > 0) return now;
   let until = Number.POSITIVE_INFINITY;
   for (const swarm of swarms.values()) {
-    if (!isIdle(swarm, options.superSeeds)) return now;
+    if (!isIdle(state, swarm)) return now;
     if (isSeeking(state, swarm)) until = Math.min(until, swarm.seeking.nextAt);
   }
   return until;
 }
 
-/** True if the blob is complete and every incomplete neighbour has had all announcements. */
-function isIdle(
-  { acquired, have, incoming, neighbours }: SwarmState,
-  superSeeds: boolean,
-): boolean {
+/** True if the blob is complete and no announcement is pending. */
+function isIdle(state: NodeState, { have, incoming, neighbours }: SwarmState): boolean {
   if (!have.isFull || incoming.length > 0) return false;
-  return (
-    superSeeds || neighbours.every((one) => one.have.isFull || one.announced === acquired.length)
-  );
+  return state.options.superSeeds || neighbours.every((one) => isUpToDate(state, one));
 }

@@ -53,3 +53,7 @@ export interface Downlink {
 export function act(state: NodeState, action: MeshAction): void {
   state.actions.push(action);
 }
+
+export function hasManyNeighbours({ options }: NodeState, { neighbours }: SwarmState): boolean {
+  return neighbours.length >= options.neighboursAim;
+}

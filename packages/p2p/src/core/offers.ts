@@ -1,6 +1,7 @@
 // Upload scheduling: chooses which neighbour gets the next offer. Accepted pieces are sent
 // immediately and concurrently.
 
+import { announce } from "./announcements.ts";
 import { hasUnmetDemand } from "./demand.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
 import type { Ms } from "./mesh.ts";
@@ -18,8 +19,6 @@ const scanMax = 32;
 const rescanMs = 10;
 /** The neediest of this many candidates gets the offer. Otherwise all senders would pick one. */
 const candidatesMax = 4;
-/** New pieces are announced before an offer if they are at least 1/16 of the stored pieces. */
-const unannouncedShare = 16;
 /**
  * One step of distance weighs as much as this many pieces in flight: cross-zone links cost more.
  */
@@ -105,7 +104,7 @@ function pickReceiver(state: NodeState, swarm: SwarmState): Neighbour | Ms {
       backoffUntil = Math.min(backoffUntil, readyAt);
       continue;
     }
-    if (!needsOffer(state, one)) continue;
+    if (!needsOffer(one)) continue;
     candidates += 1;
     if (best === null || rankOf(one) < rankOf(best)) best = one;
   }
@@ -113,23 +112,15 @@ function pickReceiver(state: NodeState, swarm: SwarmState): Neighbour | Ms {
   return looks < neighbours.length ? Math.min(backoffUntil, state.now + rescanMs) : backoffUntil;
 }
 
-function needsOffer(state: NodeState, one: Neighbour): boolean {
+/** Pieces that are already promised need no offer, which the receiver could only hold or pass. */
+function needsOffer(one: Neighbour): boolean {
   if (one.isOnDemand) return hasUnmetDemand(one);
-  return one.swarm.have.hasMoreThan(one.have, promisedTo(one, state));
+  return one.swarm.have.hasMoreThan(one.have, one.outgoing + one.offered.length);
 }
 
 /** Limits offers to frequent passers: most neighbours seed the same hundreds of blobs. */
 function offersMaxFor({ passes }: Neighbour): number {
   return passes < passesMany ? offersEachMax : 1;
-}
-
-/**
- * A supernode makes no offer for pieces that it has already promised, because the receiver would
- * hold it until the next piece comes from the source. Agents may offer ahead, since their receivers
- * choose the piece.
- */
-function promisedTo({ outgoing, offered }: Neighbour, { options }: NodeState): number {
-  return options.superSeeds ? outgoing + offered.length : 0;
 }
 
 /** Lower is better: nearest first, then fewest pieces in flight, then fewest pieces stored. */
@@ -142,24 +133,12 @@ function offer(state: NodeState, to: Neighbour): void {
   const { swarm, peer } = to;
   const named = state.options.superSeeds ? pickToSeed(swarm, to, state.now) : noPiece;
   const piece = named === noPiece ? null : named;
-  const unannounced = swarm.acquired.length - to.announced;
-  const mustAnnounce =
-    to.isOnDemand || swarm.have.isFull || unannounced * unannouncedShare >= swarm.have.count;
-  if (piece === null && mustAnnounce) announce(state, to);
+  if (piece === null) announce(state, to);
   act(state, { type: "offer", swarm: swarm.number, peer, piece });
   if (to.offered.length === 0) to.offeredAt = state.now;
   to.offered.push(named);
   swarm.uploadSlots += 1;
   state.up.offers += 1;
-}
-
-/** Announces the pieces acquired since the last announcement to this neighbour. */
-export function announce(state: NodeState, to: Neighbour): void {
-  const { acquired, number } = to.swarm;
-  if (to.announced === acquired.length) return;
-  const pieces = acquired.slice(to.announced);
-  to.announced = acquired.length;
-  act(state, { type: "have", swarm: number, peers: [to.peer], pieces });
 }
 
 export function onRequest(state: NodeState, from: Neighbour, piece: PieceIndex): void {

@@ -1,6 +1,7 @@
 // Download scheduling: chooses the piece to request from an offer, and handles pieces that are late,
 // duplicated or never sent.
 
+import { announce } from "./announcements.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
 import type { Ms } from "./mesh.ts";
 import { act, type NodeState } from "./node-state.ts";
@@ -24,6 +25,8 @@ const giveUpMsMin = 2_000;
 /** Initial backoff for a peer that failed to send a piece. It doubles with each failure. */
 const snubMs = 1_000;
 const snubMsMax = 64_000;
+/** This many named pieces need no free slot, because the whole swarm is waiting for them. */
+const firstCopiesMin = 2;
 /** In endgame mode, a piece is requested again after this multiple of the average time. */
 const duplicateFactor = 2;
 
@@ -32,6 +35,7 @@ export function request(state: NodeState, from: Neighbour, piece: PieceIndex): v
   swarm.addRequest(piece, from, state.now);
   swarm.downloadSlots += 1;
   state.down.expected += 1;
+  if (!from.isSupernode) announce(state, from);
   act(state, { type: "take", swarm: swarm.number, peer, piece });
 }
 
@@ -48,7 +52,8 @@ export function pickToRequest(state: NodeState, from: Neighbour, named: PieceInd
   const { random } = state;
   const { swarm } = from;
   const earned = from.delivered * trustPerPiece + (from.isSupernode ? 1 : 0);
-  if (!hasFreeSlot(state, swarm) || from.incoming > earned) return noPiece;
+  const needsSlot = named === noPiece || !from.isSupernode || from.incoming >= firstCopiesMin;
+  if ((needsSlot && !hasFreeSlot(state, swarm)) || from.incoming > earned) return noPiece;
   if (state.now < from.snubbedUntil || isLate(from)) return noPiece;
   if (named !== noPiece) return swarm.wanted.has(named) ? named : noPiece;
   const piece = pickPiece(swarm, from, random);

@@ -16,6 +16,7 @@ export interface Neighbour {
   position: number;
   /** How many entries of the swarm's `acquired` were announced to it. */
   announced: number;
+  announcedAt: Ms;
 
   // Upload state.
   /** Outstanding offers, oldest first. Each is the named piece or `noPiece`. */
@@ -98,8 +99,6 @@ export class SwarmState {
   readonly source = { allowed: 0, reading: 0, askedAt: 0, pausedUntil: 0 };
   /** When to seek neighbours next, and how many there were at the last search. */
   readonly seeking = { nextAt: 0, everyMs: 0, found: -1 };
-  /** When new pieces are next announced to all neighbours. */
-  announceAt: Ms = 0;
   /** When the last piece arrived, from any origin. */
   progressAt: Ms;
   readonly #byPeer = new Map<PeerNumber, Neighbour>();
@@ -140,6 +139,7 @@ export class SwarmState {
       isSupernode: has.isSupernode,
       position: this.neighbours.length,
       announced: this.acquired.length,
+      announcedAt: 0,
       offered: [],
       offeredAt: 0,
       isUnresponsive: false,
