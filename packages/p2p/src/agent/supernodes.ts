@@ -123,7 +123,7 @@ export function createSupernodes(
     },
     findSegment: (subject, wanted, signal) => {
       const query = { type: "find-segment", ...wanted } as const;
-      return ask(subject, { query, expected: "segment-found", needs: "segments" }, signal);
+      return askOrWait(subject, { query, expected: "segment-found", needs: "segments" }, signal);
     },
     manifest: async ({ isPreheat, pulledAgoMs = 0, ...wanted }, signal) => {
       const subject = `${wanted.registry}/${wanted.repository}:${wanted.reference}`;
