@@ -19,6 +19,9 @@ import type { CompressedPieces, SharedBlob } from "./compressed-pieces.ts";
 const blockBytes = { few: 1024 * 1024, many: 256 * 1024 };
 const fewMax = 16;
 
+/** A control message may have to wait for one frame of this size. */
+const controlLinkFrameBytes = 256 * 1024;
+
 /** How often a rate-limited upload checks whether it was stopped. */
 const stopPollMs = 200;
 
@@ -133,8 +136,7 @@ export class Sender {
     const { link, blob, piece } = upload;
     const { limit } = this.#deps;
     // Small frames keep a limited rate smooth.
-    const frameBytes =
-      limit === null && link.supports("requests") ? largeDataBytesMax : dataBytesMax;
+    const frameBytes = limit === null ? frameBytesOf(link) : dataBytesMax;
     let sent = 0;
     while (sent < block.length && !upload.stopped) {
       const debtMs = limit?.debtMs() ?? 0;
@@ -156,4 +158,9 @@ export class Sender {
     }
     return sent;
   }
+}
+
+function frameBytesOf(link: Link): number {
+  if (link.isDataLink) return largeDataBytesMax;
+  return link.supports("requests") ? controlLinkFrameBytes : dataBytesMax;
 }

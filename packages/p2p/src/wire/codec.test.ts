@@ -94,7 +94,7 @@ test("a malformed frame is rejected with the cause", () => {
   check("00000007 02 00000001 61 00", /1 trailing bytes in bye message/);
   check("7fffffff 24 00000001", /pass message: 2147483646 bytes/);
   check("0000000d 25 00000007 0000018f 00010000", /data message: 12 bytes/);
-  check("0004000e 25 00000007 0000018f 00010000", /data message: 262157 bytes/);
+  check("0010000e 25 00000007 0000018f 00010000", /data message: 1048589 bytes/);
   check("00000007 02 00000002 c328", /not UTF-8/);
   check("00000005 02 7fffffff", /2147483647 exceeds the limit of 1024/);
   check("0000000d 21 00000002 00000002 00000005", /past the end of its frame/);

@@ -206,14 +206,16 @@ export class FramedLink implements Link {
   #write(message: MessageOf<"data">): Promise<boolean> {
     const stream = this.#stream;
     return new Promise((resolve) => {
-      stream.cork();
+      // TLS copies the parts of a corked write. For a large frame, a second write is cheaper.
+      const corks = !this.isDataLink;
+      if (corks) stream.cork();
       stream.write(encodeDataHead(message));
       stream.write(message.content, (error) => {
         // A completed write shows that the peer is alive, even if its pong is delayed.
         this.#wasActive = true;
         resolve(error === null || error === undefined);
       });
-      stream.uncork();
+      if (corks) stream.uncork();
     });
   }
 

@@ -1,7 +1,7 @@
 // The messages between nodes. codec.ts encodes them as frames, and a link carries them over one
 // mutual TLS 1.3 connection.
 //
-//   frame    length u32 (of the rest, at most frameBytesMax) · type u8 · fields in codec order
+//   frame    length u32 (of the rest) · type u8 · fields in codec order
 //
 // Numbers are big-endian. Lists, text and byte strings are length-prefixed, with limits in the
 // codec's table. A malformed frame closes the connection.
@@ -14,12 +14,13 @@ import type { PreheatMessage } from "./preheat-messages.ts";
 /** Sent in the hello. A node closes the link if the peer's version differs. See features.ts. */
 export const wireVersion = 1;
 
+/** Limit on every frame but `data`. */
 export const frameBytesMax = 1024 * 1024;
 
 /** Maximum content of a `data` frame, small enough not to delay control messages on a slow link. */
 export const dataBytesMax = 64 * 1024;
 /** The same with the feature `requests`. Larger frames cost less CPU time. */
-export const largeDataBytesMax = 256 * 1024;
+export const largeDataBytesMax = 1024 * 1024;
 
 /** Blobs up to this size are sent inline in the supernode's response. */
 export const inlineBytesMax = 256 * 1024;
