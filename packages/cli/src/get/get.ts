@@ -19,7 +19,7 @@ export function defineGet(command: Command, terminal: Terminal, name: string): C
   return (
     command
       .description(
-        "Download a file from an HTTP, HTTPS, FTP, FTPS or S3 source. The download goes through " +
+        "Download a file from an HTTP, HTTPS, FTP, FTPS, S3 or Hugging Face source. The download goes through " +
           "this node's agent if there is one, else through a temporary peer if --supernode is " +
           "given, else directly to the source. Run the same command again to resume it.",
       )
@@ -46,7 +46,10 @@ export function defineGet(command: Command, terminal: Terminal, name: string): C
         "only these, such as '*.json' or sub/; repeatable",
         append,
       )
-      .option("--max-files <N>", "refuse a directory with more files (default: 100)")
+      .option(
+        "--max-files <N>",
+        "refuse a directory with more files (default: 100; 10000 for hf://)",
+      )
       .option("--max-concurrent-requests <N>", "files to download at once (default: 5)")
       .optionsGroup("Swarm:")
       .option("--agent <ADDRESS>", "HOST:PORT of the agent, or off (default: 127.0.0.1:4001)")
@@ -69,6 +72,10 @@ export function defineGet(command: Command, terminal: Terminal, name: string): C
         "--storage-insecure-skip-verify <BOOLEAN>",
         "accept any certificate; agents still verify",
       )
+      .optionsGroup("Hugging Face (hf://OWNER/MODEL[@REVISION][/PATH]):")
+      .option("--hf-revision <REVISION>", "branch, tag or commit (default: main)")
+      .option("--hf-token <TOKEN>", "token for a private or gated repository [HF_TOKEN]")
+      .option("--hf-base-url <URL>", "URL of the Hub or a mirror [HF_ENDPOINT]")
       .optionsGroup("Options:")
       // The first version of Dragonfly spells the URL and the output like this.
       .addOption(new Option("-u, --url <URL>").hideHelp())

@@ -1,19 +1,20 @@
 // Turns the flags and DFGET_* variables of `dfget` into a request, or a usage error.
 
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { err, ok, type Result } from "@sampan/env";
 import type { LogLevel } from "@sampan/env/node";
 import { parseBoolean, parseDuration, parseSize } from "@sampan/env/parse";
-import { type Dfget, parseFileDigest, parseIncludes } from "@sampan/server/dfget";
+import { type Dfget, parseFileDigest, parseIncludes, signatureOf } from "@sampan/server/dfget";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { cleanSecret, expectParsed, parseHostPort, rejectUnused } from "../input.ts";
 import { readJoinToken } from "../secret-source.ts";
 import type { Terminal } from "../terminal.ts";
 import { readVersion } from "../version.ts";
-import { signatureParams } from "./signature-params.ts";
+import { type HubFlag, hubFlags, readHubRequest } from "./hub-request.ts";
 
 type TextFlag =
+  | HubFlag
   | "timeout"
   | "rateLimit"
   | "connections"
@@ -46,7 +47,7 @@ export interface GetRequest extends Dfget {
 }
 
 const defaultAgent = "127.0.0.1:4001";
-const schemes = ["http:", "https:", "ftp:", "ftps:", "s3:"];
+const schemes = ["http:", "https:", "ftp:", "ftps:", "s3:", "hf:"];
 const connectionsMax = 32;
 const concurrentFilesMax = 64;
 const filesMax = 1_000_000;
@@ -73,7 +74,8 @@ export async function readRequest(
 
   if (argument !== undefined) rejectUnused({ "--url": flags.url }, "beside a URL argument");
   const url = parseUrl(argument ?? flags.url);
-  const isDirectory = flags.recursive === true || url.pathname.endsWith("/");
+  const hub = url.protocol === "hf:" ? await readHubRequest(url, text, environment) : undefined;
+  const isDirectory = flags.recursive === true || hub?.path === "" || url.pathname.endsWith("/");
   if (flags.recursive === true && !url.pathname.endsWith("/")) url.pathname += "/";
   const given = (names: readonly (keyof GetFlags)[]) =>
     Object.fromEntries(names.map((name) => [flagOf(name), flags[name]]));
@@ -84,6 +86,7 @@ export async function readRequest(
       "without --recursive",
     );
   if (url.protocol !== "s3:") rejectUnused(given(storageFlags), "without an s3:// URL");
+  if (hub === undefined) rejectUnused(given(hubFlags), "without an hf:// URL");
   if (url.protocol.startsWith("ftp")) rejectUnused(given(["header"]), "on an FTP source");
 
   const agent = read("agent", defaultAgent, (address) =>
@@ -102,13 +105,15 @@ export async function readRequest(
   const include = flags.includeFiles && (await parseIncludes(flags.includeFiles));
   if (include?.ok === false) throw new CommandFailure(`--include-files ${include.error}`, 2);
   const { digest } = flags;
+  const hubFolder = hub && isDirectory ? basename(hub.path || hub.repository) : undefined;
   return {
     file: {
       url: url.href,
       headers: [...(flags.header ?? []).map(parseHeader), ...labels],
-      filteredQueryParams: flags.filteredQueryParam ?? signatureParams,
+      filteredQueryParams: flags.filteredQueryParam ?? signatureOf(url).params,
     },
-    output: outputOf(flags.output ?? flags.o, url, isDirectory),
+    hub,
+    output: outputOf(flags.output ?? flags.o ?? hubFolder, url, isDirectory),
     overwrite: flags.overwrite ?? isSet("overwrite"),
     digest:
       digest === undefined
@@ -120,7 +125,7 @@ export async function readRequest(
     connections: read("connections", "4", countUpTo(connectionsMax)),
     directory: isDirectory
       ? {
-          filesMax: read("maxFiles", "100", countUpTo(filesMax)),
+          filesMax: read("maxFiles", hub ? "10000" : "100", countUpTo(filesMax)),
           concurrentFiles: read("maxConcurrentRequests", "5", countUpTo(concurrentFilesMax)),
           ...(include && { include: include.value }),
         }
@@ -180,7 +185,7 @@ function parseUrl(text: string | undefined): URL {
   }
   const url = new URL(text);
   if (schemes.includes(url.protocol)) return url;
-  const supported = "use http, https, ftp, ftps or s3";
+  const supported = "use http, https, ftp, ftps, s3 or hf";
   throw new CommandFailure(`${url.protocol}// URLs are not supported; ${supported}`, 2);
 }
 

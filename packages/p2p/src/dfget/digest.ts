@@ -8,6 +8,8 @@ export interface FileDigest {
   readonly algorithm: string;
   /** Lower-case hexadecimal, except that a CRC-32 is decimal, as Dragonfly writes it. */
   readonly value: string;
+  /** Text that is hashed before the content, as for a Git object ID. */
+  readonly prefix?: string;
 }
 
 const hexDigits = new Map([
@@ -37,13 +39,14 @@ export function parseFileDigest(text: string): Result<FileDigest, string> {
 export async function computeDigest(
   algorithm: string,
   chunks: AsyncIterable<Uint8Array>,
+  prefix = "",
 ): Promise<string> {
   if (algorithm === "crc32") {
     let sum = 0;
     for await (const chunk of chunks) sum = crc32(chunk, sum);
     return String(sum);
   }
-  const hash = createHash(algorithm);
+  const hash = createHash(algorithm).update(prefix);
   for await (const chunk of chunks) hash.update(chunk);
   return hash.digest("hex");
 }

@@ -296,8 +296,8 @@ async function checkDigest(
   content: AsyncIterable<Uint8Array>,
 ) {
   if (download.digest === null) return;
-  const { algorithm, value } = download.digest;
-  const actual = await computeDigest(algorithm, content);
+  const { algorithm, value, prefix } = download.digest;
+  const actual = await computeDigest(algorithm, content, prefix);
   if (actual === value) return;
   await checkUnchanged(transfer, signal);
   throw new IoError(

@@ -1,7 +1,9 @@
 // Public API of the downloader behind `dfget`.
 
 export { createAgentFileSource, servesFiles } from "../files/agent-file-source.ts";
-export { type FileDigest, parseFileDigest } from "./digest.ts";
+export { invalidHubUrl, parseHubUrl } from "../files/hugging-face-url.ts";
+export { signatureOf } from "../files/signed-urls.ts";
+export { computeDigest, type FileDigest, parseFileDigest } from "./digest.ts";
 export {
   type Download,
   type DownloadDeps,

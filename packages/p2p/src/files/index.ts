@@ -8,6 +8,7 @@ export {
 } from "./agent-file-source.ts";
 export { parseFileRequest, redactUrl } from "./file-request.ts";
 export type { FileInfo, FileRange, FileRequest, FileSource } from "./file-source.ts";
+export { type HubFile, type HubRequest, listHubFiles } from "./hugging-face.ts";
 export { type ListedFile, listFiles } from "./list-files.ts";
 export {
   createMemoryFileSource,

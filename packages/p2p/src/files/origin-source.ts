@@ -7,7 +7,7 @@ import type { Refusal } from "../source/source.ts";
 import { parseFileRequest } from "./file-request.ts";
 import type { FileRequest, FileSource } from "./file-source.ts";
 import type { FtpSource } from "./ftp-source.ts";
-import { createGetFile } from "./http-requests.ts";
+import { createGetFile, type GetFile } from "./http-requests.ts";
 import { HttpSource, keptMax } from "./http-source.ts";
 
 export interface OriginSourceOptions {
@@ -38,6 +38,8 @@ export interface DirectoryEntry {
 export interface OriginSource extends FileSource {
   /** Lists one directory of an FTP server. The names are not checked. */
   listFtp(directory: FileRequest, signal: AbortSignal): Promise<Result<DirectoryEntry[], Refusal>>;
+  /** Sends one HTTP request, for an API whose response headers matter. */
+  readonly get: GetFile;
   /** Closes idle connections. */
   close(): void;
 }
@@ -76,6 +78,7 @@ export function createOriginSource(env: Env, options: OriginSourceOptions): Orig
       if (isFtp(url.value)) return await (await ftp()).read(url.value, info, range, signal);
       return await web.read(file, info, range, signal);
     },
+    get,
     listFtp: async (directory, signal) => {
       const url = parseFileRequest(directory);
       return url.ok ? await (await ftp()).list(url.value, signal) : url;

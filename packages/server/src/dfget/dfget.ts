@@ -1,7 +1,7 @@
 // Assembles `dfget`: the source, the route through the swarm, and the download of each file.
 
 import { join } from "node:path";
-import { err, errorCode, errorMessage, IoError } from "@sampan/env";
+import { err, errorCode, errorMessage } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import type { NodeEnv } from "@sampan/env/node";
 import {
@@ -14,17 +14,25 @@ import {
   type DownloadObserver,
   downloadFile,
 } from "@sampan/p2p/dfget";
-import type { FileRequest, FileSource, OriginSource, S3Options } from "@sampan/p2p/files";
+import type { FileSource, HubFile, HubRequest, OriginSource, S3Options } from "@sampan/p2p/files";
 import { Closers } from "../closers.ts";
 import { acquireLock } from "../data-directory/directory-lock.ts";
 import { openRoutes, type RouteOptions } from "./routes.ts";
 
-export { type DownloadObserver, parseFileDigest } from "@sampan/p2p/dfget";
-
+export {
+  type DownloadObserver,
+  invalidHubUrl,
+  parseFileDigest,
+  parseHubUrl,
+  signatureOf,
+} from "@sampan/p2p/dfget";
+export type { HubRequest } from "@sampan/p2p/files";
 export { parseIncludes } from "./includes.ts";
 
 export interface Dfget extends Omit<Download, "observer">, RouteOptions {
   readonly s3: S3Options;
+  /** Present for an `hf://` URL. */
+  readonly hub?: HubRequest | undefined;
   /** Skips certificate verification when this process reads the source. */
   readonly insecure?: boolean;
   /** Null if the URL names one file. Otherwise the output is a directory. */
@@ -97,38 +105,48 @@ export async function runDfget(
       acquireLock: lock,
       throttle: createThrottle(env.clock, options.rate),
     };
-    const save = async (named: FileRequest, output: string): Promise<Outcome> => {
+    const save = async (
+      { file: named, digest }: Omit<HubFile, "path">,
+      output: string,
+    ): Promise<Outcome> => {
       const file = /^s3:/i.test(named.url)
         ? accepted(await (await sources()).resolveS3(env, named, s3))
         : named;
-      const download = { ...options, file, output, observer: observer.observe(output) };
+      const download = {
+        ...options,
+        file,
+        digest: options.digest ?? digest,
+        output,
+        observer: observer.observe(output),
+      };
       return { kind: "saved", ...(await downloadFile(env, deps, download, signal)) };
     };
+    const list = async () => {
+      const { listDownloads } = await import("./listing.ts");
+      return await listDownloads({ origin: await openOrigin(), notice }, options, signal);
+    };
     if (directory === null) {
+      const wanted = options.hub === undefined ? options : (await list())[0];
       observer.planned(1, routes.description);
-      observer.finished(options.output, await save(options.file, options.output));
+      observer.finished(options.output, await save(wanted, options.output));
       return;
     }
 
-    const listing = { ...directory, origin: await openOrigin(), s3 };
-    const { listFiles } = await sources();
-    const listed = accepted(await listFiles(options.file, listing, signal));
-    if (listed.length === 0) {
-      const cause = directory.include ? "no file matches --include-files" : "it lists no files";
-      throw new IoError("empty", `${cause}; check the URL`);
-    }
+    const listed = await list();
+    const { hasDigest } = await import("./listing.ts");
     observer.planned(listed.length, routes.description);
-    const slots = new Semaphore(directory.concurrentFiles);
-    const saveListed = async (file: FileRequest, output: string): Promise<void> => {
+    const update = async (file: HubFile, output: string): Promise<Outcome> => {
+      if (file.digest && (await hasDigest(output, file.digest, signal))) return { kind: "exists" };
+      return await save(file, output);
+    };
+    const saveListed = async (file: HubFile): Promise<void> => {
       if (signal.aborted) return;
-      const outcome = await save(file, output).catch(outcomeOf);
+      const output = join(options.output, file.path);
+      const outcome = await update(file, output).catch((error) => outcomeOf(error, file));
       if (!signal.aborted) observer.finished(output, outcome);
     };
-    await Promise.all(
-      listed.map(({ file, path }) =>
-        slots.run(1, () => saveListed(file, join(options.output, path))),
-      ),
-    );
+    const slots = new Semaphore(directory.concurrentFiles);
+    await Promise.all(listed.map((file) => slots.run(1, () => saveListed(file))));
     signal.throwIfAborted();
   } finally {
     await closers.close();
@@ -136,9 +154,10 @@ export async function runDfget(
 }
 
 /** A file that exists is skipped, so that running the command again completes the directory. */
-function outcomeOf(error: unknown): Outcome {
-  if (errorCode(error) === "exists") return { kind: "exists" };
-  return { kind: "failed", reason: errorMessage(error) };
+function outcomeOf(error: unknown, { digest }: HubFile): Outcome {
+  if (errorCode(error) !== "exists") return { kind: "failed", reason: errorMessage(error) };
+  if (digest === null) return { kind: "exists" };
+  return { kind: "failed", reason: "it exists with other content; use --overwrite to replace it" };
 }
 
 const lock: AcquireLock = async (path) => {

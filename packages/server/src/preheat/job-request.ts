@@ -69,6 +69,10 @@ function parseArgs(args: Fields): Result<PreheatRequest, string> {
   if (typeof pull !== "boolean") return err("pull must be true or false");
   if (args["type"] === "file") {
     if (pull) return err("pull applies only to an image");
+    // dfget sends its --application and --tag as these headers, which identify the file.
+    for (const label of ["application", "tag"].filter(text)) {
+      headers.set(`x-dragonfly-${label}`, encodeURIComponent(Buffer.from(text(label)).toString()));
+    }
     const filteredQueryParams = split(text("filtered_query_params"), "&");
     const content = { type: "file", url, headers: [...headers], filteredQueryParams } as const;
     return ok({ ...job, content });

@@ -1,0 +1,45 @@
+// Lists the files of a directory or of a Hugging Face URL. A plain download does not load this.
+
+import { createReadStream } from "node:fs";
+import { stat } from "node:fs/promises";
+import { IoError } from "@sampan/env";
+import { accepted, computeDigest, type FileDigest } from "@sampan/p2p/dfget";
+import { type HubFile, listFiles, listHubFiles, type OriginSource } from "@sampan/p2p/files";
+import type { Dfget } from "./dfget.ts";
+
+export interface ListingDeps {
+  readonly origin: OriginSource;
+  readonly notice: (message: string) => void;
+}
+
+/** Throws an IoError if there is no file. */
+export async function listDownloads(
+  { origin, notice }: ListingDeps,
+  { directory, file, hub, s3 }: Dfget,
+  signal: AbortSignal,
+): Promise<readonly [HubFile, ...HubFile[]]> {
+  let files: readonly HubFile[] = [];
+  if (hub !== undefined) {
+    const listed = await listHubFiles(hub, { get: origin.get, file, directory }, signal);
+    notice(`${hub.repository} is at commit ${listed.commit}`);
+    files = listed.files;
+  } else if (directory !== null) {
+    const listed = accepted(await listFiles(file, { ...directory, origin, s3 }, signal));
+    files = listed.map((each) => ({ ...each, digest: null }));
+  }
+  const [first, ...rest] = files;
+  if (first !== undefined) return [first, ...rest];
+  const cause = directory?.include ? "no file matches --include-files" : "it lists no files";
+  throw new IoError("empty", `${cause}; check the URL`);
+}
+
+/** Returns true if the path is a file with that content. */
+export async function hasDigest(
+  path: string,
+  digest: FileDigest,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (!(await stat(path).catch(() => null))?.isFile()) return false;
+  const content = createReadStream(path, { signal, highWaterMark: 1024 * 1024 });
+  return (await computeDigest(digest.algorithm, content, digest.prefix)) === digest.value;
+}
