@@ -1,10 +1,12 @@
 // Sends a blob, or a range of it, to a container runtime. This is a hot path.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { Env } from "@sampan/env";
+import { type Env, IoError } from "@sampan/env";
 import {
   type ByteRange,
+  computeDigest,
   type Digest,
+  digestAlgorithm,
   formatContentRange,
   formatUnsatisfiedRange,
   parseRange,
@@ -44,6 +46,9 @@ export async function sendBlob(
     return;
   }
   const { bytes } = permission.value;
+  if (bytes === 0 && digest !== computeDigest(new Uint8Array(0), digestAlgorithm(digest))) {
+    throw new IoError("spoilt", `digest mismatch: ${registry} has no content for ${digest}`);
+  }
   const parsed = parseRange(request.method === "GET" ? request.headers.range : undefined, bytes);
   if (parsed.type === "unsatisfiable") {
     const headers = { "content-range": formatUnsatisfiedRange(bytes) };

@@ -63,6 +63,13 @@ for (const [name, nodes, start] of clusters) {
   });
 }
 
+test("an empty response is wrong content too", async () => {
+  await play(async (cluster) => {
+    cluster.source.putFalseBlob("library/app", digest, new Uint8Array(0));
+    equal((await cluster.agent("a").get(digest)).status, 502);
+  });
+});
+
 test("a signature does not cover a wrong piece from an earlier process", async () => {
   await play(async (cluster) => {
     cluster.source.putBlob("library/app", content);

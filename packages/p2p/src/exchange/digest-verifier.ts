@@ -2,7 +2,7 @@
 // list of piece hashes. An agent checks that signature against the hashes of its own pieces, so it
 // hashes each byte once. Without a valid signature, the agent computes the digest itself.
 
-import type { Clock } from "@sampan/env";
+import { type Clock, withAnySignal } from "@sampan/env";
 import type { PeerNumber, PieceIndex, SwarmNumber } from "../core/index.ts";
 import type { Signer, VerifiedBlob, Verifier } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
@@ -113,8 +113,9 @@ export class DigestVerifier {
     }
     if (this.#requests.size === 0) return false;
     const waitMs = responseMs + Math.ceil(blob.bytes / hashBytesPerMs);
-    const woken = AbortSignal.any([answered.signal, signal]);
-    await this.#clock.sleep(waitMs, woken).catch(() => undefined);
+    await withAnySignal([answered.signal, signal], (woken) => {
+      return this.#clock.sleep(waitMs, woken).catch(() => undefined);
+    });
     this.#requests.clear();
     // A repair may have replaced a piece meanwhile.
     return isSigned && this.#storedHashes()?.equals(blob.hashes) === true;

@@ -106,7 +106,8 @@ export class OpenResponse {
         const at = this.#position;
         const part = end === null ? chunk : chunk.subarray(0, end - at);
         if (part.length < chunk.length) this.#unread.unshift(chunk.subarray(part.length));
-        if (isPeek) peeked.push(part);
+        // The reader may free the chunk.
+        if (isPeek) peeked.push(Buffer.from(part));
         this.#position += part.length;
         if (this.#position > start) yield part.subarray(Math.max(start - at, 0));
       }

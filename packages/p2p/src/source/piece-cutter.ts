@@ -9,8 +9,8 @@ export interface PieceRun {
   readonly bytes: number;
   readonly first: PieceIndex;
   readonly count: number;
-  /** Called with the size of each chunk. */
-  readonly onChunk?: (bytes: number) => void;
+  /** Called with each chunk but the last, once it has been copied. */
+  readonly onChunk?: (chunk: Uint8Array) => void;
 }
 
 /** Passes the pieces to `take` in order. `chunks` must start at the first piece's first byte. */
@@ -25,7 +25,6 @@ export async function cutIntoPieces(
   let piece = run.first;
   let filled = 0;
   for await (const chunk of chunks) {
-    run.onChunk?.(chunk.length);
     for (let at = 0; at < chunk.length; ) {
       const { start, end } = rangeOf(piece);
       const part = chunk.subarray(at, at + (end - start) - filled);
@@ -38,6 +37,7 @@ export async function cutIntoPieces(
       filled = 0;
       if (piece === run.first + run.count) return;
     }
+    run.onChunk?.(chunk);
   }
   throw new IoError("interrupted", `the upstream response ended in the middle of piece ${piece}`);
 }

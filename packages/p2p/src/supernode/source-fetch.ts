@@ -4,7 +4,7 @@
 // come from them instead. Pieces that a reader is waiting for are read out of order by a second
 // request, and the main read skips them. A slow main read gets help from parallel-reads.ts.
 
-import { type Env, errorMessage } from "@sampan/env";
+import { type Env, errorMessage, withAnySignal } from "@sampan/env";
 import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import { type PieceIndex, type PieceRun, PieceSet } from "../core/index.ts";
 import type { Membership } from "../exchange/exchange.ts";
@@ -48,13 +48,21 @@ type ReadKind = "main" | "wanted" | "parallel";
 /** Ends a read that has reached the pieces of another read. */
 const overtaken = new Error("another read has taken the next piece");
 
+/** Optional knowledge about the real sources of blobs and files. */
+export interface OriginHooks {
+  /** Returns true while the origin limit slows down reads, so that more of them would not help. */
+  isThrottled(): boolean;
+  /** Frees a chunk that has been copied. The sources must not use a chunk after yielding it. */
+  release(chunk: Uint8Array): void;
+}
+
 export interface SourceFetchDeps {
   readonly source: Source;
   /** Limits concurrent reads, in total and per registry. */
   readonly reads: Slots;
   readonly membership: Membership;
   readonly callers: Callers;
-  readonly isThrottled?: (() => boolean) | undefined;
+  readonly origin?: OriginHooks | undefined;
 }
 
 export class SourceFetch {
@@ -278,11 +286,11 @@ export class SourceFetch {
     signal: AbortSignal,
     ended: AbortSignal,
   ): ParallelReads {
-    const { isThrottled, membership, reads } = this.#deps;
+    const { membership, origin, reads } = this.#deps;
     const registry = caller.registry.toLowerCase();
     const isBarred = (): boolean => {
       const isGone = signal.aborted || this.#caller === null;
-      return isGone || this.isDelayed || this.isGivenByMembers || isThrottled?.() === true;
+      return isGone || this.isDelayed || this.isGivenByMembers || origin?.isThrottled() === true;
     };
     const deps = {
       main,
@@ -308,10 +316,9 @@ export class SourceFetch {
     const timer = this.#env.clock.timer(firstByteMs, () => {
       if (cursor.receivedBytes === 0) late.abort();
     });
-    const either = AbortSignal.any([signal, late.signal]);
-    return await this.#readUpstream("parallel", caller, cursor, either).finally(() =>
-      timer.cancel(),
-    );
+    return await withAnySignal([signal, late.signal], (either) => {
+      return this.#readUpstream("parallel", caller, cursor, either);
+    }).finally(() => timer.cancel());
   }
 
   /** Returns true if the source asked for a delay, or rejected a read other than the main one. */
@@ -338,9 +345,10 @@ export class SourceFetch {
       return false;
     }
     this.readFrom.add(caller.registry);
-    const onChunk = (chunkBytes: number): void => {
-      cursor.receivedBytes += chunkBytes;
-      this.#receivedBytes += chunkBytes;
+    const onChunk = (chunk: Uint8Array): void => {
+      cursor.receivedBytes += chunk.length;
+      this.#receivedBytes += chunk.length;
+      this.#deps.origin?.release(chunk);
     };
     await cutIntoPieces(read.value, { bytes, first, count: end - first, onChunk }, (_, content) => {
       return this.#store(cursor, content);

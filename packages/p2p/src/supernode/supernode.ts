@@ -31,6 +31,7 @@ import type { Preheater } from "./preheat.ts";
 import { PreheatJobs } from "./preheat-jobs.ts";
 import { createSupernodeLoader } from "./preheat-loader.ts";
 import { Roster } from "./roster.ts";
+import type { OriginHooks } from "./source-fetch.ts";
 import type { LinkedNode, SupernodeActivity, SupernodeStatus } from "./status.ts";
 import { Swarms } from "./swarms.ts";
 
@@ -58,8 +59,7 @@ export interface SupernodeDeps {
   readonly source: Source;
   /** The origin of files. Without it, the supernode distributes only blobs. */
   readonly files?: FileSource;
-  /** Returns true while the origin limit slows down reads, so that more of them would not help. */
-  readonly isThrottled?: () => boolean;
+  readonly origin?: OriginHooks;
   /** Keeps the unsent reports of pulls for the next start. */
   readonly unsentPulls?: UnsentPulls | undefined;
 }

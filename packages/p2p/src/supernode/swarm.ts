@@ -1,5 +1,6 @@
 // One blob on a supernode: its members, its back-to-source fetch, and its accepted registries.
 
+import { setMaxListeners } from "node:events";
 import type { Env } from "@sampan/env";
 import { type PieceRun, SourceBudget } from "../core/index.ts";
 import type { Membership, TrackerMessage } from "../exchange/exchange.ts";
@@ -12,14 +13,14 @@ import { Callers } from "./callers.ts";
 import { Members } from "./members.ts";
 import { PossessionCheck } from "./possession-check.ts";
 import type { Slots } from "./slots.ts";
-import { SourceFetch } from "./source-fetch.ts";
+import { type OriginHooks, SourceFetch } from "./source-fetch.ts";
 import { SwarmStatistics } from "./statistics.ts";
 import type { ReceivedBytes, SwarmStatus } from "./status.ts";
 
 export interface SwarmDeps {
   readonly source: Source;
   readonly reads: Slots;
-  readonly isThrottled?: (() => boolean) | undefined;
+  readonly origin?: OriginHooks | undefined;
   readonly membership: Membership;
   /** Creates the supernode's own ticket, which lets it download pieces from members. */
   readonly createTicket: (trust: Trust) => Uint8Array;
@@ -54,6 +55,8 @@ export class Swarm {
     this.membership = deps.membership;
     this.#env = env;
     this.#deps = deps;
+    // Every source read listens to this signal.
+    setMaxListeners(0, this.#ending.signal);
     this.#sourceFetch = new SourceFetch(env, { ...deps, callers: this.#callers });
     const askMembers = (): void => this.#askMembers();
     this.#possession = new PossessionCheck(env, { ...deps, askMembers }, this.#ending.signal);

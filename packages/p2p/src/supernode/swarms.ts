@@ -29,7 +29,7 @@ const sweepMs = 2_000;
 /** Limits on concurrent source reads. Each uses the memory of one piece. */
 const readsMax = { allMax: 64, eachMax: 8 } as const;
 
-export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "isThrottled"> {
+export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "origin"> {
   readonly source: Source;
   readonly files?: FileSource;
   readonly pieces: PieceStore;
@@ -185,7 +185,7 @@ export class Swarms {
       membership,
       opening,
       onReceived,
-      isThrottled: this.#deps.isThrottled,
+      origin: this.#deps.origin,
       // A copy waits for the read of its source, so it must not take that read's slot.
       reads: segment?.isCopy ? new Slots(readsMax) : this.#reads,
       createTicket: (trust) => createTicket(digest, trust),

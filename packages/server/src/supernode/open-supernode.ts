@@ -2,6 +2,7 @@
 
 import { hostname } from "node:os";
 import { assert, type Env, errorMessage, IoError } from "@sampan/env";
+import { createChunkRelease } from "@sampan/env/chunk-release";
 import { parseAddress } from "@sampan/env/parse";
 import { openCluster, openExistingCluster } from "@sampan/p2p/identity";
 import type { PieceStore } from "@sampan/p2p/pieces";
@@ -110,7 +111,7 @@ export async function openSupernode(
       signer,
       verifier,
       unsentPulls,
-      isThrottled: originLimit.isThrottled,
+      origin: { ...createChunkRelease(), isThrottled: originLimit.isThrottled },
       files: originLimit.files(files),
       dialer: createDialer(env, identity, introduction),
       ...(compose === null ? outside : compose(outside)),

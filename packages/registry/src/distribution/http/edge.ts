@@ -3,6 +3,7 @@
 
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import { AssertionError, type Env, errorCode, errorMessage } from "@sampan/env";
+import { createChunkRelease } from "@sampan/env/chunk-release";
 import { distributionErrors, statusTextWith } from "@sampan/oci/model";
 import { isCrossSite } from "../../http/cross-site.ts";
 import type { OriginOf } from "../../http/origin.ts";
@@ -11,7 +12,6 @@ import type { Distribution } from "../distribution.ts";
 import type { Reply } from "../reply.ts";
 import { failureReply } from "../reply.ts";
 import { openBodyFile, sendFile, sendStream } from "./body-sender.ts";
-import { createChunkRelease } from "./chunk-release.ts";
 import { Exchange } from "./exchange.ts";
 import { createRequestBatches } from "./request-batch.ts";
 import { createRequestMetrics } from "./request-metrics.ts";

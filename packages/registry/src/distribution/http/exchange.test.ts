@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { type TestContext, test } from "node:test";
+import { createChunkRelease } from "@sampan/env/chunk-release";
 import { createNodeEnv } from "@sampan/env/node";
 import { rateWindowMs } from "./body-pace.ts";
-import { createChunkRelease } from "./chunk-release.ts";
 import { Exchange } from "./exchange.ts";
 
 const stream = { write: () => undefined };

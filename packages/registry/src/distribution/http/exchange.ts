@@ -4,12 +4,12 @@
 
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, IoError } from "@sampan/env";
+import type { ChunkRelease } from "@sampan/env/chunk-release";
 import { type NoteUser, noteUserOf } from "../../http/access-log.ts";
 import { clientAddressOf } from "../../http/forwarding.ts";
 import type { OriginOf } from "../../http/origin.ts";
 import type { DistributionRequest, RequestBody, TakeChunk } from "../request.ts";
 import { BodyPace } from "./body-pace.ts";
-import type { ChunkRelease } from "./chunk-release.ts";
 import { ReadPause } from "./read-pause.ts";
 
 export interface ExchangeOptions {

@@ -9,7 +9,7 @@ const chunkBytesMin = 16 * 1024;
 
 export interface ChunkRelease {
   /** Frees the chunk's memory. The chunk must not be used afterwards. */
-  release(chunk: Buffer): void;
+  release(chunk: Uint8Array): void;
 }
 
 export function createChunkRelease(): ChunkRelease {
@@ -18,7 +18,7 @@ export function createChunkRelease(): ChunkRelease {
   const nowhere: MessagePort = new MessageChannel().port1;
   nowhere.close();
   return {
-    release(chunk: Buffer): void {
+    release(chunk: Uint8Array): void {
       const { buffer } = chunk;
       const isWhole = buffer.byteLength === chunk.byteLength;
       if (!isWhole || chunk.byteLength < chunkBytesMin || !(buffer instanceof ArrayBuffer)) return;
