@@ -104,6 +104,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     { addresses: options.supernodes },
   );
   const hasSupernode = (): boolean => supernodes.reachable;
+  const hasFileSupernode = (): boolean => supernodes.reachable || supernodes.mayRecover;
   const exchange = deps.exchange({
     others: (link, message) => {
       if (!preheat.take(link, message) && !supernodes.take(link, message))
@@ -122,7 +123,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     new PublicContent(env.clock, null, { maxAgeMs: 3_600_000, tagMaxAgeMs: null });
   const routes = guardTokens(env, { supernodes, source: deps.source }, options.upstreams ?? []);
   const source = withProofs(routes.source, publicContent);
-  const downloads = new Downloads(env, { exchange, store, source, hasSupernode });
+  const downloads = new Downloads(env, { exchange, store, source, hasSupernode, hasFileSupernode });
   const access = createAccess(env, { ...routes, publicContent, store });
   const ending = new AbortController();
   const { unsentPulls } = deps;
@@ -130,7 +131,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const fileAccess = createFileAccess(env, supernodes);
   const readDeps = { access, downloads, hasSupernode };
   const segments = createSegments(env, { ...readDeps, fileAccess, store, supernodes });
-  const fileDeps = { ...readDeps, access: fileAccess, segments };
+  const fileDeps = { ...readDeps, access: fileAccess, segments, hasSupernode: hasFileSupernode };
   const files = createSwarmFiles(env, { ...fileDeps, origin: deps.origin ?? null });
   const filesFromSwarm = createSwarmFiles(env, { ...fileDeps, origin: null });
   const runtimePulls = new RuntimePulls(env, deps.runtime ?? null);

@@ -10,6 +10,8 @@ import { follow } from "./signals.ts";
 
 /** Interval between stall checks. */
 const stallCheckMs = 500;
+/** The stall timeout is this many times longer if other agents are receiving pieces. */
+const busySwarmFactor = 3;
 /** How often one read downloads a corrupt piece again before it fails. */
 const repairsMax = 3;
 
@@ -119,14 +121,17 @@ export class Download {
     let received = this.receivedBytes;
     // Counting checks leaves out the time in which this process did not run.
     let stalledMs = 0;
+    let peerPieces = Number.POSITIVE_INFINITY;
     const check = (): void => {
       stalledMs = this.receivedBytes === received ? stalledMs + stallCheckMs : 0;
       received = this.receivedBytes;
-      if (stalledMs < stallMs) timer = clock.timer(stallCheckMs, check);
-      else
-        giveUp.abort(
-          new IoError("stalled", `download stalled: no data received for ${stallMs} ms`),
-        );
+      if (stalledMs <= stallMs / 2) peerPieces = this.#peerPieces;
+      const limitMs = this.#peerPieces > peerPieces ? busySwarmFactor * stallMs : stallMs;
+      if (stalledMs < limitMs) timer = clock.timer(stallCheckMs, check);
+      else {
+        const message = `download stalled: no data received for ${limitMs} ms`;
+        giveUp.abort(new IoError("stalled", message));
+      }
     };
     let timer = clock.timer(stallCheckMs, check);
     try {
@@ -135,6 +140,15 @@ export class Download {
       timer.cancel();
       following.stop();
     }
+  }
+
+  /** The sum of the pieces that the neighbouring agents have announced. */
+  get #peerPieces(): number {
+    let pieces = 0;
+    for (const { link, have } of this.membership.neighbours()) {
+      if (link.role === "agent") pieces += have.count;
+    }
+    return pieces;
   }
 
   /** @deprecated Use `verifiedSources`. */

@@ -23,6 +23,8 @@ export interface DownloadsDeps {
   readonly source: Pick<Source, "read" | "hasProved" | "markProved">;
   /** Returns true if a supernode is responding. */
   readonly hasSupernode: () => boolean;
+  /** Also counts an overloaded supernode, because every agent would read a whole file without it. */
+  readonly hasFileSupernode?: () => boolean;
 }
 
 /** Maximum number of seeded blobs. The least recently read one is dropped first. */
@@ -138,15 +140,18 @@ export class Downloads {
   /** With a supernode, back-to-source reads need its grant. Without one, they are unlimited. */
   setHasSupernode(hasSupernode: boolean): void {
     for (const download of this.#all.values()) {
-      if (download.isComplete) continue;
-      download.membership.allowSource(hasSupernode ? 0 : Number.POSITIVE_INFINITY);
-      if (hasSupernode) download.renewAt = 0;
+      if (!hasSupernode) this.#allowSourceIfAlone(download);
+      else if (!download.isComplete) {
+        download.membership.allowSource(0);
+        download.renewAt = 0;
+      }
     }
   }
 
   /** Without a supernode, lets the source supply missing pieces, including corrupt ones. */
   #allowSourceIfAlone(download: Download): void {
     if (download.isComplete || this.#deps.hasSupernode()) return;
+    if (isFileId(download.membership.held.digest) && this.#deps.hasFileSupernode?.()) return;
     download.membership.allowSource(Number.POSITIVE_INFINITY);
   }
 

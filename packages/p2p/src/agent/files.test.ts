@@ -300,10 +300,29 @@ test("if the supernode stops, the rest of the file comes from the origin", async
     const [got] = await Promise.all([
       download(a.files),
       assert.rejects(download(b.filesFromSwarm), { code: "stalled" }),
-      clock.sleep(3_000).then(() => supernode.stop()),
+      clock.sleep(1_000).then(() => supernode.stop()),
     ]);
     assertContent(got, content);
     assert.ok(cluster.files.counts.bytes < content.length + MiB);
+  });
+});
+
+test("a download stays in the swarm while no supernode responds for a few seconds", async () => {
+  await play(async (cluster, clock) => {
+    cluster.files.put(url, content);
+    interceptReads(cluster.files, () => clock.sleep(100));
+    cluster.supernodes = ["supernode:8002", "second:8002"];
+    cluster.supernode();
+    const second = cluster.supernode("second");
+    const { agent } = cluster.agent("a");
+    await clock.sleep(1_000);
+    await second.stop();
+    const downloading = download(agent.filesFromSwarm);
+    await clock.sleep(1_000);
+    cluster.network.hang("supernode:8002");
+    await clock.sleep(10_000);
+    cluster.supernode("second");
+    assertContent(await downloading, content);
   });
 });
 

@@ -31,6 +31,8 @@ export interface SupernodeConnectionDeps {
 
 /** Dial timeout. A host that is down sends no error. */
 const dialMs = 3_000;
+/** No request waits for a later dial, so it has time for a handshake between overloaded machines. */
+const laterDialMs = 10_000;
 const redialMsMin = 250;
 const redialMsMax = 5_000;
 /** Retry interval for an evicted node, which an operator may readmit. */
@@ -150,7 +152,8 @@ export class SupernodeConnection {
 
   async #dial(signal: AbortSignal): Promise<Link | null> {
     const { log } = this.#env;
-    const dial = { address: this.address, expected: { role: "supernode" }, ms: dialMs } as const;
+    const ms = this.#failure === null ? dialMs : laterDialMs;
+    const dial = { address: this.address, expected: { role: "supernode" }, ms } as const;
     try {
       return await dialInTime(this.#env, this.#deps.dialer, dial, signal);
     } catch (error) {

@@ -53,6 +53,8 @@ export interface Supernodes {
   hear(link: Link): void;
   /** True if at least one supernode is connected and responding. */
   readonly reachable: boolean;
+  /** True if a supernode has only just stopped responding, and may be merely overloaded. */
+  readonly mayRecover: boolean;
   readonly connections: readonly SupernodeConnection[];
   /** Maintains the links until the signal aborts, then closes them. */
   run(signal: AbortSignal): Promise<void>;
@@ -102,12 +104,13 @@ export function createSupernodes(
     return null;
   };
 
+  const mayRecover = (): boolean => connections.all.some((connection) => connection.mayRecover);
+
   /** Waits for an overloaded supernode, since agents cannot share a file that they read themselves. */
   const askOrWait: typeof ask = async (subject, about, signal) => {
     for (let retries = 0; ; retries++) {
       const answer = await ask(subject, about, signal);
-      const mayRecover = connections.all.some((connection) => connection.mayRecover);
-      if (answer !== null || !mayRecover || retries === retriesMax) return answer;
+      if (answer !== null || !mayRecover() || retries === retriesMax) return answer;
       await env.clock.sleep(retryMs, signal);
     }
   };
@@ -152,6 +155,9 @@ export function createSupernodes(
     },
     get reachable() {
       return connections.all.some((connection) => connection.answers);
+    },
+    get mayRecover() {
+      return mayRecover();
     },
     get connections() {
       return connections.all;
