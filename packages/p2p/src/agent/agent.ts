@@ -175,6 +175,6 @@ function handleTrackerMessage(membership: Membership, word: TrackerMessage): voi
   if (word.type === "grant-source") membership.allowSource(word.pieces);
   else if (word.type === "peers") {
     membership.hint(word.rarest);
-    membership.meet(word.peers);
+    membership.addPeers(word.peers);
   }
 }

@@ -110,7 +110,7 @@ function report({ supernodes }: UpkeepDeps, download: Download): boolean {
   download.reportedBytes = moved;
   const trackerMessage = { fromPeers: peer, fromSupernode: supernode, fromSource: source, sent };
   for (const { link } of supernodes.connections) {
-    if (link !== null) download.membership.tell(link, { type: "progress", ...trackerMessage });
+    if (link !== null) download.membership.send(link, { type: "progress", ...trackerMessage });
   }
   return true;
 }

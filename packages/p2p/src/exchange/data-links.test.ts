@@ -174,7 +174,7 @@ test("an agent relays a piece in the compressed form that it received", async (c
   await first.connect(supernode.address);
   await seed(1);
   await first.swarm.wait(0, signal);
-  second.swarm.meet([{ node: first.identity.node, address: first.address, zone: "" }]);
+  second.swarm.addPeers([{ node: first.identity.node, address: first.address, zone: "" }]);
   await second.swarm.wait(0, signal);
   assert.equal(mock.callCount(), 1);
   const sent = /outcome="compressed"\} (\d+)/.exec(await real.renderMetrics());

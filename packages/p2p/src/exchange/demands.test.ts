@@ -32,7 +32,7 @@ test("an on-demand node gets its pieces from a peer, also after a long pause", a
     seed.leave();
     const membership = await cluster.enter(await cluster.agent(), blob);
     membership.wantOnly({ first: 3, count: 2 });
-    membership.meet([peer.self]);
+    membership.addPeers([peer.self]);
     await env.clock.sleep(30_000);
     membership.wantOnly({ first: 12, count: 1 });
     await env.clock.sleep(100);

@@ -75,7 +75,7 @@ export interface ThreadOptions {
 
 /**
  * A message between an agent and its supernode about a swarm. The exchange adds the channel. It
- * sends `seek`, `ask-source` and `want` itself; the owner sends the others with `tell`.
+ * sends `seek`, `ask-source` and `want` itself; the owner sends the others with `send`.
  */
 export type TrackerMessage =
   | Omit<MessageOf<"seek">, "channel">
@@ -105,12 +105,16 @@ export interface Membership {
    * Enters the swarm with these peers, dialing a few at a time if necessary. An unreachable peer is
    * backed off, however often it is listed.
    */
+  addPeers(peers: readonly PeerAddress[]): void;
+  /** @deprecated Use `addPeers`. */
   meet(peers: readonly PeerAddress[]): void;
   /** Sets a new ticket and sends it to the neighbours. */
   renew(ticket: Uint8Array): void;
   hint(rarest: readonly PieceIndex[]): void;
   /** Sends a tracker message. Does nothing if the peer is not in the swarm. */
-  tell(link: Link, word: TrackerMessage): void;
+  send(link: Link, message: TrackerMessage): void;
+  /** @deprecated Use `send`. */
+  tell(link: Link, message: TrackerMessage): void;
   /** Allows reading this many pieces from the source. Infinity allows all missing pieces. */
   allowSource(pieces: number): void;
   /**

@@ -25,7 +25,7 @@ export class HashExchange {
   }
 
   /** Sends the piece's signed hash, unless the peer has it or there is none. */
-  tell(session: PeerSession, piece: PieceIndex): void {
+  send(session: PeerSession, piece: PieceIndex): void {
     if (session.knowsHash.has(piece)) return;
     const batch = this.#deps.verifier.batch(piece);
     if (batch === null) return;
@@ -34,7 +34,7 @@ export class HashExchange {
   }
 
   /** Handles hashes from a peer. Returns false if they are forged. */
-  heard(session: PeerSession, message: MessageOf<"hashes">): boolean {
+  receive(session: PeerSession, message: MessageOf<"hashes">): boolean {
     if (!this.#deps.verifier.add(message)) return false;
     markKnown(session, message);
     return true;
@@ -43,7 +43,7 @@ export class HashExchange {
   asked(session: PeerSession, { first, count }: MessageOf<"ask-hashes">): void {
     const { pieces, lacking } = this.#deps;
     for (let piece = first; piece < Math.min(first + count, pieces); piece++) {
-      this.tell(session, piece);
+      this.send(session, piece);
       if (session.knowsHash.has(piece) || lacking === null) continue;
       const requesters = this.#requesters.get(piece);
       if (requesters === undefined) this.#requesters.set(piece, new Set([session]));
@@ -62,7 +62,7 @@ export class HashExchange {
       return;
     }
     this.#requesters.delete(piece);
-    for (const session of requesters) this.tell(session, piece);
+    for (const session of requesters) this.send(session, piece);
   }
 
   /** Drops the pending requests of a peer that left the swarm. */

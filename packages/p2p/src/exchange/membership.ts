@@ -125,7 +125,7 @@ export class Swarm implements Membership, TransferHost {
     }
   }
 
-  meet(peers: readonly PeerAddress[]): void {
+  addPeers(peers: readonly PeerAddress[]): void {
     if (!this.#hasLeft) this.#deps.addPeers(this, peers);
   }
 
@@ -141,12 +141,15 @@ export class Swarm implements Membership, TransferHost {
     this.#deps.dispatch({ type: "rarest", swarm: this.number, pieces: rarest });
   }
 
-  tell(link: Link, trackerMessage: TrackerMessage): void {
+  send(link: Link, trackerMessage: TrackerMessage): void {
     const number = this.#deps.numberOf(link);
     const session = number === null ? undefined : this.sessions.get(number);
     if (session === undefined || session.claim === null) return;
     link.send({ ...trackerMessage, channel: this.number });
   }
+
+  readonly meet = this.addPeers;
+  readonly tell = this.send;
 
   allowSource(pieces: number): void {
     if (pieces === Number.POSITIVE_INFINITY) this.wantAll();
@@ -271,7 +274,7 @@ export class Swarm implements Membership, TransferHost {
 
   /** Returns false if the hashes are forged. */
   onHashes(session: PeerSession, message: MessageOf<"hashes">): boolean {
-    if (!this.hashes.heard(session, message)) return false;
+    if (!this.hashes.receive(session, message)) return false;
     this.writer.retry();
     this.#shareConfirmed();
     return true;
@@ -317,7 +320,7 @@ export class Swarm implements Membership, TransferHost {
   }
 
   sendHash(session: PeerSession, piece: PieceIndex): boolean {
-    this.hashes.tell(session, piece);
+    this.hashes.send(session, piece);
     return session.knowsHash.has(piece);
   }
 

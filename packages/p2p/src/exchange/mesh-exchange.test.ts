@@ -176,7 +176,7 @@ test("pieces wait for signed hashes that come late", () =>
     const agent = await cluster.agent();
     const membership = await cluster.enter(agent, blob);
     const address = { node: seeder.self.node, address: seeder.self.address, zone: "" };
-    membership.meet([address]);
+    membership.addPeers([address]);
     await world.env.clock.sleep(3_000);
     assert.equal(membership.held.have.count, 0);
     await cluster.seed(blob);
@@ -247,8 +247,8 @@ test("of two nodes that dial at once one link stays, and the swarm goes on over 
     assert.ok(left !== undefined && right !== undefined);
     const [leftAt, rightAt] = agents.map(({ self }) => ({ ...self }));
     assert.ok(leftAt !== undefined && rightAt !== undefined);
-    left.meet([rightAt]);
-    right.meet([leftAt]);
+    left.addPeers([rightAt]);
+    right.addPeers([leftAt]);
     await world.env.clock.sleep(500);
     const dialed = [left, right].map((one) =>
       [...one.neighbours()].filter(({ link }) => link.role === "agent").map((n) => n.link.dialed),
@@ -270,7 +270,7 @@ test("a neighbour that does not answer is dialed again after a while only", () =
     const membership = await cluster.enter(agent, cluster.blob(MiB));
     const offline = { node: "ab".repeat(16) as NodeId, address: "offline:4005", zone: "" };
     for (let second = 0; second < 10; second++) {
-      membership.meet([offline, offline]);
+      membership.addPeers([offline, offline]);
       await world.env.clock.sleep(1_001);
     }
     assert.deepEqual(dials, [0, 1, 3, 7]);
@@ -340,7 +340,7 @@ test("rate limits hold in both directions, and peers forward signed hashes", () 
     assert.equal(await secondsFor(await cluster.enter(slow, blob)), 4);
     seeds.leave();
     const last = await cluster.enter(await cluster.agent(), blob);
-    last.meet([{ node: slow.self.node, address: slow.self.address, zone: "" }]);
+    last.addPeers([{ node: slow.self.node, address: slow.self.address, zone: "" }]);
     assert.equal(await secondsFor(last), 2);
   }));
 

@@ -21,7 +21,7 @@ test("totals outlast the swarm, and a disconnected node is listed for a day", as
     await membership.complete;
     ok(node.link !== null);
     const sentMs = clock.now();
-    membership.tell(node.link, report(300, 100));
+    membership.send(node.link, report(300, 100));
     await clock.sleep(100);
     const [swarm] = supernode.status().swarms;
     equal(swarm?.repository, "registry.example/team/app");

@@ -32,7 +32,7 @@ test("a supernode keeps no link of a member that left the swarm before it went",
       const membership = await goes.enter(wantedAs("", digest));
       await clock.sleep(5_000);
       const word = { fromPeers: 0, fromSupernode: MiB, fromSource: 0, sent: 0 };
-      if (goes.link !== null) membership.tell(goes.link, { type: "progress", ...word });
+      if (goes.link !== null) membership.send(goes.link, { type: "progress", ...word });
       await clock.sleep(100);
       assert.equal(noted.size, 1);
       membership.leave();

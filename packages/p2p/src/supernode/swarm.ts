@@ -113,13 +113,13 @@ export class Swarm {
     if (trackerMessage.type === "seek") {
       const peers = this.#members.introduce(link);
       // Members announce pieces only to ticket holders, so the supernode has no rarity data.
-      this.membership.tell(link, { type: "peers", peers, rarest: [] });
+      this.membership.send(link, { type: "peers", peers, rarest: [] });
     } else if (trackerMessage.type === "ask-source") {
       const { fails, isDelayed } = this.#sourceFetch;
       // Agents do not store the pieces of a file that they read from its origin.
       const isBarred = isDelayed || isFileId(this.membership.held.digest);
       const pieces = isBarred ? 0 : this.#budget.grant(trackerMessage.pieces, fails, now);
-      this.membership.tell(link, { type: "grant-source", pieces });
+      this.membership.send(link, { type: "grant-source", pieces });
     } else if (trackerMessage.type === "want") {
       this.hurry(trackerMessage);
     } else if (trackerMessage.type === "progress") {

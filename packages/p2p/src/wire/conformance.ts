@@ -37,7 +37,8 @@ export function linkConformance(name: string, createPair: () => Promise<LinkPair
   });
 
   check("both sides support every feature but compression by default", async ({ left, right }) => {
-    for (const feature of featuresOf({ peerCompression: false })) assert.ok(left.supports(feature) && right.supports(feature));
+    for (const feature of featuresOf({ peerCompression: false }))
+      assert.ok(left.supports(feature) && right.supports(feature));
   });
 
   check(

@@ -4,7 +4,7 @@ import type { PeerAddress } from "../../wire/messages.ts";
 import type { ExchangeDeps } from "../exchange.ts";
 
 export const introduceAll: ExchangeDeps["word"] = (membership, link, word) => {
-  if (word.type === "peers") membership.meet(word.peers);
+  if (word.type === "peers") membership.addPeers(word.peers);
   if (word.type === "grant-source") membership.allowSource(word.pieces);
   if (word.type !== "seek") return;
   const peers: PeerAddress[] = [];
@@ -12,5 +12,5 @@ export const introduceAll: ExchangeDeps["word"] = (membership, link, word) => {
     const { address, zone } = other.hello;
     if (other !== link) peers.push({ node: other.node, address, zone });
   }
-  membership.tell(link, { type: "peers", peers, rarest: [] });
+  membership.send(link, { type: "peers", peers, rarest: [] });
 };

@@ -118,7 +118,7 @@ export class TestNode {
         signer: null,
         others: (_, message) => this.#hear(message),
         word: (membership, _, word) => {
-          if (word.type === "peers") membership.meet(word.peers);
+          if (word.type === "peers") membership.addPeers(word.peers);
           if (word.type === "grant-source") this.grants.push(word.pieces);
         },
         readSource: async () => undefined,
