@@ -51,8 +51,6 @@ interface World {
 
 async function prepare(bench: Bench): Promise<readonly Check[]> {
   const { folder, atEnd } = bench;
-  // Some checks run dfget as another user.
-  for (const path of [dirname(folder), folder]) await chmod(path, (await stat(path)).mode | 0o011);
   const sources = await startSources(bench);
   const supernode = await startSupernode(join(folder, "supernode"), sources.trust);
   atEnd(() => end(supernode.daemon));

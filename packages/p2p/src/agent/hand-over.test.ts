@@ -25,7 +25,7 @@ const stream = { write: () => undefined };
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json", stream } });
 const { signal } = new AbortController();
 const file = fileAt("http://files.example/a");
-const bytes = 3 * MiB + 17;
+const bytes = MiB + 17;
 const content = randomBytes(bytes);
 
 async function setUp(t: TestContext) {

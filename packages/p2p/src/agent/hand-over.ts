@@ -6,13 +6,14 @@ import { constants, fchmodSync, fstatSync } from "node:fs";
 import { link, open, readdir, readlink } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { type Clock, errorCode, IoError } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
 import { pieceIndexAt } from "@sampan/oci/model";
 import { type AgentEvent, inodeOf } from "../files/agent-events.ts";
 import { type HandOverRequest, inboxName } from "../files/agent-protocol.ts";
 import type { HeldFile } from "./files.ts";
 
 /** The pause between events, so that each covers many pieces. */
-const progressMs = 50;
+const progressMs = 200;
 /** The limit on consecutive checks that find a corrupt piece. */
 const repairsMax = 3;
 
@@ -23,7 +24,9 @@ export async function* handOver(
   { start, hardLink, inbox }: HandOverRequest,
   signal: AbortSignal,
 ): AsyncGenerator<AgentEvent> {
-  const { held } = source.download.membership;
+  const { complete, held } = source.download.membership;
+  const completed = new AbortController();
+  void complete.then(() => completed.abort());
   let linked: null | string | undefined;
   for (let repairs = 0; start < held.bytes; ) {
     const end = await source.ready(start, signal);
@@ -51,7 +54,7 @@ export async function* handOver(
     const path = linked ?? file.path;
     yield { cached: { path, inode: inodeOf(found), end, modified }, counts: source.counts() };
     start = end;
-    if (!have.isFull) await clock.sleep(progressMs, signal);
+    if (!have.isFull) await sleepUnlessAborted(clock, progressMs, completed.signal);
   }
   if (!signal.aborted) await once(signal, "abort");
   // The store sees the client's new link now, and need not suspect a change later.

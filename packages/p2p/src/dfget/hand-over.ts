@@ -1,7 +1,7 @@
 // Takes a file from the agent's cache instead of its socket: as a hard link, a clone or a copy. This
 // process writes the output, with its own permissions. agent/hand-over.ts is the other end.
 
-import { constants } from "node:fs";
+import { constants, fstatSync } from "node:fs";
 import { type FileHandle, link, lstat, mkdir, open, rm } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { type Env, errorCode, IoError } from "@sampan/env";
@@ -17,7 +17,7 @@ import { accepted } from "./failures.ts";
 import { planSegments } from "./ranges.ts";
 import type { Transfer } from "./transfer.ts";
 
-const chunkBytes = 2 * 1024 * 1024;
+const chunkBytes = 4 * 1024 * 1024;
 
 export interface HandOverOptions {
   readonly agent: Pick<AgentFileSource, "handOver">;
@@ -57,7 +57,7 @@ export class HandOver {
     const handle = await this.#open(cached);
     await rm(this.#inbox.path, { recursive: true, force: true });
     if (cached.end === bytes && partial.done.length === 0 && (await partial.clone(handle, bytes))) {
-      await checkSame(handle, cached);
+      checkSame(handle, cached);
       partial.add([0, bytes]);
       return await received(bytes, signal);
     }
@@ -69,7 +69,7 @@ export class HandOver {
         const length = Math.min(chunkBytes, end - start, cached.end - start);
         const { bytesRead } = await handle.read(buffer, 0, length, start);
         if (bytesRead === 0) throw modifiedError();
-        await checkSame(handle, cached);
+        checkSame(handle, cached);
         await partial.write(start, buffer.subarray(0, bytesRead));
         start += bytesRead;
         await received(bytesRead, signal);
@@ -102,7 +102,7 @@ export class HandOver {
       });
     }
     if (!(await isLink(path))) throw modifiedError();
-    await checkSame(handle, cached);
+    checkSame(handle, cached);
     return { path, handle };
   }
 
@@ -158,8 +158,8 @@ export class HandOver {
   }
 }
 
-async function checkSame(handle: FileHandle, { inode, modified }: CachedFile): Promise<void> {
-  const found = await handle.stat({ bigint: true });
+function checkSame(handle: FileHandle, { inode, modified }: CachedFile): void {
+  const found = fstatSync(handle.fd, { bigint: true });
   const isWritten = modified !== null && modified !== String(found.mtimeNs);
   if (isWritten || inodeOf(found) !== inode) throw modifiedError();
 }

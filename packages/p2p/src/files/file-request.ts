@@ -1,7 +1,6 @@
 // Validates a file request, which may come from any client, and makes its URL safe to show. Pure.
 
 import { err, IoError, ok, type Result } from "@sampan/env";
-import { isListed } from "../source/registry-location.ts";
 import type { Refusal } from "../source/source.ts";
 import type { FileRequest } from "./file-source.ts";
 
@@ -52,12 +51,6 @@ export function parseFileRequest(file: FileRequest): Result<URL, Refusal> {
 
 export function portOf(url: URL): number {
   return url.port === "" ? (defaultPorts.get(url.protocol) ?? 0) : Number(url.port);
-}
-
-/** Returns a refusal if the URL's host is not in `hosts`. Null allows every host. */
-export function checkHost(url: URL, hosts: readonly string[] | null): Refusal | null {
-  if (hosts === null || isListed(`${url.hostname}:${portOf(url)}`, hosts)) return null;
-  return refusal(502, `${url.host} is not in the list of allowed sources`);
 }
 
 /** Decodes percent escapes. Text with a stray `%`, as in a typed password, stays as it is. */

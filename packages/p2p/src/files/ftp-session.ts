@@ -9,7 +9,8 @@ import type { ConnectionOptions } from "node:tls";
 import { err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { Client, FTPError } from "basic-ftp";
 import type { Refusal } from "../source/source.ts";
-import { checkHost, decodeUrlPart, portOf, redactUrl, refusal } from "./file-request.ts";
+import { checkHost } from "./allowed-hosts.ts";
+import { decodeUrlPart, portOf, redactUrl, refusal } from "./file-request.ts";
 
 const listingBytesMax = 16 * 1024 * 1024;
 

@@ -5,7 +5,8 @@ import { type Env, err, IoError, ok, type Result } from "@sampan/env";
 import type { HttpClient, HttpResponse } from "@sampan/oci/remote";
 import { RetryAfter } from "../source/retry-after.ts";
 import type { Refusal } from "../source/source.ts";
-import { checkHost, decodeUrlPart, redactUrl } from "./file-request.ts";
+import { checkHost } from "./allowed-hosts.ts";
+import { decodeUrlPart, redactUrl } from "./file-request.ts";
 import type { FileRequest } from "./file-source.ts";
 
 /** The same limit as curl has. */
