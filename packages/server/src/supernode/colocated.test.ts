@@ -2,7 +2,7 @@
 // with a token and receives a blob that it may read, and none that it may not.
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -204,6 +204,28 @@ test("a blob of the registry reaches a node that may read it, and is stored once
   deepEqual(await (await api("p2p/nodes?page=2")).json(), []);
   equal((await api("p2p/nodes?q=name")).status, 400);
   equal(((await (await api("kv")).json()) as ApiKvStatus).embedded?.writable, true);
+});
+
+test("a blob file that was damaged after its push gets no signed digest", async (context) => {
+  const world = await start(context);
+  const content = Buffer.alloc(2_200_000, "layer");
+  const digest = await push(world, content);
+  for (const name of await readdir(world.directory, { recursive: true })) {
+    const path = join(world.directory, name);
+    const bytes = (await stat(path).catch(() => null))?.size;
+    if (bytes !== content.length) continue;
+    await rm(path);
+    await writeFile(path, content.fill(0, 0, 1));
+  }
+  const node = await joinWith(context, world);
+  const registry = world.registry.host;
+  const found = await node.find({ registry, repository: "team/app", digest, credential: basic });
+  ok(found.type === "found", JSON.stringify(found));
+  const held = await node.pieces.open(digest, found.bytes);
+  const membership = node.exchange.enter({ held, ticket: found.ticket, shared: true });
+  // An on-demand download gets signed piece hashes even if it is the only one.
+  membership.wantOnly({ first: 0, count: held.have.length });
+  equal(await membership.complete, false);
 });
 
 test("a preheat policy loads a private image through the built-in supernode", async (context) => {
