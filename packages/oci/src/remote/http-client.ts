@@ -8,10 +8,11 @@ import http from "node:http";
 import https from "node:https";
 import { isIP, type LookupFunction } from "node:net";
 import type { Clock, Timer } from "@sampan/env";
-import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { assert, errorCode, errorMessage, IoError } from "@sampan/env";
 import { hostOf, mayUseProxy, type ProxyServer, proxyFor, refusalOf } from "./proxy-settings.ts";
 import type { Cancellable } from "./proxy-tunnel.ts";
 import { repairableCodes, repairHead } from "./repair-head.ts";
+import { isInReadBuffer, reuseReadBuffers } from "./read-buffers.ts";
 import { guardRequest } from "./socket-errors.ts";
 import {
   createContextFor,
@@ -64,6 +65,8 @@ export interface HttpClientOptions extends TlsOptions {
   /** Accepts the malformed and large response headers that curl accepts. */
   readonly lenient?: boolean;
   readonly connectionsMax: number;
+  /** Saves CPU time on large downloads, for up to 512 KiB of memory per connection. */
+  readonly isBulk?: boolean;
   /**
    * Decides whether a resolved IP address may be contacted. Set it if host names come from
    * untrusted input. By default all addresses are allowed.
@@ -98,6 +101,11 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
   const tls = { rejectUnauthorized: options.insecure !== true };
   const contextFor = createContextFor(env.clock, options);
   const secure = new https.Agent({ ...pool, ...tls });
+  if (options.isBulk === true) {
+    reuseReadBuffers(plain, 512 * 1024);
+    // TLS delivers one record at a time.
+    reuseReadBuffers(secure, 16 * 1024);
+  }
   /** For an https:// proxy, whose certificate is always verified against the system's CAs. */
   const secureProxy = new https.Agent(pool);
   const tunnels = new Map<string, http.Agent>();
@@ -325,6 +333,7 @@ function createResponse({ request, incoming, watch, outgoing }: Answered): HttpR
       request.signal?.throwIfAborted();
       watch.progress();
       for await (const chunk of incoming) {
+        assert(!isInReadBuffer(chunk), "the HTTP parser must copy the body");
         // A slow consumer does not count as a network stall.
         watch.stop();
         yield chunk;

@@ -50,6 +50,7 @@ export function createOriginSource(env: Env, options: OriginSourceOptions): Orig
   const tls = { insecure, ...(typeof certsDir === "string" ? { certsDirs: [certsDir] } : {}) };
   const guard = mayReach === null ? {} : { mayReach };
   const http = createHttpClient(env, {
+    isBulk: true,
     stallMs,
     responseMs: options.responseMs ?? stallMs,
     connectionsMax: connectionsMax + keptMax,

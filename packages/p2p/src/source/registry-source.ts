@@ -92,6 +92,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
   const client = createHttpClient(env, {
     stallMs: options.stallMs,
     connectionsMax: options.connectionsMax,
+    isBulk: true,
     insecure: options.insecure ?? false,
     ...(typeof options.certsDir === "string" ? { certsDirs: [options.certsDir] } : {}),
     mayReach: (address) => !isForbiddenAddress(address),
