@@ -39,6 +39,7 @@ export const slowTests = [
   "packages/kv/src/embedded/visible.rocksdb.test.ts",
   "packages/kv/src/store/coprocessor/coprocessor.test.ts",
   "packages/kv/src/store/replicas/replicas.test.ts",
+  "packages/p2p/src/agent/segments.test.ts",
   "packages/p2p/src/agent/several-supernodes.test.ts",
   "packages/p2p/src/supernode/supernode.test.ts",
   "packages/registry/src/api-server.test.ts",
