@@ -291,6 +291,20 @@ test("what the swarm cannot supply comes from the origin, unless that is disable
   });
 });
 
+test("a file without a version comes from the supernode if that has used up its URL", async () => {
+  await play(async (cluster) => {
+    const small = content.subarray(0, 1_000);
+    cluster.files.put(url, small, { version: null });
+    const { counts, stat } = cluster.files;
+    const gone = { ok: false, error: { status: 410, challenge: null, message: "gone" } } as const;
+    cluster.files.stat = async (...given) => (counts.stats === 0 ? await stat(...given) : gone);
+    cluster.supernode();
+    const { files } = cluster.agent("a").agent;
+    assertContent(await download(files), small);
+    assert.equal(await download(files), 410);
+  });
+});
+
 test("if the supernode stops, the rest of the file comes from the origin", async () => {
   await play(async (cluster, clock) => {
     cluster.files.put(url, content);

@@ -4,7 +4,7 @@
 import { type Env, errorCode, IoError, type Timer } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { ByteRange } from "@sampan/oci/model";
-import { isFileCaller } from "../files/file-caller.ts";
+import { isFileCaller, oneTimeVersion } from "../files/file-caller.ts";
 import { filterUrl } from "../files/file-identity.ts";
 import { segmentBytesMin, segmentSizeFor, segmentSizes } from "../files/segments.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
@@ -80,7 +80,9 @@ export function createSegments(env: Env, deps: SegmentsDeps): Segments {
       return found.ok ? { id: caller.digest, ticket: found.value.ticket } : null;
     }
     const found = await fileAccess.ask(caller.file, caller.info.version, signal);
-    return found.ok ? { id: found.value.caller.digest, ticket: found.value.ticket } : null;
+    if (found.ok) return { id: found.value.caller.digest, ticket: found.value.ticket };
+    const hasLostVersion = found.error.status === 501 && caller.info.version !== oneTimeVersion;
+    return hasLostVersion ? { id: null, ticket: null } : null;
   };
 
   /** Throws IoError `busy` if segments fill this cache or the supernode's. */

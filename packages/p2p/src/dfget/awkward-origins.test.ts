@@ -12,6 +12,7 @@ import { createOriginSource } from "../files/origin-source.ts";
 import { awkwardOrigins, handlerOf, send } from "../files/testing/awkward-origins.ts";
 import { serveHttp } from "../files/testing/served-files.ts";
 import { downloadFile } from "./download.ts";
+import { bytesIn, planSegments, type Span } from "./ranges.ts";
 
 const real = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 /** No timeout fires, so a busy machine cannot make a first response expire. */
@@ -47,6 +48,15 @@ for (const [name, origin] of Object.entries(awkwardOrigins)) {
     }
   });
 }
+
+test("a large download needs no request after its first ones, also if it resumes", () => {
+  const bytes = 100e9;
+  const cases: Span[][] = [[], [[0, 1e9]], [[40e9, 41e9]]];
+  for (const done of cases) {
+    const segments = planSegments(done, bytes, 4);
+    assert.deepEqual([segments.length, bytesIn(segments)], [4, bytes - bytesIn(done)]);
+  }
+});
 
 test("servers with different content, and a file that is replaced, are never mixed", async (t) => {
   const versions = [content, Buffer.alloc(content.length)];

@@ -183,7 +183,10 @@ export class HttpSource implements FileSource {
     { info: known, isUnreadable }: Known,
     signal: AbortSignal,
   ): Promise<Result<Known, Refusal>> {
-    const probe = (extra: Headers) => this.#probe(file, firstByte, extra, signal);
+    let probes = 0;
+    // A validator may depend on the range, so the deciding probe repeats the first request.
+    const probe = (extra: Headers) =>
+      this.#probe(file, ++probes === agreeingMin ? wholeFile : firstByte, extra, signal);
     const { got, others } = await findVersion(known, probe);
     if (!got.ok) return got;
     drop(got.value.response);
