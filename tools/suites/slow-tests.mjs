@@ -161,6 +161,7 @@ export const slowTests = [
   "test/crash/powerloss/rocksdb.test.ts",
   "test/e2e/copy.test.ts",
   "test/e2e/harbor-accounts.test.ts",
+  "test/e2e/hugging-face.test.ts",
   "test/e2e/kv-full-disk.test.ts",
   "test/e2e/readme.test.ts",
   "test/e2e/remote.test.ts",

@@ -3,6 +3,7 @@
 import { createHash, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type RequestListener, type Server, type ServerResponse } from "node:http";
+import { createServer as createTlsServer, type ServerOptions } from "node:https";
 import type { AddressInfo } from "node:net";
 import { posix } from "node:path";
 import { formatContentRange, parseRange } from "@sampan/oci/model";
@@ -28,9 +29,9 @@ export class Hub {
   readonly #revisions = new Map<string, { readonly sha: string; readonly files: HubFiles }>();
   readonly #signed = new Map<string, Buffer>();
 
-  async start(): Promise<this> {
-    this.url = await this.#listen((_, response) => this.#answer(response));
-    this.#cdn = await this.#listen(({ url, headers }, response) => {
+  async start(tls?: ServerOptions): Promise<this> {
+    this.url = await this.#listen(tls, (_, response) => this.#answer(response));
+    this.#cdn = await this.#listen(tls, ({ url, headers }, response) => {
       const content = this.#signed.get(url ?? "");
       if (content === undefined || "authorization" in headers) response.writeHead(403).end();
       else this.cdnBytes += this.#send(response, content);
@@ -48,11 +49,11 @@ export class Hub {
     return sha;
   }
 
-  async #listen(handle: RequestListener): Promise<string> {
-    const server = createServer(handle).listen(0, "127.0.0.1");
+  async #listen(tls: ServerOptions | undefined, handle: RequestListener): Promise<string> {
+    const server = tls ? createTlsServer(tls, handle) : createServer(handle);
     this.#servers.push(server);
-    await once(server, "listening");
-    return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    return `http${tls ? "s" : ""}://127.0.0.1:${(server.address() as AddressInfo).port}`;
   }
 
   #answer(response: ServerResponse): unknown {

@@ -24,7 +24,7 @@ const library: PreparedNeed = {
 
 export const huggingFace: Client = {
   name: "huggingface",
-  needs: [library],
+  needs: [library, { command: "openssl", packages: ["openssl"] }],
   needsRoot: false,
   onlyWay: "http",
   notInShortRun: true,
@@ -32,13 +32,29 @@ export const huggingFace: Client = {
 };
 
 async function prepare({ atEnd, folder }: Bench): Promise<readonly Check[]> {
-  const hub = await new Hub().start();
+  const certificate = async (name: string, extension: string) => {
+    const [cert, key] = [join(folder, `${name}.crt`), join(folder, `${name}.key`)];
+    const request = ["req", "-x509", "-newkey", "rsa:2048", "-noenc", "-subj", `/CN=${name}`];
+    await run("openssl", [...request, "-keyout", key, "-out", cert, "-addext", extension]);
+    return { cert, key };
+  };
+  const { cert, key } = await certificate("hub", "subjectAltName=IP:127.0.0.1");
+  const authority = await certificate("proxy", "keyUsage=critical,keyCertSign");
+  const trust = { NODE_EXTRA_CA_CERTS: cert };
+  const hub = await new Hub().start({ cert: await readFile(cert), key: await readFile(key) });
   atEnd(async () => hub.stop());
-  const { daemon, invitation } = await startSupernode(join(folder, "supernode"));
+  const { daemon, invitation } = await startSupernode(join(folder, "supernode"), trust);
   atEnd(() => end(daemon));
   const startNode = async (name: string) => {
     const proxy = await freeAddress();
-    const environment = { SAMPAN_PROXY_LISTEN: proxy, SAMPAN_PROXY_RULES: `${hub.url}/*/resolve/` };
+    const environment = {
+      ...trust,
+      SAMPAN_PROXY_LISTEN: proxy,
+      SAMPAN_PROXY_INTERCEPT_HOSTS: "127.0.0.1",
+      SAMPAN_PROXY_CA_CERT: authority.cert,
+      SAMPAN_PROXY_CA_KEY: authority.key,
+      SAMPAN_PROXY_RULES: `${hub.url}/*/resolve/`,
+    };
     const agent = await startAgent({ folder: join(folder, name), invitation, environment });
     atEnd(agent.stop);
     return { mirror: agent.mirror, proxy: `http://${proxy}`, token: `hf_${name}` };
@@ -57,7 +73,8 @@ async function prepare({ atEnd, folder }: Bench): Promise<readonly Check[]> {
       HF_HUB_DISABLE_XET: "1",
       HF_HUB_DISABLE_TELEMETRY: "1",
       HF_HUB_DISABLE_UPDATE_CHECK: "1",
-      http_proxy: proxy,
+      SSL_CERT_FILE: authority.cert,
+      https_proxy: proxy,
       no_proxy: "",
       NO_PROXY: "",
     };
@@ -66,7 +83,7 @@ async function prepare({ atEnd, folder }: Bench): Promise<readonly Check[]> {
     });
   };
   const dfget: Download = ({ mirror }, output) => {
-    const environment = { HF_ENDPOINT: hub.url, HF_TOKEN: nodes[0].token };
+    const environment = { ...trust, HF_ENDPOINT: hub.url, HF_TOKEN: nodes[0].token };
     return sampan(["get", "hf://team/model", "-O", output, "--agent", mirror], environment);
   };
   const expectOneCopy = async (download: Download): Promise<void> => {
