@@ -108,8 +108,10 @@ for (const compresses of [false, true]) {
 }
 
 for (const step of ["expect", "write"]) {
-  test(`a download survives a thread that dies at its first ${step}`, async (context) => {
-    const { worker, finish } = await startWithThread(context);
+  test(`a download survives a thread that dies at the last ${step}`, async (context) => {
+    const { agent, seed, worker, finish } = await startWithThread(context);
+    await seed(pieces - 1);
+    for (let piece = 0; piece < pieces - 1; piece++) await agent.swarm.wait(piece, signal);
     const post = worker.postMessage.bind(worker);
     worker.postMessage = (command: ThreadCommand) => {
       if (command.type === step) void worker.terminate();

@@ -43,7 +43,7 @@ export interface SwarmDeps extends Pick<ExchangeDeps, "verifier" | "signer" | "r
   /** Returns null if the link is not attached. */
   readonly numberOf: (link: Link) => PeerNumber | null;
   readonly compressed: CompressedPieces;
-  readonly reenter: (swarm: Swarm) => void;
+  readonly reenter: (swarm: Swarm, sessions?: PeerSession[]) => void;
   readonly left: (swarm: Swarm) => void;
   /** Revokes an opening after a digest mismatch. Peers that enter with it later get `void`. */
   readonly revoke: (opening: number) => void;
@@ -310,6 +310,9 @@ export class Swarm implements Membership, TransferHost {
     });
     const result = await this.keepOpen(written).catch((error: unknown) => this.#close(error));
     if (result === "corrupt" || result === "abort") this.#deps.dispatch({ type: result, ...about });
+    // The piece was acknowledged, so its sender would not offer it again.
+    const session = result === "abort" ? this.sessions.get(peer.number) : undefined;
+    if (session !== undefined) this.#deps.reenter(this, [session]);
     if (result !== "stored") return;
     if (received.compressed !== null) this.#deps.compressed.add(this, piece, received.compressed);
     this.verifier.release(piece);

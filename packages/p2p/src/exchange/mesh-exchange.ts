@@ -132,7 +132,7 @@ class MeshExchange implements Exchange {
       metrics: this.#metrics,
       dispatch: (event) => this.#dispatch(event),
       addPeers: (swarm, peers) => this.#peers.addPeers(swarm, peers),
-      reenter: (swarm) => this.#peers.reenter(swarm),
+      reenter: (swarm, sessions) => this.#peers.reenter(swarm, sessions),
       numberOf: (link) => this.#peers.numberOf(link),
       compressed: this.#compressed,
       left: (swarm) => this.#left(swarm),

@@ -181,8 +181,8 @@ export class Peers {
   }
 
   /** Replaces this node's bitfield at its peers, which do not offer pieces that it has announced. */
-  reenter(swarm: Swarm): void {
-    for (const session of [...swarm.sessions.values()]) {
+  reenter(swarm: Swarm, sessions = [...swarm.sessions.values()]): void {
+    for (const session of sessions) {
       // A session that the peer has not answered has announced nothing.
       if (session.claim === null) continue;
       this.leave(session);
