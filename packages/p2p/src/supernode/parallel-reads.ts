@@ -20,6 +20,8 @@ const rangeMs = 4_000;
 const remainingMsMin = 1_000;
 /** If the main read spends more of its time storing pieces, this node is the bottleneck. */
 const storingShareMax = 0.3;
+/** The same holds if a timer is later than this. */
+const lateMsMax = 50;
 
 export interface ParallelReadsDeps {
   readonly main: Cursor;
@@ -77,20 +79,23 @@ export class ParallelReads {
   /** Measures the total speed, in pieces per millisecond. */
   async #sample(): Promise<{ readonly rate: number; readonly needsMore: boolean }> {
     const { main, cursors, pieceBytes, receivedBytes, hasRoom } = this.#deps;
-    const start = {
-      ms: this.#clock.monotonic(),
-      bytes: receivedBytes(),
-      storingMs: main.storingMs,
-    };
+    const start = { ms: this.#clock.monotonic(), bytes: receivedBytes() };
     await this.#sleep(sampleMs);
     const ms = Math.max(this.#clock.monotonic() - start.ms, 1);
     const rate = (receivedBytes() - start.bytes) / pieceBytes / ms;
     this.#piecesPerMs = rate / this.#open;
-    const isSourceSlow = rate > 0 && main.storingMs - start.storingMs < storingShareMax * ms;
+    const isSourceSlow = rate > 0 && ms < sampleMs + lateMsMax && !this.#isStoringSlow;
     const isLong = this.#freeEnd() - main.next > rate * remainingMsMin;
     const mayGrow = this.#target < this.#limit && !this.#signal.aborted && hasRoom();
     const isQueued = cursors.isWaitingSince(start.ms);
     return { rate, needsMore: isSourceSlow && isLong && mayGrow && !isQueued };
+  }
+
+  /** If so, data queues up in the socket, and stopping the main read would waste it. */
+  get #isStoringSlow(): boolean {
+    const { startedMs, storingMs, storingSince } = this.#deps.main;
+    const now = this.#clock.monotonic();
+    return storingMs + now - (storingSince ?? now) > storingShareMax * (now - startedMs);
   }
 
   #startRanges(): void {

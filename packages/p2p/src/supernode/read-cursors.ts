@@ -19,6 +19,8 @@ export interface Cursor extends Span {
   receivedBytes: number;
   /** The time spent hashing and writing pieces. */
   storingMs: number;
+  /** Monotonic time at which the read began to store its piece. Null while it receives. */
+  storingSince: number | null;
 }
 
 /** A piece that a running read will reach within this time is not worth another request. */
@@ -36,6 +38,7 @@ export class ReadCursors {
       isCut: false,
       receivedBytes: 0,
       storingMs: 0,
+      storingSince: null,
     };
     this.#cursors.add(cursor);
     return cursor;

@@ -359,9 +359,10 @@ export class SourceFetch {
   /** Stores the cursor's piece. Throws `overtaken` if another read has taken the next one. */
   async #store(cursor: Cursor, content: Uint8Array): Promise<void> {
     const { membership } = this.#deps;
-    const startedMs = this.#env.clock.monotonic();
+    cursor.storingSince = this.#env.clock.monotonic();
     await membership.fromSource(cursor.next, content);
-    cursor.storingMs += this.#env.clock.monotonic() - startedMs;
+    cursor.storingMs += this.#env.clock.monotonic() - cursor.storingSince;
+    cursor.storingSince = null;
     const next = cursor.next + 1;
     // Pieces from members do not end a read: they are scattered, and each would cost a request.
     const isRead = this.#readHere.has(next) && membership.held.have.has(next);
