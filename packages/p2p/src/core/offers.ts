@@ -99,7 +99,7 @@ function pickReceiver(state: NodeState, swarm: SwarmState): Neighbour | Ms {
     at = at + 1 === neighbours.length ? 0 : at + 1;
     if (one === undefined || !one.mayReceive || one.have.isFull) continue;
     if (one.isUnresponsive || one.offered.length >= offersMaxFor(one)) continue;
-    const readyAt = Math.max(one.backoffUntil, chokedUntil(one, state.up.fanOut.width));
+    const readyAt = Math.max(one.backoffUntil, chokedUntil(one));
     if (readyAt > state.now) {
       backoffUntil = Math.min(backoffUntil, readyAt);
       continue;
@@ -148,7 +148,8 @@ export function onRequest(state: NodeState, from: Neighbour, piece: PieceIndex):
     act(state, { type: "abort", swarm: swarm.number, peer, piece });
     return;
   }
-  if (named !== piece) swarm.seededOnce.delete(piece);
+  // If the peers are stuck, the spread of a second copy must not choke the next one.
+  if (named !== piece && from.suppliedUntil <= state.now) swarm.seeded.delete(piece);
   from.outgoing += 1;
   from.passes = 0;
   swarm.uploadSlots += 1;
@@ -220,7 +221,7 @@ export function onGot(state: NodeState, from: Neighbour, piece: PieceIndex): voi
 
 export function onCancel(state: NodeState, from: Neighbour, piece: PieceIndex): void {
   if (endUpload(state, (one) => one.to === from && one.piece === piece) === null) return;
-  if (from.swarm.seededOnce.delete(piece)) from.swarm.unseeded.unshift(piece);
+  if (from.swarm.seeded.delete(piece)) from.swarm.unseeded.unshift(piece);
   act(state, { type: "stop", swarm: from.swarm.number, peer: from.peer, piece });
 }
 

@@ -12,9 +12,7 @@ import type { Neighbour, SwarmState } from "./swarm-state.ts";
 const pauseMs = 1_000;
 /** An uplink at least this many times the usual bandwidth skips the delay. */
 const wideFrom = 2;
-/** No second copies are sent while the peers together send this many times as fast as the uplink. */
-const spreadFactor = 2;
-/** The period over which the peers' rate is compared. */
+/** The period over which the peers' total rate is compared with the uplink's. */
 const spreadWindowMs = 3_000;
 
 /**
@@ -26,15 +24,12 @@ export function pauseEnd({ have, unseeded, unavailable, seededAt }: SwarmState, 
   return isOver ? 0 : seededAt + pauseMs;
 }
 
-/**
- * Measures how fast the peers exchange pieces, from an announcement. Pieces with a second copy do not
- * count, because they may have spread only thanks to it.
- */
+/** Measures how fast the peers exchange pieces, from an announcement. */
 export function measureSpread({ now, up }: NodeState, from: Neighbour, piece: PieceIndex): void {
   const { swarm } = from;
-  if (from.have.has(piece) || !swarm.seededOnce.has(piece)) return;
+  if (from.have.has(piece) || !swarm.seeded.has(piece)) return;
   from.suppliedUntil = now + spreadWindowMs;
-  const earnedMs = up.fanOut.durationOf(swarm.pieceBytes) / spreadFactor;
+  const earnedMs = up.fanOut.durationOf(swarm.pieceBytes);
   const until = Math.max(swarm.spreadingUntil, now - spreadWindowMs) + earnedMs;
   swarm.spreadingUntil = Math.min(until, now + spreadWindowMs);
 }
@@ -43,9 +38,9 @@ export function measureSpread({ now, up }: NodeState, from: Neighbour, piece: Pi
  * Returns until when a neighbour is left to its peers. Nodes that lack CPU time finish late, and an
  * uplink that stayed busy until then would send many second copies without helping them.
  */
-export function chokedUntil(to: Neighbour, width: number): Ms {
+export function chokedUntil(to: Neighbour): Ms {
   const { swarm, demanded } = to;
-  const isNeeded = swarm.unseeded.length > 0 || width >= wideFrom || (demanded?.count ?? 0) > 0;
+  const isNeeded = swarm.unseeded.length > 0 || (demanded?.count ?? 0) > 0;
   return isNeeded ? 0 : Math.min(swarm.spreadingUntil, to.suppliedUntil);
 }
 
@@ -64,7 +59,7 @@ export function pickToSeed(swarm: SwarmState, to: Neighbour, now: Ms): PieceInde
     if ((availability[piece] ?? 0) > 0) continue;
     if (have.has(piece) && !to.have.has(piece)) {
       swarm.seededAt = now;
-      swarm.seededOnce.add(piece);
+      swarm.seeded.add(piece);
       return piece;
     }
     unseeded.push(piece);

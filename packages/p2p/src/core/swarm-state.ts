@@ -80,9 +80,9 @@ export class SwarmState {
   readonly unseeded: PieceIndex[];
   /** When an unseeded piece was last offered. */
   seededAt: Ms = 0;
-  /** Pieces that a supernode has named in an offer, and has not sent again since. */
-  readonly seededOnce: PieceSet;
-  /** Until this time, the neighbours spread those pieces much faster than a supernode could. */
+  /** Pieces that a supernode has named in an offer, and relies on the peers to spread. */
+  readonly seeded: PieceSet;
+  /** Until this time, the neighbours spread those pieces faster than a supernode could. */
   spreadingUntil: Ms = 0;
   /** The number of pieces that no neighbour has. */
   unavailable: number;
@@ -118,7 +118,7 @@ export class SwarmState {
     this.unavailable = at.have.length;
     this.hinted = new Uint8Array(at.have.length);
     this.progressAt = at.now;
-    this.seededOnce = new PieceSet(at.have.length);
+    this.seeded = new PieceSet(at.have.length);
     this.unseeded = [...at.have];
   }
 
