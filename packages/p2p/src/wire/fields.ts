@@ -132,7 +132,7 @@ export function bytes(bytesMax: number): Field<Uint8Array> {
       writer.bytes(value);
     },
     // Copy, because a view would retain the whole receive buffer.
-    read: (reader) => Uint8Array.from(reader.view(lengthOf(reader, bytesMax))),
+    read: (reader) => new Uint8Array(reader.view(lengthOf(reader, bytesMax))),
   };
 }
 
