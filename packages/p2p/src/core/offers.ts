@@ -234,6 +234,10 @@ export function releaseUploads(state: NodeState, gone: Neighbour): void {
     swarm.unseeded.push(stopped.piece);
     act(state, { type: "stop", swarm: swarm.number, peer, piece: stopped.piece });
   }
+  // A supernode seeds again the pieces that only this neighbour had.
+  for (const piece of swarm.unavailable > 0 ? swarm.seeded : []) {
+    if (gone.have.has(piece) && swarm.availability[piece] === 0) swarm.unseeded.push(piece);
+  }
   for (const named of offered) if (named !== noPiece) swarm.unseeded.push(named);
   if (!gone.isUnresponsive) releaseOffers(state, swarm, offered.length);
   offered.length = 0;

@@ -30,6 +30,11 @@ for (const { faults, ratioMax } of [
   });
 }
 
+test("a small swarm soon gets the pieces that only a killed agent had", () => {
+  const { ratio } = run("--nodes 16 --seed-rate 200Mbit --kill 30%");
+  assert.ok(ratio <= 1.3, `${ratio} × the bound`);
+});
+
 test("without a supernode in the beginning agents read the source, and all get the blob", () => {
   assert.deepEqual(run(`${small} --supernode-away 0%-50%`).problems, []);
 });
