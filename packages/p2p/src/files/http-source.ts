@@ -56,11 +56,13 @@ interface Known {
 export class HttpSource implements FileSource {
   readonly #clock: Clock;
   readonly #get: GetFile;
+  readonly #hasOlderCache: boolean;
   readonly #known = new Map<string, Known>();
   /** First responses, oldest first, each with the key of its request and version. */
   readonly #kept = new Map<OpenResponse, string>();
 
-  constructor(clock: Clock, get: GetFile) {
+  constructor(clock: Clock, get: GetFile, hasOlderCache: boolean) {
+    this.#hasOlderCache = hasOlderCache;
     this.#clock = clock;
     this.#get = get;
   }
@@ -68,7 +70,9 @@ export class HttpSource implements FileSource {
   async stat(file: FileRequest, signal: AbortSignal): Promise<Result<FileInfo, Refusal>> {
     const key = knownKey(file);
     const known = this.#known.get(key) ?? { info: noInfo, unversionedUntil: 0 };
-    const found = await (known.info.version === null
+    // A URL that works only once has a token in its query or its path.
+    const mayBeCached = this.#hasOlderCache && !/\?|[\w-]{16}/.test(file.url);
+    const found = await (known.info.version === null && !(known.info === noInfo && mayBeCached)
       ? this.#open(file, known, signal)
       : this.#revalidate(file, known, signal));
     if (!found.ok) return found;

@@ -24,6 +24,8 @@ export interface OriginSourceOptions {
    * The default refuses cloud metadata addresses. Null allows all, for a user's own downloads.
    */
   readonly mayReach?: ((address: string) => boolean) | null;
+  /** True if an earlier process may have cached a file, so that `stat` should not begin to read it. */
+  readonly hasOlderCache?: boolean;
   /** Skips certificate verification. */
   readonly insecure?: boolean;
   /** A directory in the `certs.d` layout with CAs and client certificates. */
@@ -59,7 +61,7 @@ export function createOriginSource(env: Env, options: OriginSourceOptions): Orig
     ...guard,
   });
   const get = createGetFile(env, http, hosts);
-  const web = new HttpSource(env.clock, get);
+  const web = new HttpSource(env.clock, get, options.hasOlderCache === true);
   const contextFor = createContextFor(env.clock, tls);
   const ftp = async (): Promise<FtpSource> => {
     const { createFtpSource } = await import("./ftp-source.ts");

@@ -19,7 +19,13 @@ import {
   type SupernodeActivity,
   type SupernodeStatus,
 } from "@sampan/p2p/supernode";
-import { createDialer, createLinkServer, featuresOf, type Introduction } from "@sampan/p2p/wire";
+import {
+  createDialer,
+  createLinkServer,
+  featuresOf,
+  type Introduction,
+  isFileId,
+} from "@sampan/p2p/wire";
 import { openNodeCache } from "../cache/node-cache.ts";
 import type { Closers } from "../closers.ts";
 import { type Address, type Config, formatAddress } from "../config/config.ts";
@@ -88,6 +94,7 @@ export async function openSupernode(
   });
   closers.add("connections to registries", async () => registries.close());
   const files = createLazyOrigin(env, {
+    hasOlderCache: pieces.list().some(({ digest }) => isFileId(digest)),
     hosts: config.sources,
     mayReach: fileAddressGuard(parts.listen, config.sources),
     certsDir: config.certsDir,
