@@ -28,16 +28,3 @@ export async function runSampan(argv: readonly string[], unescaped: Terminal): P
     return exitCodeOf(error, terminal, "sampan");
   }
 }
-
-/** Runs the `dfget` program, which is `sampan get` under its own name. */
-export async function dfgetMain(argv: readonly string[], unescaped: Terminal): Promise<number> {
-  const terminal = escapingTerminal(unescaped);
-  try {
-    const { defineGet } = await import("./get/get.ts");
-    const program = defineGet(createRoot("dfget", terminal), terminal, "dfget");
-    await program.parseAsync([...argv], { from: "user" });
-    return 0;
-  } catch (error) {
-    return exitCodeOf(error, terminal, "dfget");
-  }
-}

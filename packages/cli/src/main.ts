@@ -61,7 +61,7 @@ import { applyVerb, exportVerb } from "./state/verbs.ts";
 import type { Terminal } from "./terminal.ts";
 import { addVersion } from "./version.ts";
 
-export { dfgetMain } from "./entry-point.ts";
+export { dfgetMain } from "./get/get.ts";
 export type { Terminal } from "./terminal.ts";
 
 /** Runs the arguments (without the program name) and returns the exit code; see FailureExitCode. */

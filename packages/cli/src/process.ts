@@ -8,7 +8,7 @@ import { Writable } from "node:stream";
 import { keepNextTickFast } from "@sampan/env/next-tick";
 import { decodeText } from "@sampan/env/parse";
 import { cloneDirectory } from "./clone.ts";
-import { dfgetMain, runSampan } from "./entry-point.ts";
+import { runSampan } from "./entry-point.ts";
 import { CommandFailure } from "./failure.ts";
 import { readAll } from "./input.ts";
 import { detectProgram } from "./program-name.ts";
@@ -39,7 +39,7 @@ const isDfget = basename(process.argv[1] ?? "") === "dfget.cjs";
 if (isDfget || words[0] === "get") process.title = isDfget ? "dfget" : "sampan get";
 
 keepNextTickFast();
-const run = isDfget ? dfgetMain : runSampan;
+const run = isDfget ? (await import("./get/get.ts")).dfgetMain : runSampan;
 const code = await run(words, createTerminal());
 // Flush before exiting: a pipe buffers only 64 KiB until its reader catches up.
 await Promise.all([process.stdout, process.stderr].map(written));

@@ -3,6 +3,8 @@
 
 import { type Command, Option } from "commander";
 import { addFlagAliases } from "../flag-aliases.ts";
+import { escapingTerminal } from "../output.ts";
+import { createRoot, exitCodeOf } from "../root-command.ts";
 import type { Terminal } from "../terminal.ts";
 import type { GetFlags } from "./request.ts";
 import { acceptUnusedFlags } from "./unused-flags.ts";
@@ -13,7 +15,7 @@ export function addGet(program: Command, terminal: Terminal): void {
 }
 
 /** `name` is the command as the user types it. */
-export function defineGet(command: Command, terminal: Terminal, name: string): Command {
+function defineGet(command: Command, terminal: Terminal, name: string): Command {
   const append = (text: string, before: readonly string[] = []) => [...before, text];
   acceptUnusedFlags(command, terminal);
   return (
@@ -97,4 +99,16 @@ Examples:
   ${name} https://example.com/model.bin -O model.bin --digest sha256:…
   ${name} s3://models/v3/ -O models --recursive
   ${name} ftp://example.com/a.iso --supernode s1:8002 --token join_…`;
+}
+
+/** Runs the `dfget` program, which is `sampan get` under its own name. */
+export async function dfgetMain(argv: readonly string[], unescaped: Terminal): Promise<number> {
+  const terminal = escapingTerminal(unescaped);
+  try {
+    const program = defineGet(createRoot("dfget", terminal), terminal, "dfget");
+    await program.parseAsync([...argv], { from: "user" });
+    return 0;
+  } catch (error) {
+    return exitCodeOf(error, terminal, "dfget");
+  }
 }
