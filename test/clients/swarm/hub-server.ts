@@ -12,7 +12,7 @@ export type HubFiles = Readonly<Record<string, Buffer>>;
 
 const pageEntries = 2;
 const route =
-  /^\/(?:api\/models\/|api\/)?((?:datasets\/)?[^/]+\/[^/]+)(?:\/(revision|tree|resolve)\/([^/]+)(?:\/(.+))?)?$/;
+  /^\/(?:api\/models\/|api\/)?((?:datasets\/)?[^/]+\/[^/]+)(?:\/(\w+)\/([^/]+)(?:\/(.+))?)?$/;
 
 /** Files named `*.safetensors` are in Xet storage, whose own protocol is not served. */
 export class Hub {

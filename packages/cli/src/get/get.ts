@@ -21,7 +21,7 @@ function defineGet(command: Command, terminal: Terminal, name: string): Command 
   return (
     command
       .description(
-        "Download a file from an HTTP, HTTPS, FTP, FTPS, S3 or Hugging Face source. The download goes through " +
+        "Download a file from HTTP(S), FTP(S), S3 or Hugging Face. The download goes through " +
           "this node's agent if there is one, else through a temporary peer if --supernode is " +
           "given, else directly to the source. Run the same command again to resume it.",
       )

@@ -70,7 +70,7 @@ export function contentKey(file: FileRequest, info: FileInfo, sample: string): U
   return hashOf([named, headers, info.version, info.bytes, sample]);
 }
 
-/** The AWS SDKs sign each request anew, so only the access key identifies the caller. */
+/** The AWS SDKs sign each request separately, so only the access key identifies the caller. */
 function signerOf(authorization: string): string {
   return /^AWS4-HMAC-SHA256 Credential=[^/,]+\//.exec(authorization)?.[0] ?? authorization;
 }

@@ -9,9 +9,13 @@ export interface HubLocation {
   readonly path: string;
 }
 
+const types = "(?:models|datasets|spaces)";
+const name = String.raw`\w[\w.-]{0,95}`;
 /** As in huggingface_hub, a slash in a revision must be `%2F`, except in the Hub's own refs. */
-const grammar =
-  /^hf:\/\/(?:(models|datasets|spaces)\/|(?!(?:models|datasets|spaces)\/))(\w[\w.-]{0,95}\/\w[\w.-]{0,95})(?:@(refs\/(?:pr|convert)\/[^/?#]+|[^/?#]+))?(?:\/([^?#]*?))?\/?$/;
+const ref = "(?:refs/(?:pr|convert)/)?[^/?#]+";
+const grammar = new RegExp(
+  `^hf://(?:(${types})/|(?!${types}/))(${name}/${name})(?:@(${ref}))?(?:/([^?#]*?))?/?$`,
+);
 
 export const invalidHubUrl = "the URL is not hf://[datasets/|spaces/]OWNER/NAME[@REVISION][/PATH]";
 

@@ -8,17 +8,24 @@ const responseHeaders = "response-(cache-control|content-(disposition|type)|expi
  */
 const schemes: Readonly<Record<string, string>> = {
   // S3, Signature Version 4
-  "x-amz-signature": `x-amz-(algorithm|checksum-mode|content-sha256|credential|date|expires|region-set|s3session-token|security-token|signedheaders|user-agent)|x-id`,
+  "x-amz-signature":
+    "x-amz-(algorithm|checksum-mode|content-sha256|credential|date|expires|region-set|" +
+    "s3session-token|security-token|signedheaders|user-agent)|x-id",
   // Google Cloud Storage
   "x-goog-signature": "x-goog-(algorithm|credential|date|expires|signedheaders)",
   // Alibaba OSS
-  "x-oss-signature": `x-oss-(access-key-id|additional-headers|credential|date|expires|security-token|signature-version)`,
+  "x-oss-signature":
+    "x-oss-(access-key-id|additional-headers|credential|date|expires|" +
+    "security-token|signature-version)",
   // Volcengine TOS
   "x-tos-signature": "x-tos-(algorithm|credential|date|expires|security-token|signedheaders)",
   // Tencent COS
-  "q-signature": `q-(ak|header-list|key-time|sign-algorithm|sign-time|url-param-list)|x-cos-security-token`,
+  "q-signature":
+    "q-(ak|header-list|key-time|sign-algorithm|sign-time|url-param-list)|x-cos-security-token",
   // CloudFront, Cloud CDN, Huawei OBS, and the older schemes of S3, Google Cloud Storage and OSS
-  signature: `expires|policy|key-pair-id|hash-algorithm|keyname|urlprefix|(aws|oss)?accesskeyid|googleaccessid|(x-amz-|x-obs-)?security-?token|x-obs-date`,
+  signature:
+    "expires|policy|key-pair-id|hash-algorithm|keyname|urlprefix|(aws|oss)?accesskeyid|" +
+    "googleaccessid|(x-amz-|x-obs-)?security-?token|x-obs-date",
   // Azure's shared access signatures, to which GitHub's release assets add `jwt`
   sig: "s([eiprstv]|dd|es|ip|pr|rt|cid|[au]oid|k[estv]|k[ot]id)|rsc[cdt]|jwt",
   // Hugging Face's CDN, beside a CloudFront signature

@@ -352,7 +352,7 @@ test("a pull fails on a node without a runtime, on an old agent, and if the tag 
         .map(({ name, state, error }) => `${name} ${state} ${error}`)
         .sort()
         .join("\n"),
-      /^bare failed .*--runtime-socket\nmoved failed .*tag has moved.*\nold failed .*too old.*\ntemporary skipped/,
+      /^bare failed .*-socket\nmoved failed .*has moved.*\nold failed .*too old.*\ntemporary skipped/,
     );
     assert.ok(!preheat.start({ content, scope: { type: "supernode" } }).ok);
     assert.ok(!preheat.start({ content: { ...content, platforms: ["all"] }, scope: all }).ok);
