@@ -288,3 +288,17 @@ test("a supernode sends second copies only to nodes that their peers do not supp
   for (const end = now + 4_000; now < end; now += 100) step({ type: "tick" });
   assert.ok(offeredPeers().some((peer) => peer !== isolated));
 });
+
+test("a supernode with a slow source gives the peers time to spread a piece", () => {
+  const mesh = createMesh({ seed: 1, superSeeds: true, sendingMax: 64, neighboursAim: 0 });
+  const have = new PieceSet(pieces);
+  mesh.step({ type: "open", swarm, have, pieceBytes: 1000 }, 0);
+  for (const peer of [1, 2]) {
+    mesh.step({ type: "joined", swarm, peer, have, mayReceive: true, ...near }, 0);
+  }
+  const offersOf = (event: MeshEvent, now: Ms) =>
+    mesh.step(event, now).filter(({ type }) => type === "offer").length;
+  assert.equal(offersOf({ type: "stored", swarm, piece: 0, from: null }, 0), 1);
+  assert.equal(offersOf({ type: "tick" }, 1_900), 0);
+  assert.equal(offersOf({ type: "tick" }, 2_000), 1);
+});

@@ -8,7 +8,7 @@ import type { Ms } from "./mesh.ts";
 import { act, type NodeState, type Uplink, type Upload } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import { chokedUntil, pauseEnd, pickToSeed } from "./seeding.ts";
+import { chokedUntil, pauseEnd, pickToSeed, sampleHeadStart } from "./seeding.ts";
 import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** A piece overtaken by this many later ones frees its slot, so slow peers cannot hold them all. */
@@ -61,6 +61,7 @@ function offerOne(state: NodeState): boolean {
       const isDue = position >= turn && position < turn + swarms.size;
       position += 1;
       if (!isDue || swarm.have.count === 0 || swarm.uploadSlots >= flowsOf(state, swarm)) continue;
+      if (options.superSeeds) sampleHeadStart(swarm, state.now);
       const resumeAt = options.superSeeds ? pauseEnd(swarm, up.fanOut.width) : 0;
       if (resumeAt > state.now) {
         backoffUntil = Math.min(backoffUntil, resumeAt);

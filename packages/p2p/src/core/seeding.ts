@@ -14,6 +14,10 @@ const pauseMs = 1_000;
 const wideFrom = 2;
 /** The period over which the peers' total rate is compared with the uplink's. */
 const spreadWindowMs = 3_000;
+/** While the source is being read, the peers get at least this long to spread each piece. */
+const headStartMs = 2_000;
+/** A larger swarm needs early second copies to get every node started. */
+const headStartNodesMax = 24;
 
 /**
  * Returns when second copies may be sent. Sent earlier, they would slow the last first copies,
@@ -41,7 +45,22 @@ export function measureSpread({ now, up }: NodeState, from: Neighbour, piece: Pi
 export function chokedUntil(to: Neighbour): Ms {
   const { swarm, demanded } = to;
   const isNeeded = swarm.unseeded.length > 0 || (demanded?.count ?? 0) > 0;
-  return isNeeded ? 0 : Math.min(swarm.spreadingUntil, to.suppliedUntil);
+  if (isNeeded) return 0;
+  return Math.max(Math.min(swarm.spreadingUntil, to.suppliedUntil), headStartEnd(to));
+}
+
+/** An uplink that is faster than the source would otherwise send every piece to every node. */
+function headStartEnd({ swarm, have, outgoing, offered }: Neighbour): Ms {
+  if (swarm.have.isFull || swarm.neighbours.length > headStartNodesMax) return 0;
+  const isLagging = have.count + outgoing + offered.length < swarm.headStart.older;
+  return isLagging ? 0 : swarm.headStart.nextAt;
+}
+
+export function sampleHeadStart({ headStart, have }: SwarmState, now: Ms): void {
+  if (now < headStart.nextAt) return;
+  headStart.older = headStart.newer;
+  headStart.newer = have.count;
+  headStart.nextAt = now + headStartMs;
 }
 
 /**

@@ -84,6 +84,8 @@ export class SwarmState {
   readonly seeded: PieceSet;
   /** Until this time, the neighbours spread those pieces faster than a supernode could. */
   spreadingUntil: Ms = 0;
+  /** A supernode's piece counts at its last two samples, and the time of the next sample. */
+  readonly headStart: { older: number; newer: number; nextAt: Ms };
   /** The number of pieces that no neighbour has. */
   unavailable: number;
   /** Upload slots used by this swarm's offers and transfers. */
@@ -119,6 +121,7 @@ export class SwarmState {
     this.hinted = new Uint8Array(at.have.length);
     this.progressAt = at.now;
     this.seeded = new PieceSet(at.have.length);
+    this.headStart = { older: at.have.count, newer: at.have.count, nextAt: 0 };
     this.unseeded = [...at.have];
   }
 
