@@ -11,8 +11,8 @@ import type { Clock, Timer } from "@sampan/env";
 import { assert, errorCode, errorMessage, IoError } from "@sampan/env";
 import { hostOf, mayUseProxy, type ProxyServer, proxyFor, refusalOf } from "./proxy-settings.ts";
 import type { Cancellable } from "./proxy-tunnel.ts";
-import { repairableCodes, repairHead } from "./repair-head.ts";
 import { isInReadBuffer, reuseReadBuffers } from "./read-buffers.ts";
+import { repairableCodes, repairHead } from "./repair-head.ts";
 import { guardRequest } from "./socket-errors.ts";
 import {
   createContextFor,

@@ -91,7 +91,10 @@ test("a resumed pull gets its range first, and the node then gets the whole blob
     ok(cluster.source.sentBytes < 4 * MiB, `the registry sent ${cluster.source.sentBytes} bytes`);
     equal(await downloadOf(agent).membership.complete, true);
     assertOneCopy(cluster, 2);
-    ok(cluster.source.asked.includes(`read ${piece}-${7 * MiB}`), "the main read must end at the range");
+    ok(
+      cluster.source.asked.includes(`read ${piece}-${7 * MiB}`),
+      "the main read must end at the range",
+    );
   });
 });
 
