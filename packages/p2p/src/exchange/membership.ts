@@ -180,7 +180,7 @@ export class Swarm implements Membership, TransferHost {
   }
 
   wait(piece: PieceIndex, signal: AbortSignal): Promise<void> {
-    if (this.#hasLeft) return Promise.reject(leftError());
+    if (this.#hasLeft) return Promise.reject(this.#leaving.signal.reason);
     if (this.held.have.has(piece)) return Promise.resolve();
     const stored = this.#readers.wait(piece, signal);
     // The owner may have found the piece corrupt, which the mesh has not seen yet.
