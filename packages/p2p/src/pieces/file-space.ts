@@ -3,7 +3,16 @@
 // path.
 
 import { constants, fstatSync } from "node:fs";
-import { chmod, chown, copyFile, type FileHandle, open, rename, rm } from "node:fs/promises";
+import {
+  chmod,
+  chown,
+  copyFile,
+  type FileHandle,
+  open,
+  rename,
+  rm,
+  writeFile,
+} from "node:fs/promises";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
@@ -110,7 +119,11 @@ export class FileSpace implements Space {
       }
       const copy = this.#path + copySuffix;
       try {
-        await copyFile(this.#path, copy, constants.COPYFILE_FICLONE);
+        await copyFile(this.#path, copy, constants.COPYFILE_FICLONE).catch((error: unknown) => {
+          if (errorCode(error) !== "ENOSPC" && errorCode(error) !== "EDQUOT") throw error;
+          // The pieces of an empty file fail their checks, so they are no longer announced.
+          return writeFile(copy, "");
+        });
         // A copy may inherit the owner.
         await chown(copy, uid, gid);
         await chmod(copy, fileMode);

@@ -12,6 +12,7 @@ import {
   rm,
   stat,
   truncate,
+  utimes,
   writeFile,
 } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -109,6 +110,39 @@ test("startup deletes blobs with a missing or torn journal and leaves other file
     assert.equal(again.list().length, 1);
     assert.equal((await readdir(directory)).length, 3);
     await again.close();
+  });
+});
+
+test("a change is noticed after its time is restored and its link is deleted", async () => {
+  await inDirectory(async (directory) => {
+    const options = { directory: join(directory, "pieces"), bytesMax: 2 ** 30 };
+    const blob = sampleBlob(1);
+    const output = join(directory, "output");
+    const store = await openFilePieces(env, options);
+    const held = await store.open(blob.digest, blob.content.byteLength);
+    for (let piece = 0; piece < 5; piece++) await writePiece(held, blob, piece);
+    await held.prove();
+    await link(held.file?.path ?? "", output);
+    await utimes(output, 1, 1);
+    await held.expose();
+    const { ctimeMs } = await stat(output);
+    await chmod(output, 0o644);
+    await writeFile(output, Buffer.alloc(held.bytes));
+    await utimes(output, 1, 1);
+    // The kernel's file times advance in ticks.
+    do await chmod(output, 0o444);
+    while ((await stat(output)).ctimeMs === ctimeMs);
+    await rm(output);
+    await assert.rejects(held.expose(), { code: "corrupt" });
+    await store.close();
+  });
+});
+
+test("the group of an existing cache directory loses its access", async () => {
+  await inDirectory(async (directory) => {
+    await chmod(directory, 0o750);
+    await (await openFilePieces(env, { directory, bytesMax: 2 ** 30 })).close();
+    assert.equal((await stat(directory)).mode & 0o777, 0o700);
   });
 });
 

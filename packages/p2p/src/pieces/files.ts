@@ -145,7 +145,10 @@ async function makeDirectory(directory: string): Promise<void> {
   } catch (error) {
     if (errorCode(error) !== "EEXIST") throw error;
     // Hard-linked files are readable by everyone, so the directory must keep other users out.
-    if (((await stat(directory)).mode & 0o007) !== 0) await chmod(directory, 0o700);
+    // A process that does not own it may depend on the group's access.
+    const { mode, uid } = await stat(directory);
+    const others = uid === process.geteuid?.() ? 0o077 : 0o007;
+    if ((mode & others) !== 0) await chmod(directory, 0o700);
   }
 }
 

@@ -71,10 +71,9 @@ export class StoredBlob {
     return this.#work(async () => {
       const now = this.#space.stamp();
       const last = this.#exposed;
-      // A new or removed link explains a new status time. Reads still hash the file after one.
+      // A new link explains a new status time. Reads still hash the file after one.
       const isIntact =
-        now.modified === last?.modified &&
-        (now.changed === last.changed || now.links !== last.links);
+        now.modified === last?.modified && (now.changed === last.changed || now.links > last.links);
       if (!isIntact) this.#noticeChange();
       await this.#checkRun(0, this.have.length);
       await this.#space.freeze();
@@ -226,11 +225,12 @@ export class StoredBlob {
     for (let piece = first; piece < end; piece++) {
       while (this.#unchecked.has(piece)) await this.#check(piece);
     }
-    const missing = this.have.firstMissing(first);
-    if (missing >= end) return;
+    if (this.have.firstMissing(first) >= end) return;
     // Find the other corrupt pieces too, so that one repair replaces them all.
     if (wasFull) for (const piece of this.#unchecked) await this.#check(piece);
-    throw this.#missing(missing);
+    // The run may have been repaired meanwhile.
+    const missing = this.have.firstMissing(first);
+    if (missing < end) throw this.#missing(missing);
   }
 
   async #check(piece: PieceIndex): Promise<void> {
