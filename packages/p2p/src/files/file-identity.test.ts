@@ -53,7 +53,8 @@ test("request IDs and trace headers identify a file only if Vary names them", ()
     ok(keyOf("", { [name]: "1" }) === keyOf(""), name);
     ok(keyOf("", { [name]: "1" }, `Origin, ${name}`) !== keyOf("", {}, `Origin, ${name}`), name);
   }
-  for (const name of ["authorization", "cookie", "x-tenant-id", "x-api-key", "x-dragonfly-tag"]) {
+  const ids = ["x-tenant-id", "x-transaction-id", "x-export-request-id"];
+  for (const name of ["authorization", "cookie", "x-api-key", "x-dragonfly-tag", ...ids]) {
     ok(keyOf("", { [name]: "1" }) !== keyOf("", { [name]: "2" }), name);
   }
 });

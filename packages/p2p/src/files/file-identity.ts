@@ -6,7 +6,8 @@ import { signatureOf } from "./signed-urls.ts";
 
 /** Headers that differ among callers but select content only if the response's Vary says so. */
 const incidentalHeaders: readonly RegExp[] = [
-  /(^|-)(correlation|invocation|req|request|span|trace|transaction)-?id$/,
+  /(^|-)(correlation|invocation|span|trace)-?id$/,
+  /^(x-)?((amzn?|goog|ms)-)?(client-)?req(uest)?-?id$/,
   /(^|-)(baggage|idempotency-(key|token)|trace(-bin|-context|parent|state)?|user-agent)$/,
   /^(b3|newrelic|ot-tracer|sw8|uberctx|x-b3|x-datadog|x-dynatrace|x-instana|x-newrelic|x-ot)(-|$)/,
   /^(amz-sdk-(request|retry)|request-context|x-goog-api-client|x-request-start)$/,
