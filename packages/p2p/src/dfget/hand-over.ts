@@ -2,7 +2,7 @@
 // process writes the output, with its own permissions. agent/hand-over.ts is the other end.
 
 import { constants, fstatSync } from "node:fs";
-import { type FileHandle, link, lstat, mkdir, open, rm } from "node:fs/promises";
+import { type FileHandle, link, lstat, mkdir, open, rm, stat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { type Env, errorCode, IoError } from "@sampan/env";
 import {
@@ -18,6 +18,7 @@ import { planSegments } from "./ranges.ts";
 import type { Transfer } from "./transfer.ts";
 
 const chunkBytes = 4 * 1024 * 1024;
+const stickyBit = 0o1000;
 
 export interface HandOverOptions {
   readonly agent: Pick<AgentFileSource, "handOver">;
@@ -93,6 +94,7 @@ export class HandOver {
       await received(cached.end - end, signal);
     }
     const handle = await this.#open(cached);
+    await checkRemovable(handle, dirname(output));
     const isLink = async (path: string) =>
       (await lstat(path, { bigint: true }).then(inodeOf, () => null)) === cached.inode;
     const path = (await isLink(output)) ? output : join(this.#inbox.path, basename(cached.path));
@@ -156,6 +158,14 @@ export class HandOver {
       return cached;
     }
   }
+}
+
+/** In a directory such as /tmp, a user cannot delete a link to another user's file. */
+async function checkRemovable(handle: FileHandle, directory: string): Promise<void> {
+  const { mode, uid } = await stat(directory);
+  const owners = [0, uid, (await handle.stat()).uid];
+  if ((mode & stickyBit) === 0 || owners.includes(process.geteuid?.() ?? 0)) return;
+  throw new IoError("uncached", "this user could not delete the link from a sticky directory");
 }
 
 function checkSame(handle: FileHandle, { inode, modified }: CachedFile): void {

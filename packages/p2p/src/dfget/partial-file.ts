@@ -73,7 +73,7 @@ export class PartialFile {
   async clone(source: FileHandle, bytes: number): Promise<boolean> {
     // The owner of a hard link may have appended to it.
     if ((await source.stat()).size !== bytes) return false;
-    const { mode } = await this.#handle.stat();
+    const { mode, uid, gid } = await this.#handle.stat();
     const how = bytes > kernelCopyBytesMax ? "COPYFILE_FICLONE_FORCE" : "COPYFILE_FICLONE";
     try {
       await copyFile(
@@ -85,7 +85,11 @@ export class PartialFile {
     } catch {
       return false;
     } finally {
-      // The copy takes the mode of its source. Some filesystems have no modes.
+      // The copy takes the mode of its source, and with a newer libuv also its owner and times.
+      const copied = await this.#handle.stat();
+      if (copied.uid !== uid || copied.gid !== gid) await this.#handle.chown(uid, gid);
+      // Some filesystems refuse these.
+      await this.#handle.utimes(copied.ctime, copied.ctime).catch(() => {});
       await this.#handle.chmod(mode).catch(() => {});
     }
   }
