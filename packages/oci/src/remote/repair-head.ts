@@ -10,19 +10,20 @@ export const repairableCodes: readonly (string | null)[] = [
 
 /** Drops invalid names and exact repetitions from the next response head, if it fits the limit. */
 export function repairHead(socket: Socket, bytesMax: number): void {
-  const { push } = socket;
+  // A socket with a reused read buffer emits its data without pushing it.
+  const emit: (event: string | symbol, ...args: unknown[]) => boolean = socket.emit.bind(socket);
   let text = "";
-  socket.push = (chunk: Buffer | null): boolean => {
-    text += chunk?.toString("latin1") ?? "";
+  socket.emit = (event: string | symbol, ...args: unknown[]): boolean => {
+    if (event !== "data") return emit(event, ...args);
+    text += (args[0] as Buffer).toString("latin1");
     const end = text.search(/\r?\n\r?\n/);
-    if (end < 0 && chunk !== null && text.length <= bytesMax) return true;
-    socket.push = push;
+    if (end < 0 && text.length <= bytesMax) return true;
+    socket.emit = emit;
     if (end >= 0) {
       const [status, ...lines] = text.slice(0, end).split(/\r?\n/);
       const valid = new Set(lines.filter((line) => /^[\w!#$%&'*+.^`|~-]+:/.test(line)));
       text = [status, ...valid].join("\r\n") + text.slice(end);
     }
-    const hasRoom = socket.push(Buffer.from(text, "latin1"));
-    return chunk === null ? socket.push(null) : hasRoom;
+    return emit("data", Buffer.from(text, "latin1"));
   };
 }
