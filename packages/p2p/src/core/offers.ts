@@ -84,7 +84,8 @@ function offerOne(state: NodeState): boolean {
 function flowsOf({ up, options }: NodeState, { have, unseeded }: SwarmState): number {
   const { width } = up.fanOut;
   const spread = options.superSeeds ? have.count - unseeded.length : have.count;
-  return flowsFor(spread, width);
+  // A piece may be queued more than once.
+  return flowsFor(Math.max(spread, 0), width);
 }
 
 /** Returns a neighbour that needs a piece, or the time at which to scan again. */
@@ -237,7 +238,9 @@ export function releaseUploads(state: NodeState, gone: Neighbour): void {
   }
   // A supernode seeds again the pieces that only this neighbour had.
   for (const piece of swarm.unavailable > 0 ? swarm.seeded : []) {
-    if (gone.have.has(piece) && swarm.availability[piece] === 0) swarm.unseeded.push(piece);
+    if (!gone.have.has(piece) || swarm.availability[piece] !== 0) continue;
+    swarm.seeded.delete(piece);
+    swarm.unseeded.push(piece);
   }
   for (const named of offered) if (named !== noPiece) swarm.unseeded.push(named);
   if (!gone.isUnresponsive) releaseOffers(state, swarm, offered.length);
