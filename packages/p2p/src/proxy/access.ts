@@ -59,7 +59,8 @@ export function createAccess(env: Env, options: AccessOptions): Access {
   for (const { address, bits, family } of options.clients) clients.addSubnet(address, bits, family);
   const outbound = (isLocal: boolean, mayReach: Outbound["mayReach"]): Outbound => {
     const certs = options.certsDir === null ? {} : { certsDirs: [options.certsDir] };
-    const http = createHttpClient(env, { stallMs: idleMs, connectionsMax, mayReach, ...certs });
+    const limits = { stallMs: idleMs, connectionsMax };
+    const http = createHttpClient(env, { ...limits, lenient: true, mayReach, ...certs });
     return { isLocal, mayReach, http };
   };
   const local = outbound(true, options.mayReach ?? ((address) => !isForbiddenAddress(address)));

@@ -23,6 +23,11 @@ export interface ProxyExchange {
   readonly signal: AbortSignal;
 }
 
+export interface OriginRequest {
+  readonly url: URL;
+  readonly headers: readonly Header[];
+}
+
 export type Header = readonly [name: string, value: string];
 
 export interface Reply {
@@ -55,11 +60,20 @@ export function relay(response: HttpResponse): Reply {
   return { route: "forward", status, headers: responseHeaders(response), body: response.stream() };
 }
 
-/** Returns the headers that are meant for the client, in their order and spelling. */
+/**
+ * Returns the headers that are meant for the client, in their order and spelling. Malformed ones
+ * are repaired or dropped, so that the client cannot frame the response differently.
+ */
 export function responseHeaders(response: HttpResponse): Header[] {
   const isEndToEnd = endToEnd(response.header("connection"));
+  const isChunked = response.header("transfer-encoding") !== null;
+  const isSent = (name: string): boolean =>
+    /^[\w!#$%&'*+.^`|~-]+$/.test(name) &&
+    isEndToEnd(name) &&
+    !(isChunked && name === "content-length");
+  const clean = (value = ""): string => value.replace(/[^\t\x20-\x7e\x80-\xff]/g, " ");
   return (response.rawHeaders ?? []).flatMap((name, index, raw): Header[] =>
-    index % 2 === 0 && isEndToEnd(name.toLowerCase()) ? [[name, raw[index + 1] ?? ""]] : [],
+    index % 2 === 0 && isSent(name.toLowerCase()) ? [[name, clean(raw[index + 1])]] : [],
   );
 }
 

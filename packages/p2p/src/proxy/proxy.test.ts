@@ -15,8 +15,9 @@ import { connect } from "node:tls";
 import { IoError } from "@sampan/env";
 import { fileAt } from "../files/conformance.ts";
 import { createMemoryFileSource } from "../files/memory-file-source.ts";
+import { awkwardOrigins, handlerOf, send as sendFile } from "../files/testing/awkward-origins.ts";
 import { runServer, serveHttp } from "../files/testing/served-files.ts";
-import { env } from "../files/testing/test-origin.ts";
+import { env, openOrigin } from "../files/testing/test-origin.ts";
 import { writeCertificate } from "../identity/certificate-writer.ts";
 import { createAccess } from "./access.ts";
 import { openInterceptor } from "./interceptor.ts";
@@ -64,7 +65,7 @@ async function start(
   const proxy = `http://${await runServer(t, server)}`;
   const send = async (path: string, options: RequestOptions = {}, body = "") => {
     const agent = options.createConnection === undefined ? { agent: false } : {};
-    const sent = request(proxy, { path, ...agent, ...options });
+    const sent = request(proxy, { path, maxHeaderSize: 100_000, ...agent, ...options });
     if (body !== "") sent.write(body);
     const [response] = (await once(sent.end(), "response")) as [IncomingMessage];
     return { line: `${response.statusCode} ${await text(response)}`, headers: response.headers };
@@ -180,6 +181,68 @@ test("a request is forwarded if the origin rejects the probe or has another vers
   for (const status of [206, 403, 416, 501]) {
     files.put(`${origin}/shared/${status}`, Buffer.from("old"), { headers: { etag: '"old"' } });
     equal((await send(`${origin}/shared/${status}`)).line, "200 new");
+  }
+});
+
+const large = Buffer.alloc(100_000, "origin");
+
+/** `/shared/new` redirects to a new URL each time. Every other URL works once. */
+function singleUse(
+  target = "",
+  headers: Record<string, string> = { etag: '"a"' },
+): RequestListener {
+  const used = new Set<string | undefined>();
+  return handlerOf((visit) => {
+    const { request, response, count } = visit;
+    if (request.url === "/shared/new") response.writeHead(302, { location: target + count }).end();
+    else if (used.has(request.url)) response.writeHead(410).end();
+    else sendFile(visit, headers);
+    used.add(request.url);
+  }, large);
+}
+
+test("a URL with a token is shared, or else comes from the first response", async (t) => {
+  const { origin, files, send } = await start(t, {}, singleUse());
+  for (const path of ["a?token=1", "a?sig=1", "0123456789abcdef/a"]) {
+    ok((await send(`${origin}/shared/${path}`)).line === `200 ${large}`, path);
+    equal((await send(`${origin}/shared/${path}`)).line, "410 ");
+  }
+  const rest = { headers: { range: "bytes=2-" } };
+  ok((await send(`${origin}/shared/a?token=2`, rest)).line === `206 ${large.subarray(2)}`);
+  const shared = Buffer.alloc(large.length, "swarm");
+  files.put(`${origin}/shared/a`, shared, { headers: { etag: '"a"' } });
+  ok((await send(`${origin}/shared/a?token=3`)).line === `200 ${shared}`);
+  ok((await send(`${origin}/shared/a?token=4`, rest)).line === `206 ${shared.subarray(2)}`);
+});
+
+test("a redirect to a URL that works once is downloaded, and only once", async (t) => {
+  for (const handle of [singleUse("/cdn?token="), singleUse("/cdn/"), singleUse("/cdn/", {})]) {
+    const files = openOrigin(t);
+    const { origin, send } = await start(t, { files, filesFromSwarm: files }, handle);
+    const target = `${origin}${(await send(`${origin}/shared/new`)).headers.location}`;
+    ok((await send(target)).line === `200 ${large}`, target);
+    equal((await send(target)).line, "410 ");
+  }
+});
+
+test("a target that works once is shared under the URL that redirects to it", async (t) => {
+  const { origin, files, send } = await start(t, {}, singleUse("/cdn?token="));
+  files.put(`${origin}/shared/new`, large, { headers: { etag: '"a"' } });
+  const follow = async () => `${origin}${(await send(`${origin}/shared/new`)).headers.location}`;
+  await send(await follow());
+  equal(files.counts.bytes, large.length);
+});
+
+test("malformed and large headers reach the client in a valid form", async (t) => {
+  const origins = Object.entries(awkwardOrigins).filter(([name]) => /header|LF|Length/.test(name));
+  const twoLengths = "Content-Length: 1\r\nTransfer-Encoding: chunked\r\nConnection: close";
+  const chunked = `HTTP/1.1 200 OK\r\n${twoLengths}\r\n\r\n4\r\nbody\r\n0\r\n\r\n`;
+  origins.push(["has two lengths", ({ request }) => request.socket.end(chunked)]);
+  for (const [name, answer] of origins) {
+    const { origin, send } = await start(t, {}, handlerOf(answer, Buffer.from("body")));
+    for (const path of ["/shared/a", "/other"]) {
+      equal(`${name}: ${(await send(`${origin}${path}`)).line}`, `${name}: 200 body`);
+    }
   }
 });
 

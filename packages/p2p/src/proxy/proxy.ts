@@ -78,12 +78,14 @@ export function createProxy(env: Env, deps: ProxyDeps, options: ProxyOptions): H
     const exchange = { request, response, method, url, signal };
     try {
       const files = way.isLocal ? deps.files : deps.filesFromSwarm;
+      const sources = { ...deps, http: way.http, files, filteredQueryParams };
+      const referrer = shared.takeReferrer(exchange);
       const reply =
         isPlainGet(exchange) && shared.has(url)
-          ? await download(env, { http: way.http, files, filteredQueryParams }, exchange)
+          ? await download(env, sources, exchange, referrer)
           : await forward(way.http, exchange);
       const { route, status, body } = reply;
-      shared.follow(url, reply);
+      shared.follow(exchange, reply, referrer);
       sendHead(response, reply);
       count(route, status);
       for await (const chunk of body) {

@@ -1,127 +1,120 @@
 // Answers a GET request with the origin's head and the swarm's body. The proxy first sends the
-// client's own request for one byte, so that no caller sees the headers of another's response.
+// client's own request, so that no caller sees the headers of another's response.
 
-import { createHash } from "node:crypto";
 import { type Env, errorMessage } from "@sampan/env";
-import { formatContentRange, parseContentRange, parseRange } from "@sampan/oci/model";
-import type { HttpClient, HttpResponse } from "@sampan/oci/remote";
+import { formatContentRange, parseRange } from "@sampan/oci/model";
+import type { HttpClient } from "@sampan/oci/remote";
 import { redactUrl } from "../files/file-request.ts";
 import type { FileInfo, FileSource } from "../files/file-source.ts";
-import { drop } from "../files/http-requests.ts";
+import { createGetFile } from "../files/http-requests.ts";
 import { signatureOf } from "../files/signed-urls.ts";
 import {
+  answersClient,
+  bodyDigests,
+  type Head,
+  headOf,
+  isWorthSharing,
+  mayWorkOnce,
+  sendFirst,
+} from "./first-request.ts";
+import {
   forward,
-  type Header,
   hasBody,
+  type OriginRequest,
   type ProxyExchange,
   type Reply,
   relay,
   requestHeaders,
-  responseHeaders,
   valueIn,
 } from "./forward.ts";
 
 export interface DownloadDeps {
   readonly http: HttpClient;
   readonly files: FileSource;
+  /** Describes files. What the swarm cannot supply is cheaper to forward. */
+  readonly filesFromSwarm: FileSource;
   readonly filteredQueryParams: readonly string[];
 }
 
-/** The origin's description of the whole file, for this client. */
-interface Head {
-  readonly bytes: number;
-  readonly headers: readonly Header[];
-}
-
-/** After this long the origin counts as unreachable from this node. A supernode may reach it. */
-const probeMs = 15_000;
-/** The added range may be the cause of these statuses, as when a signature covers it. */
-const rangeErrors: readonly number[] = [400, 403, 405, 406, 416, 500, 501];
-/** A complete response up to this size is cheaper to relay than to request again. */
-const relayedBytesMax = 64 * 1024;
-/** These headers describe the bytes of one response, which may be a part of the file. */
-const bodyDigests = /^content-(digest|md5)$/i;
 const conditions = /^if-(?!range$)/;
 
 export function isPlainGet({ method, request }: ProxyExchange): boolean {
   return method === "GET" && !hasBody(request) && !request.headers.range?.includes(",");
 }
 
-/** Forwards the request if the file cannot be shared. */
+/**
+ * Forwards the request if the file cannot be shared. `referrer` was redirected to this URL, and can
+ * get a new one if this one works only once.
+ */
 export async function download(
   env: Env,
   deps: DownloadDeps,
   exchange: ProxyExchange,
+  referrer: OriginRequest | null,
 ): Promise<Reply> {
-  const probed = await probe(env, deps.http, exchange);
-  if (probed !== null && isFinal(probed)) return relay(probed);
+  const { request, url, signal } = exchange;
+  const own = { url, headers: requestHeaders(request) };
+  const isProbe = [own, referrer ?? own].some(
+    (each) => !mayWorkOnce(each.url, deps.filteredQueryParams),
+  );
+  const first = sendFirst(env.clock, deps.http, exchange, isProbe);
+  const response = await first.timely;
+  // An unread response costs the origin only a socket buffer.
+  const isKept = !isProbe || (response !== null && answersClient(response));
+  if (response !== null && isKept && !isWorthSharing(response)) return relay(response);
   try {
-    return await readShared(deps, exchange, probed && (await headOf(probed)));
+    signal.throwIfAborted();
+    const head = response && (await headOf(response, isKept));
+    const reply = await readShared(deps, exchange, own, head).catch((error: unknown) => {
+      // Only a caller whom the origin has accepted may use the referrer's credentials.
+      if (referrer === null || head === null) throw error;
+      return readShared(deps, exchange, referrer, head);
+    });
+    first.close();
+    return reply;
   } catch (error) {
-    exchange.signal.throwIfAborted();
-    const fields = { url: redactUrl(exchange.url), reason: errorMessage(error) };
+    signal.throwIfAborted();
+    const fields = { url: redactUrl(url), reason: errorMessage(error) };
     env.log.info("forwarding a download that matches a proxy rule", fields);
-    return await forward(deps.http, exchange);
   }
+  const kept = isKept ? await first.response : null;
+  if (kept !== null) return relay(kept);
+  first.close();
+  if (referrer === null || response?.status !== 206) return await forward(deps.http, exchange);
+  return await forwardOrRenew(env, deps.http, exchange, {
+    ...referrer,
+    etag: response.header("etag"),
+  });
 }
 
-/** Returns null if this node cannot reach the origin. */
-async function probe(
-  { clock }: Env,
+/** Follows the redirect again if the probe has used up its target, which had this ETag. */
+async function forwardOrRenew(
+  env: Env,
   http: HttpClient,
   exchange: ProxyExchange,
-): Promise<HttpResponse | null> {
-  const { request, url } = exchange;
-  const { "if-range": _, ...own } = Object.fromEntries(requestHeaders(request));
-  const headers = { ...own, range: "bytes=0-0", "accept-encoding": "identity" };
-  const stop = new AbortController();
-  exchange.signal.addEventListener("abort", () => stop.abort(), { once: true });
-  const timer = clock.timer(probeMs, () => stop.abort());
-  try {
-    return await http.send({ method: "GET", url, headers, repeatable: true, signal: stop.signal });
-  } catch {
-    exchange.signal.throwIfAborted();
-    return null;
-  } finally {
-    timer.cancel();
-  }
-}
-
-/** Returns true if the probe's response also answers the client's request, as a redirect does. */
-function isFinal(response: HttpResponse): boolean {
-  const { status } = response;
-  if (status !== 200) return status !== 206 && !rangeErrors.includes(status);
-  if (response.header("content-range") !== null) return false;
-  const validator = response.header("etag") ?? response.header("last-modified");
-  return validator === null || Number(response.header("content-length")) <= relayedBytesMax;
-}
-
-async function headOf(response: HttpResponse): Promise<Head> {
-  const { status } = response;
-  const headers = responseHeaders(response);
-  const part = parseContentRange(response.header("content-range") ?? "");
-  if (status !== 206 || !part.ok || part.value.size === null) {
-    drop(response);
-    if (status !== 200 || part.ok) throw new Error(`a range request returned HTTP ${status}`);
-    return { bytes: Number(response.header("content-length")), headers };
-  }
-  // In a partial response, some servers give the digest of the part and others that of the file.
-  const body = await response.bytes(relayedBytesMax);
-  const isOfPart = ([name, value]: Header): boolean =>
-    bodyDigests.test(name) &&
-    ["md5", "sha256", "sha512"].some((algorithm) =>
-      value.includes(createHash(algorithm).update(body).digest("base64")),
-    );
-  return { bytes: part.value.size, headers: headers.filter((header) => !isOfPart(header)) };
+  { etag, ...referrer }: OriginRequest & { readonly etag: string | null },
+): Promise<Reply> {
+  const { request, url, signal } = exchange;
+  const sent = requestHeaders(request);
+  const headers = Object.fromEntries(sent);
+  const direct = await http.send({ method: "GET", url, headers, repeatable: true, signal });
+  if (direct.status < 400 || direct.status === 416) return relay(direct);
+  const extra = Object.fromEntries(sent.filter(([name]) => /^(if-)?range$/.test(name)));
+  const renewed = await createGetFile(env, http, null)({ ...referrer, extra, signal });
+  if (!renewed.ok) return relay(direct);
+  const { response } = renewed.value;
+  const isSame = response.header("etag") === etag;
+  (isSame ? direct : response).discard();
+  return relay(isSame ? response : direct);
 }
 
 /** Throws the reason if the file cannot be shared. */
 async function readShared(
-  { files, filteredQueryParams }: DownloadDeps,
-  { request, url, signal }: ProxyExchange,
+  { files, filesFromSwarm, filteredQueryParams }: DownloadDeps,
+  { request, signal }: ProxyExchange,
+  { url, headers: sent }: OriginRequest,
   head: Head | null,
 ): Promise<Reply> {
-  const sent = requestHeaders(request);
   if (head === null && sent.some(([name]) => conditions.test(name))) {
     throw new Error("only the origin can answer a conditional request");
   }
@@ -130,7 +123,7 @@ async function readShared(
     headers: sent.filter(([name]) => !/^(accept-encoding|if-.*|range)$/.test(name)),
     filteredQueryParams: [...filteredQueryParams, ...signatureOf(url).params],
   };
-  const found = await files.stat(file, signal);
+  const found = await filesFromSwarm.stat(file, signal);
   if (!found.ok) throw new Error(found.error.message);
   const info = found.value;
   const { bytes } = info;

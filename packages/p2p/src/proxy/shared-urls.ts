@@ -1,6 +1,13 @@
 // Decides which URLs go through the swarm: those that match a rule, and those that they redirect to.
 
-import { type Reply, valueIn } from "./forward.ts";
+import { urlCharsMax } from "../files/file-request.ts";
+import {
+  type OriginRequest,
+  type ProxyExchange,
+  type Reply,
+  requestHeaders,
+  valueIn,
+} from "./forward.ts";
 import { matchesRule, type ProxyRule } from "./rules.ts";
 
 /** The oldest target is forgotten first. */
@@ -10,6 +17,8 @@ export class SharedUrls {
   readonly #rules: readonly ProxyRule[];
   /** The query is left out, because it may hold a signature. */
   readonly #targets = new Set<string>();
+  /** By client and exact target, until the client follows the redirect. */
+  readonly #referrers = new Map<string, OriginRequest>();
 
   constructor(rules: readonly ProxyRule[]) {
     this.#rules = rules;
@@ -19,15 +28,40 @@ export class SharedUrls {
     return this.#targets.has(keyOf(url)) || this.#rules.some((rule) => matchesRule(rule, url));
   }
 
-  /** Adds the target if the reply redirects a shared URL. */
-  follow(url: URL, { status, headers }: Reply): void {
+  /** Returns this client's request that was redirected to the URL, and forgets it. */
+  takeReferrer(exchange: ProxyExchange): OriginRequest | null {
+    const key = visitOf(exchange, exchange.url);
+    const referrer = this.#referrers.get(key) ?? null;
+    this.#referrers.delete(key);
+    return referrer;
+  }
+
+  /** Adds the target if the reply redirects a shared URL. A chain keeps its first referrer. */
+  follow(
+    exchange: ProxyExchange,
+    { status, headers }: Reply,
+    referrer: OriginRequest | null,
+  ): void {
+    const { method, request, url } = exchange;
     const location = status >= 300 && status < 400 ? valueIn(headers, "location") : undefined;
     if (location === undefined || !URL.canParse(location, url.href) || !this.has(url)) return;
-    const key = keyOf(new URL(location, url));
-    this.#targets.delete(key);
-    const [oldest = ""] = this.#targets.add(key);
-    if (this.#targets.size > targetsMax) this.#targets.delete(oldest);
+    const target = new URL(location, url);
+    if (target.href.length > urlCharsMax) return;
+    this.#targets.delete(keyOf(target));
+    this.#targets.add(keyOf(target));
+    if (method === "GET" || method === "HEAD") {
+      const first = referrer ?? { url, headers: requestHeaders(request) };
+      this.#referrers.set(visitOf(exchange, target), first);
+    }
+    for (const known of [this.#targets, this.#referrers]) {
+      const [oldest = ""] = known.keys();
+      if (known.size > targetsMax) known.delete(oldest);
+    }
   }
+}
+
+function visitOf({ request }: ProxyExchange, url: URL): string {
+  return `${request.socket.remoteAddress} ${keyOf(url)}${url.search}`;
 }
 
 function keyOf({ origin, pathname }: URL): string {
