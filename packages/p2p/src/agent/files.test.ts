@@ -305,6 +305,28 @@ test("a file without a version comes from the supernode if that has used up its 
   });
 });
 
+for (const staysSlow of [true, false]) {
+  const outcome = staysSlow ? "is read without further waits" : "is shared once it is fast";
+  test(`an origin that is too slow for the supernode ${outcome}`, async () => {
+    await play(async (cluster, clock) => {
+      const small = content.subarray(0, 1_000);
+      cluster.files.put(url, small);
+      const { stat } = cluster.files;
+      const start = clock.monotonic();
+      cluster.files.stat = async (file, until) => {
+        if (staysSlow || clock.monotonic() - start < 33_000) await clock.sleep(33_000, until);
+        return await stat(file, until);
+      };
+      cluster.supernode();
+      const { agent } = cluster.agent("a");
+      assertContent(await download(agent.files), small);
+      // One timeout of the supernode, and one request.
+      assert.ok(clock.monotonic() - start < 56_000);
+      assert.equal(agent.received().supernode, staysSlow ? 0 : small.length);
+    });
+  });
+}
+
 test("if the supernode stops, the rest of the file comes from the origin", async () => {
   await play(async (cluster, clock) => {
     cluster.files.put(url, content);

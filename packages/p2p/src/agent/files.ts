@@ -12,6 +12,7 @@ import type { ReadRange } from "./download.ts";
 import type { FileAccess, FileGrant } from "./file-access.ts";
 import { type ByteCounts, openPart, type Part, type PartDeps } from "./file-part.ts";
 import type { Segments } from "./segments.ts";
+import { watchSlowOrigins } from "./slow-origins.ts";
 
 export type { ByteCounts };
 export type HeldFile = Pick<Part, "download" | "ready" | "counts" | "close">;
@@ -37,7 +38,9 @@ export interface SwarmFilesDeps extends PartDeps {
 }
 
 export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
-  const { access, origin, segments } = deps;
+  const { segments } = deps;
+  const { access, origin } =
+    deps.origin === null ? deps : watchSlowOrigins(env.clock, deps.access, deps.origin);
 
   /** Returns the origin if the refusal is a failure of the swarm, and not a denial of access. */
   const fallbackFor = ({ status }: Refusal): FileSource | null => (status >= 500 ? origin : null);
