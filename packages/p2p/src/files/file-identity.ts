@@ -14,6 +14,13 @@ const incidentalHeaders: readonly RegExp[] = [
   /^(cache-control|date|pragma|priority|referer|via|x-amz-date|x-ms-date)$/,
 ];
 
+/** The headers that release 0.2.0 ignores, and the signature parameters that its dfget filters. */
+const olderHeaders = /^(referer|traceparent|tracestate|user-agent|x-request-id)$/;
+const olderParams: readonly RegExp[] = [
+  /^X-(Amz|Goog|Obs)-(Algorithm|Credential|Date|Expires|Security-Token|Sign.*|User-Agent)$/,
+  /^(Expires|(OSS)?AccessKeyId|SecurityToken|Signature|q-.*|x-cos-security-token)$/,
+];
+
 export interface FilteredUrl {
   /** The URL with its login, and with the values of the filtered parameters removed. */
   readonly url: string;
@@ -23,25 +30,23 @@ export interface FilteredUrl {
 
 /**
  * A filtered parameter keeps its name and place, so a URL cannot become another caller's URL by
- * having a parameter that the other lacks. A known signature leaves only the name of its scheme,
- * because signers differ in the order of its parameters and in the optional ones.
+ * having a parameter that the other lacks. Only those in `omitted` leave no trace.
  */
-export function filterUrl(file: FileRequest): FilteredUrl {
+export function filterUrl(file: FileRequest, omitted: readonly string[] = []): FilteredUrl {
   const url = new URL(file.url);
   const filtered = new Set(file.filteredQueryParams);
-  const signature = signatureOf(url);
   const names = new Set<string>();
   const parts = url.search.slice(1).split("&");
   const kept = parts.flatMap((part) => {
     const [name = ""] = new URLSearchParams(`&${part}`).keys();
     if (name === "" || !filtered.has(name)) return part;
+    if (omitted.includes(name)) return [];
     names.add(name);
-    return signature.params.includes(name) ? [] : part.split("=", 1);
+    return part.split("=", 1);
   });
   url.hash = "";
   url.search = "";
-  const scheme = kept.length < parts.length ? `#${signature.markers}` : "";
-  return { url: `${url.href}?${kept.join("&")}${scheme}`, names: [...names].sort() };
+  return { url: `${url.href}?${kept.join("&")}`, names: [...names].sort() };
 }
 
 /** Returns a cache key that covers the whole request, including its credentials. */
@@ -52,23 +57,51 @@ export function requestKey(file: FileRequest): string {
 /**
  * Returns a hash of everything that selects the content. That includes the credentials, because an
  * origin may give each user a different file with the same size and version. `sample` is a hash of
- * parts of the content, or empty.
+ * parts of the content, or empty. A known signature leaves only the name of its scheme, because
+ * signers differ in the order of its parameters and in the optional ones.
  */
 export function contentKey(file: FileRequest, info: FileInfo, sample: string): Uint8Array {
+  const { markers, params } = signatureOf(new URL(file.url));
+  const scheme = params.some((name) => file.filteredQueryParams.includes(name)) ? markers : [];
+  const headers = contentHeaders(file, info);
+  return hashOf([filterUrl(file, params), scheme, headers, info.version, info.bytes, sample]);
+}
+
+/**
+ * Returns the hash behind a file's ID, whose format caches depend on. `older` has the others under
+ * which release 0.2.0 may have cached the file, since it ignores fewer parameters and headers.
+ */
+export function idKeys(file: FileRequest, info: FileInfo, sample: string) {
+  const { params } = signatureOf(new URL(file.url));
+  const keyOf = (headers: FileRequest["headers"], kept: readonly string[]): Buffer => {
+    const filteredQueryParams = file.filteredQueryParams.filter((name) => !kept.includes(name));
+    const url = filterUrl({ ...file, filteredQueryParams });
+    return hashOf([url, headers, info.version, info.bytes, url.names.length > 0 ? sample : ""]);
+  };
+  const current = keyOf(contentHeaders(file, info), []);
+  const newer = params.filter((name) => !olderParams.some((each) => each.test(name)));
+  const headers = headersWithout([olderHeaders], file, info);
+  const older = [[], newer, params].map((kept) => keyOf(headers, kept));
+  return { current, older: older.filter((key) => !key.equals(current)) };
+}
+
+function contentHeaders(file: FileRequest, info: FileInfo): FileRequest["headers"] {
+  return headersWithout(incidentalHeaders, file, info).map(([name, value]) => [
+    name,
+    name === "authorization" ? signerOf(value) : value,
+  ]);
+}
+
+function headersWithout(incidental: readonly RegExp[], file: FileRequest, info: FileInfo) {
   const vary = (info.headers["vary"] ?? "").toLowerCase().split(/[\s,]+/);
   const selectsContent = (name: string): boolean =>
-    vary.includes(name) || vary.includes("*") || !incidentalHeaders.some((each) => each.test(name));
+    vary.includes(name) || vary.includes("*") || !incidental.some((each) => each.test(name));
   const headers = file.headers
     .map(([name, value]) => [name.toLowerCase(), value] as const)
     .filter(([name]) => selectsContent(name))
     // Most clients send this value, which means the same as no header (RFC 9110, section 12.5.1).
-    .filter(([name, value]) => name !== "accept" || value !== "*/*")
-    .map(([name, value]) => [name, name === "authorization" ? signerOf(value) : value] as const)
-    .sort(([a], [b]) => Number(a > b) - Number(a < b));
-  const { url, names } = filterUrl(file);
-  const { params } = signatureOf(new URL(file.url));
-  const named = { url, names: names.filter((name) => !params.includes(name)) };
-  return hashOf([named, headers, info.version, info.bytes, sample]);
+    .filter(([name, value]) => name !== "accept" || value !== "*/*");
+  return headers.sort(([a], [b]) => Number(a > b) - Number(a < b));
 }
 
 /** The AWS SDKs sign each request separately, so only the access key identifies the caller. */

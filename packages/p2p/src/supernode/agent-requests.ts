@@ -42,6 +42,7 @@ const challengeCharsMax = 8 * 1024;
 const messageCharsMax = 1_000;
 
 export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
+  readonly pieces: FileRequestsDeps["pieces"] & SegmentedFileDeps["pieces"];
   readonly source: Source;
   readonly unsentPulls?: UnsentPulls | undefined;
   readonly createTicket: (digest: Digest, link: Link, trust: Trust) => Uint8Array;

@@ -8,13 +8,13 @@ import {
   oneTimeVersion,
   type SharedFileInfo,
 } from "../files/file-caller.ts";
-import { contentKey, filterUrl, requestKey } from "../files/file-identity.ts";
+import { filterUrl, requestKey } from "../files/file-identity.ts";
 import { isDenial, parseFileRequest, redactUrl, refusal } from "../files/file-request.ts";
 import type { FileInfo, FileRequest, FileSource } from "../files/file-source.ts";
-import type { Signer } from "../identity/identity.ts";
 import type { Refusal } from "../source/source.ts";
 import { formatFileId } from "../wire/file-id.ts";
 import { versionCharsMax } from "../wire/file-messages.ts";
+import { createFileIds, type FileIdOf, type FileIdsDeps } from "./file-ids.ts";
 import { ResponseCache } from "./response-cache.ts";
 
 /** TTL of a sample, which is cached for one request and one version. */
@@ -27,16 +27,16 @@ const sampleBytes = 4 * 1024;
 /** The largest file whose bitfield fits in a message. */
 const fileBytesMax = 1024 ** 4;
 
-export interface FileRequestsDeps {
+export interface FileRequestsDeps extends FileIdsDeps {
   /** The origin of files. Without it, the supernode distributes only blobs. */
   readonly files?: FileSource;
-  readonly signer: Pick<Signer, "keyedHash">;
 }
 
 export class FileRequests {
   readonly #env: Env;
   readonly #deps: FileRequestsDeps;
   readonly #signal: AbortSignal;
+  readonly #idOf: FileIdOf;
   readonly #stats: ResponseCache<Result<FileInfo, Refusal>>;
   readonly #described: ResponseCache<Result<FileInfo, Refusal>>;
   readonly #samples: ResponseCache<Result<string, Refusal>>;
@@ -46,6 +46,7 @@ export class FileRequests {
     this.#env = env;
     this.#deps = deps;
     this.#signal = signal;
+    this.#idOf = createFileIds(deps);
     // A file can change at any time, so only concurrent callers share a response.
     this.#stats = new ResponseCache(env, { entriesMax, lifeMs: () => 0 });
     this.#described = new ResponseCache(env, { entriesMax, lifeMs: () => describedMs });
@@ -61,7 +62,7 @@ export class FileRequests {
    * origin's IoErrors. `expected` is the version that this caller has just been given, if any.
    */
   async authorize(file: FileRequest, expected = ""): Promise<Result<FileCaller, Refusal>> {
-    const { files, signer } = this.#deps;
+    const { files } = this.#deps;
     if (files === undefined) return err(refusal(501, "the supernode does not distribute files"));
     const url = parseFileRequest(file);
     if (!url.ok) return url;
@@ -85,9 +86,7 @@ export class FileRequests {
     const info = { ...stat.value, bytes, version };
     const sample = await this.#sample(files, file, info);
     if (!sample.ok) return sample;
-    // The ID appears in status pages, so it must not allow guessing the credentials offline.
-    const id = formatFileId(signer.keyedHash(contentKey(file, info, sample.value)));
-    return ok(createFileCaller(file, info, id));
+    return ok(createFileCaller(file, info, this.#idOf(file, info, sample.value)));
   }
 
   async #stat(files: FileSource, file: FileRequest, expected: string) {
