@@ -30,6 +30,8 @@ const rangeErrors: readonly number[] = [400, 403, 405, 406, 416, 500, 501];
 const relayedBytesMax = 64 * 1024;
 /** These headers describe the bytes of one response, which may be a part of the file. */
 export const bodyDigests = /^content-(digest|md5)$/i;
+/** Common parameters that hold no token. */
+const plainParams = /^(alt|arch|dl|download|format|os|raw|ref|rev(ision)?|tag|v|version(id)?)$/i;
 
 /** True if the URL may hold a token. Presigned URLs, commit IDs and digests work repeatedly. */
 export function mayWorkOnce(url: URL, filteredQueryParams: readonly string[]): boolean {
@@ -37,8 +39,9 @@ export function mayWorkOnce(url: URL, filteredQueryParams: readonly string[]): b
   const isToken = (part: string): boolean =>
     /^[\w=-]{16,}$/.test(part) && !/^([a-z_-]+|[\da-f]{40}|[\da-f]{64})$/.test(part);
   return (
-    [...url.searchParams.keys()].some((name) => !filteredQueryParams.includes(name)) ||
-    url.pathname.split("/").some(isToken)
+    [...url.searchParams.keys()].some(
+      (name) => !plainParams.test(name) && !filteredQueryParams.includes(name),
+    ) || url.pathname.split("/").some(isToken)
   );
 }
 

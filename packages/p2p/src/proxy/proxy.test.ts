@@ -94,6 +94,9 @@ test("a GET that matches a rule is read from the file source, with ranges", asyn
     const got = await send(url, { headers });
     deepEqual([got.line, got.headers["content-range"]], [line, range]);
   }
+  for (const query of ["v=1&download=true", "Expires=1&Signature=1"]) {
+    equal((await send(`${url}?${query}`)).line, "200 0123456789");
+  }
   equal(seen.length, 0);
 });
 
