@@ -237,13 +237,13 @@ async function copyFromCache(handOver: HandOver, transfer: Transfer, signal: Abo
 async function saveLink(job: Job, { agent }: Route, transfer: Transfer): Promise<void> {
   const { env, directory, download, signal } = job;
   const { bytes, version } = transfer.info;
-  const refuse = (cause: string) =>
+  const linkError = (cause: string) =>
     new IoError(
       "link",
       `cannot link ${download.output}: ${cause}; omit --force-hard-link to copy it`,
     );
-  if (agent === undefined) throw refuse("there is no agent");
-  if (bytes === null || version === null) throw refuse("the source gives no size or version");
+  if (agent === undefined) throw linkError("there is no agent");
+  if (bytes === null || version === null) throw linkError("the source gives no size or version");
   await withRetries(env.clock, signal, async () => {
     download.observer.started(bytes, 0);
     const handOver = new HandOver(env, transfer, { agent, directory, hardLink: true });
@@ -253,7 +253,7 @@ async function saveLink(job: Job, { agent }: Route, transfer: Transfer): Promise
       await publish(path, download.output, download.overwrite);
       addOrigins(job.origins, bytes, handOver.counts);
     } catch (error) {
-      throw errorCode(error) === "uncached" ? refuse(errorMessage(error)) : error;
+      throw errorCode(error) === "uncached" ? linkError(errorMessage(error)) : error;
     } finally {
       await handOver.close();
     }
