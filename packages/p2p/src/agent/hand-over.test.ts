@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs/promises";
 import { createServer } from "node:http";
+import { syncBuiltinESMExports } from "node:module";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -157,6 +158,25 @@ test("events and data may be split anywhere", async () => {
   deepEqual(items, [{}, Uint8Array.of(0x0a), Uint8Array.of(0x7b), {}]);
 });
 
+test("dfget makes no link that its user could not delete from a sticky directory", async (t) => {
+  const { folder, get, hooks } = await setUp(t);
+  const { uid } = await fs.stat(folder);
+  const linkAs = (user: number, name: string) => {
+    // The user changes only after dfget has checked that it owns the staging directory.
+    const { mock } = t.mock.method(process as { geteuid(): number }, "geteuid");
+    hooks.cached = async (cached) => {
+      mock.mockImplementation(() => user);
+      return cached;
+    };
+    return get(name, { delivery: "link" }).finally(() => t.mock.reset());
+  };
+  await linkAs(uid + 1, "plain");
+  await fs.chmod(folder, 0o1777);
+  await rejects(linkAs(uid + 1, "refused"), /sticky directory/);
+  await linkAs(uid, "own");
+  deepEqual((await fs.readdir(folder)).sort(), ["cache", "own", "plain"]);
+});
+
 const skip = process.geteuid?.() !== 0 && "it needs root";
 test("root links only into a directory that the caller has created", { skip }, async (t) => {
   const { folder } = await setUp(t);
@@ -180,4 +200,25 @@ test("root links only into a directory that the caller has created", { skip }, a
   equal(await offer("wrong", inboxName("own")), null);
   equal((await handle.stat()).nlink, 1);
   equal(await offer("own"), join(folder, inboxName("own"), "data"));
+});
+
+test("a clone takes neither the owner nor the times of the cached file", { skip }, async (t) => {
+  const { get } = await setUp(t);
+  const cold = await get("cold");
+  const { copyFile } = fs;
+  // Only newer versions of libuv copy the owner and the times.
+  const copy = t.mock.method(fs, "copyFile", async (from: string, to: string, how: number) => {
+    await copyFile(from, to, how);
+    await fs.chown(to, 1000, 1000);
+    await fs.utimes(to, 1, 1);
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    copy.mock.restore();
+    syncBuiltinESMExports();
+  });
+  const { found } = await get("clone");
+  equal(copy.mock.callCount(), 1);
+  deepEqual([found.uid, found.gid], [cold.found.uid, cold.found.gid]);
+  notEqual(found.mtimeMs, 1000);
 });

@@ -302,3 +302,20 @@ test("a supernode with a slow source gives the peers time to spread a piece", ()
   assert.equal(offersOf({ type: "tick" }, 1_900), 0);
   assert.equal(offersOf({ type: "tick" }, 2_000), 1);
 });
+
+test("a supernode keeps seeding to an agent that has left and returned many times", () => {
+  const mesh = createMesh({ seed: 1, superSeeds: true, sendingMax: 64, neighboursAim: 24 });
+  mesh.step({ type: "open", swarm, have: PieceSet.full(pieces), pieceBytes: 1000 }, 0);
+  const agent = { swarm, peer: 1 };
+  for (let visit = 0; visit < 20; visit++) {
+    const have = new PieceSet(pieces);
+    const actions = mesh.step({ type: "joined", ...agent, have, mayReceive: true, ...near }, visit);
+    const offered = actions.flatMap((action) =>
+      action.type === "offer" ? (action.piece ?? []) : [],
+    );
+    assert.ok(offered.length > 0, `no offer on visit ${visit}`);
+    // Each piece is queued twice: its offer is open, and only this agent has it.
+    mesh.step({ type: "have", ...agent, pieces: offered }, visit);
+    mesh.step({ type: "left", ...agent }, visit);
+  }
+});

@@ -441,3 +441,13 @@ function enterAs(
   const none = new PieceSet(pieceCount(bytes)).toBytes();
   link.send({ type: "enter", channel: 7, digest, bytes, ticket, have: have ?? none });
 }
+
+test("a reader that was not waiting when its blob was found corrupt gets that error", () =>
+  inCluster(1, async (cluster) => {
+    const blob = cluster.blob(KiB);
+    const membership = await cluster.enter(await cluster.agent(), blob);
+    await membership.fromSource(0, Buffer.alloc(KiB));
+    assert.equal(await membership.complete, false);
+    // After the error `left`, a response would continue from the source.
+    await assert.rejects(membership.wait(0, signal), { code: "spoilt" });
+  }));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import {
+import fs, {
   appendFile,
   chmod,
   link,
@@ -15,6 +15,7 @@ import {
   utimes,
   writeFile,
 } from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -22,6 +23,7 @@ import { fileURLToPath } from "node:url";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { pieceRange } from "@sampan/oci/model";
 import { pieceStoreConformance, sampleBlob, writePiece } from "./conformance.ts";
+import { FileSpace } from "./file-space.ts";
 import { openFilePieces } from "./files.ts";
 import { pieceRecord } from "./journal.ts";
 
@@ -185,6 +187,55 @@ for (const restarts of [false, true]) {
     });
   });
 }
+
+/** Caches a blob of five pieces, and then changes the first one through a hard link. */
+async function openEdited(directory: string) {
+  const blob = sampleBlob(1);
+  const store = await openFilePieces(env, { directory, bytesMax: 2 ** 30 });
+  const held = await store.open(blob.digest, blob.content.byteLength);
+  for (let piece = 0; piece < 5; piece++) await writePiece(held, blob, piece);
+  await held.prove();
+  await held.expose();
+  const output = join(directory, "output");
+  await link(held.file?.path ?? "", output);
+  await chmod(output, 0o644);
+  await writeFile(output, "my edit", { flag: "r+" });
+  return { blob, held, output, store };
+}
+
+for (const code of ["ENOSPC", "EDQUOT"]) {
+  test(`a changed file loses all its pieces if its copy fails with ${code}`, async (t) => {
+    t.mock.method(fs, "copyFile", () => Promise.reject(Object.assign(new Error(code), { code })));
+    syncBuiltinESMExports();
+    t.after(() => {
+      t.mock.restoreAll();
+      syncBuiltinESMExports();
+    });
+    await inDirectory(async (directory) => {
+      const { blob, held, output, store } = await openEdited(directory);
+      await assert.rejects(held.read(0, 1), { code: "corrupt" });
+      assert.equal(held.have.count, 0);
+      for (let piece = 0; piece < 5; piece++) await writePiece(held, blob, piece);
+      assert.equal(await held.prove(), true);
+      assert.ok((await readFile(output)).includes("my edit"));
+      await store.close();
+    });
+  });
+}
+
+test("a read succeeds if its piece is repaired while the others are checked", async (t) => {
+  await inDirectory(async (directory) => {
+    const { blob, held, store } = await openEdited(directory);
+    const { read } = FileSpace.prototype;
+    async function repairAndRead(this: FileSpace, into: Uint8Array, position: number) {
+      if (!held.have.has(0)) await writePiece(held, blob, 0);
+      await read.call(this, into, position);
+    }
+    t.mock.method(FileSpace.prototype, "read", repairAndRead);
+    assert.ok(blob.content.subarray(0, 100).equals(await held.read(0, 100)));
+    await store.close();
+  });
+});
 
 test("a journal record for a piece out of range is ignored", async () => {
   await inDirectory(async (directory) => {
