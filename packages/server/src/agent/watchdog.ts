@@ -20,6 +20,8 @@ export interface WatchdogOptions {
    * resuming from suspend.
    */
   readonly silentSeconds: number;
+  /** The file with the scheduler's statistics. Defaults to that of the process. */
+  readonly schedstat?: string;
 }
 
 export const watchdogDefaults = { heartbeatMs: 2_000, silentSeconds: 5 } as const;
@@ -45,7 +47,7 @@ while [ "$silent" -lt ${starvedTimeoutsMax} ]; do
     *) exit ${unusableCode} ;;
   esac
   before=$waited
-  read -r _ waited _ 2>/dev/null <"/proc/$1/schedstat"
+  read -r _ waited _ 2>/dev/null <"$3"
   [ "$silent" -ge 2 ] && [ $((waited - before)) -lt $(($2 * ${starvedNs})) ] && break
 done
 echo "${killMessage} (no heartbeat for $((silent * $2)) s)" >&2
@@ -59,7 +61,7 @@ let waited = 0;
 const timer = setInterval(() => {
   const before = waited;
   try {
-    waited = Number(fs.readFileSync("/proc/" + pid + "/schedstat", "utf8").split(" ")[1]);
+    waited = Number(fs.readFileSync(process.argv[3], "utf8").split(" ")[1]);
   } catch {}
   const isStarved = waited - before >= seconds * ${starvedNs};
   if (++silent < (isStarved ? ${starvedTimeoutsMax} : 2)) return;
@@ -77,10 +79,10 @@ process.stdin.on("data", () => {
 /** Runs until the signal is aborted. If no watchdog can start, or it exits, logs one warning. */
 export async function runWatchdog(
   env: Env,
-  { heartbeatMs, pid, silentSeconds }: WatchdogOptions,
+  { heartbeatMs, pid, silentSeconds, schedstat = `/proc/${pid}/schedstat` }: WatchdogOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const args = [String(pid), String(silentSeconds)];
+  const args = [String(pid), String(silentSeconds), schedstat];
   const shell = { command: "sh", args: ["-c", shellScript, "sh", ...args], heartbeatMs };
   let exit = await runMonitor(env, shell, signal);
   if (exit?.isUnusable) {
