@@ -33,7 +33,7 @@ import { dockerEngine } from "./swarm/docker-engine.ts";
 import { huggingFace } from "./swarm/hugging-face.ts";
 import { preheat } from "./swarm/preheat.ts";
 import { preheatPull } from "./swarm/preheat-pull.ts";
-import { upgrade } from "./swarm/upgrade.ts";
+import { upgrades } from "./swarm/upgrade.ts";
 import { trust } from "./trust/trust.ts";
 
 /** CI runs the parts in parallel. */
@@ -44,7 +44,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
     ...[goClient, harborCli],
     chart,
   ],
-  swarm: [agent, dockerEngine, dfget, huggingFace, preheat, preheatPull, upgrade],
+  swarm: [agent, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
   features: [scan, trust, portal, replication, monitoring, ...logins, scanPeers],
   kv: kvClients,
@@ -66,7 +66,7 @@ The name dfget downloads files from HTTP, FTP and S3 servers, directly and throu
 The name scan compares the findings for a Debian image with Trivy's, and tests the pull gate.
 It includes scan-peers, which compares images of real packages with Syft, Trivy and osv-scanner.
 The name trust signs images with cosign and notation-go, and tests the signature gate.
-The name upgrade replaces the P2P nodes of release 0.1.0 one at a time; it needs git history.
+The name upgrade replaces the P2P nodes of each release one at a time; it needs git history.
 The name portal drives Chromium through the web portal.
 The name replication copies between two Sampans and the CNCF distribution registry, and pulls
 through a proxy cache project.

@@ -1,38 +1,59 @@
-// A rolling upgrade: a supernode and two agents start as release 0.1.0 and are replaced by this tree
-// one at a time, on their own data. Every mix of versions must exchange pieces.
+// A rolling upgrade: a supernode and two agents start as an earlier release and are replaced by this
+// tree one at a time, on their own data. Every mix of versions must exchange pieces, and every cache
+// must stay valid.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { mkdir, readFile } from "node:fs/promises";
+import { once } from "node:events";
+import { mkdir, readFile, rm } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { computeDigest } from "@sampan/oci/model";
+import { computeDigest, formatContentRange, parseRange } from "@sampan/oci/model";
 import type { Bench, Check, Client } from "../client.ts";
 import { run } from "../command.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
-import { type AgentNode, end, type Invitation, startAgent, startNode, until } from "./cluster.ts";
-import { releasedNeed, releasedProgram } from "./released.ts";
+import {
+  type AgentNode,
+  end,
+  type Invitation,
+  receivedBytes,
+  startAgent,
+  startNode,
+  until,
+} from "./cluster.ts";
+import { type ReleasedVersion, releasedNeed, releasedProgram } from "./released.ts";
 
-export const upgrade: Client = {
-  name: "upgrade",
-  needs: [releasedNeed("0.1.0")],
-  needsRoot: false,
-  onlyWay: "http",
-  // A shallow clone or a source archive lacks the release.
-  mayBeMissing: true,
-  prepare,
-};
+export const upgrades = (["0.1.0", "0.2.0"] as const).map(
+  (version): Client => ({
+    name: `upgrade-${version}`,
+    group: "upgrade",
+    needs: [releasedNeed(version)],
+    needsRoot: false,
+    onlyWay: "http",
+    // A shallow clone or a source archive lacks the release.
+    mayBeMissing: true,
+    prepare: (bench) => prepare(bench, version),
+  }),
+);
 
 const blobBytes = 12_000_000;
 
-async function prepare(bench: Bench): Promise<readonly Check[]> {
-  const supernode = await startReleasedSupernode(bench);
+/** Downloads one layer or file through the agent, and checks its content. */
+type Download = (agent: AgentNode) => Promise<void>;
+/** Puts new content on a source. */
+type Publish = () => Promise<Download>;
+
+async function prepare(bench: Bench, version: ReleasedVersion): Promise<readonly Check[]> {
+  const released = releasedProgram(version);
+  const supernode = await startReleasedSupernode(bench, released);
   const startReleased = async (name: string): Promise<AgentNode> => {
     const agent = await startAgent({
       folder: join(bench.folder, name),
       invitation: supernode.invitation,
       environment: {},
-      program: releasedProgram("0.1.0"),
+      program: released,
     });
     bench.atEnd(() => agent.stop());
     return agent;
@@ -40,31 +61,64 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
   const first = await startReleased("first");
   const second = await startReleased("second");
 
+  const kinds: Publish[] = [() => publishLayer(bench)];
+  // Release 0.1.0 has no file downloads.
+  if (version !== "0.1.0") kinds.push(await startFileServer(bench, [sampanProgram(), released]));
+
+  /** Fills the caches of the agent and the supernode, and returns the same downloads. */
+  const fillCache = async (agent: AgentNode): Promise<Download[]> => {
+    const downloads = await Promise.all(kinds.map((publish) => publish()));
+    for (const download of downloads) await download(agent);
+    return downloads;
+  };
   const exchangeBothWays = async (): Promise<void> => {
-    await exchange(bench, first, second);
-    await exchange(bench, second, first);
+    for (const publish of kinds) {
+      await exchange(publish, first, second);
+      await exchange(publish, second, first);
+    }
     for (const logFile of [supernode.logFile, first.daemon.logFile, second.daemon.logFile]) {
       assert.doesNotMatch(await readFile(logFile, "utf8"), /malformed|incompatible protocol/);
     }
   };
   return [
     {
+      name: "keeps an agent's cache",
+      async run() {
+        const downloads = await fillCache(second);
+        await second.restart(sampanProgram());
+        for (const download of downloads) await download(second);
+        assert.equal(receivedBytes(await second.status()), 0);
+      },
+    },
+    {
       name: "mixes an old and a new agent under an old supernode",
       async run() {
-        await second.restart(sampanProgram());
         await exchangeBothWays();
         assert.equal(await savedBytes(second.adminListen), 0);
       },
     },
     {
-      name: "mixes an old and a new agent under a new supernode",
+      name: "keeps a supernode's cache",
       async run() {
+        const departed = await startReleased("departed");
+        const downloads = await fillCache(departed);
+        await departed.stop();
         await supernode.upgrade();
         for (const agent of [first, second]) {
           await until(async () =>
             (await agent.status()).supernodes.every((each) => each.reachable),
           );
         }
+        const before = (await second.status()).receivedBytes.fromSupernode;
+        for (const download of downloads) await download(second);
+        const { fromSupernode } = (await second.status()).receivedBytes;
+        assert.ok(fromSupernode - before >= downloads.length * blobBytes);
+        assert.equal(await metric(supernode.adminListen, 'received_bytes_total{from="source"}'), 0);
+      },
+    },
+    {
+      name: "mixes an old and a new agent under a new supernode",
+      async run() {
         await exchangeBothWays();
         assert.ok(
           (await savedBytes(supernode.adminListen)) > 0,
@@ -85,7 +139,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
   ];
 }
 
-async function startReleasedSupernode(bench: Bench) {
+async function startReleasedSupernode(bench: Bench, released: string) {
   const folder = join(bench.folder, "supernode");
   await mkdir(folder);
   const listen = await freeAddress();
@@ -98,9 +152,9 @@ async function startReleasedSupernode(bench: Bench) {
   };
   const start = (program: string) =>
     startNode(["serve", "supernode"], { adminListen, environment, logFile, program });
-  let daemon = await start(releasedProgram("0.1.0"));
+  let daemon = await start(released);
   bench.atEnd(() => end(daemon));
-  const args = [releasedProgram("0.1.0"), "supernode", "token", "--json"];
+  const args = [released, "supernode", "token", "--json"];
   const invitation = JSON.parse(await run(process.execPath, args, { environment })) as Invitation;
   return {
     invitation,
@@ -117,25 +171,25 @@ async function startReleasedSupernode(bench: Bench) {
  * Pulls new blobs on `from` and then on `to`, until `to` has received a piece from its peer. On a
  * busy machine, the supernode can deliver a whole blob before the agents have met.
  */
-async function exchange(bench: Bench, from: AgentNode, to: AgentNode): Promise<void> {
+async function exchange(publish: Publish, from: AgentNode, to: AgentNode): Promise<void> {
   const received = async (agent: AgentNode) => (await agent.status()).receivedBytes;
   const before = { from: await received(from), to: await received(to) };
   await until(async () => {
-    const content = Buffer.from(randomBytes(blobBytes / 2).toString("hex"));
-    const path = await push(bench, content);
-    for (const { mirror } of [from, to]) {
-      const response = await fetch(`http://${mirror}${path}?ns=${bench.registry.host}`);
-      assert.equal(response.status, 200);
-      assert.ok(content.equals(Buffer.from(await response.arrayBuffer())), "the blob differs");
-    }
+    const download = await publish();
+    await download(from);
+    await download(to);
     return (await received(to)).fromPeers > before.to.fromPeers;
   });
   const { fromSupernode } = await received(from);
   assert.ok(fromSupernode > before.from.fromSupernode, "the supernode sent no pieces");
 }
 
-/** Returns the blob's path. */
-async function push({ registry }: Bench, content: Buffer<ArrayBuffer>): Promise<string> {
+function compressibleContent(): Buffer<ArrayBuffer> {
+  return Buffer.from(randomBytes(blobBytes / 2).toString("hex"));
+}
+
+async function publishLayer({ registry }: Bench): Promise<Download> {
+  const content = compressibleContent();
   const blobs = `/v2/${registry.publicProject}/upgrade/blobs`;
   const digest = computeDigest(content);
   const login = Buffer.from(`${registry.username}:${registry.password}`).toString("base64");
@@ -145,10 +199,51 @@ async function push({ registry }: Bench, content: Buffer<ArrayBuffer>): Promise<
     body: content,
   });
   assert.equal(response.status, 201, await response.text());
-  return `${blobs}/${digest}`;
+  return async ({ mirror }) => {
+    const pulled = await fetch(`http://${mirror}${blobs}/${digest}?ns=${registry.host}`);
+    assert.equal(pulled.status, 200);
+    assert.ok(content.equals(Buffer.from(await pulled.arrayBuffer())), "the blob differs");
+  };
 }
 
-async function savedBytes(adminListen: string): Promise<number> {
+/** Each download runs the dfget of every program. */
+async function startFileServer(bench: Bench, programs: readonly string[]): Promise<Publish> {
+  const files = new Map<string | undefined, Buffer>();
+  const server = createServer(({ url, headers }, response) => {
+    const content = files.get(url);
+    if (content === undefined) return void response.writeHead(404).end();
+    const part = parseRange(headers.range, content.length);
+    response.setHeader("etag", '"1"');
+    if (!("range" in part)) return void response.end(content);
+    response.statusCode = 206;
+    response.setHeader("content-range", formatContentRange(part.range, content.length));
+    response.end(content.subarray(part.range.start, part.range.end));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  bench.atEnd(async () => server.close().closeAllConnections());
+  return async () => {
+    const path = `/${files.size}`;
+    const content = compressibleContent();
+    files.set(path, content);
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
+    const output = join(bench.folder, "output");
+    return async ({ mirror }) => {
+      for (const program of programs) {
+        const flags = ["-O", output, "--agent", mirror, "--disable-back-to-source"];
+        await run(process.execPath, [program, "get", url, ...flags]);
+        assert.ok(content.equals(await readFile(output)), "the file differs");
+        await rm(output);
+      }
+    };
+  };
+}
+
+function savedBytes(adminListen: string): Promise<number> {
+  return metric(adminListen, "compression_saved_bytes_total");
+}
+
+async function metric(adminListen: string, name: string): Promise<number> {
   const metrics = await (await fetch(`http://${adminListen}/metrics`)).text();
-  return Number(/^sampan_pieces_compression_saved_bytes_total (\S+)$/m.exec(metrics)?.[1] ?? 0);
+  const line = metrics.split("\n").find((each) => each.startsWith(`sampan_pieces_${name} `));
+  return Number(line?.split(" ")[1] ?? 0);
 }
