@@ -124,6 +124,8 @@ test("a change is noticed after its time is restored and its link is deleted", a
     const held = await store.open(blob.digest, blob.content.byteLength);
     for (let piece = 0; piece < 5; piece++) await writePiece(held, blob, piece);
     await held.prove();
+    // The first call sets the modification time back.
+    await held.expose();
     await link(held.file?.path ?? "", output);
     await utimes(output, 1, 1);
     await held.expose();
