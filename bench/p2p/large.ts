@@ -17,8 +17,8 @@ import { starMissing } from "./star.ts";
 
 const release = "0.2.0";
 const links = { nodes: 1, rate: Number.POSITIVE_INFINITY };
-/** A small first file shows that the daemons have found each other. */
-const warmUpBytes = 1024 * 1024;
+/** A first file shows that the daemons have found each other. Dragonfly shares none of one piece. */
+const warmUpBytes = 16 * 1024 * 1024;
 
 const labels: Readonly<Record<keyof Cost, readonly [label: string, unit: string]>> = {
   time: ["time", "s"],
