@@ -17,7 +17,6 @@ import { accepted } from "./failures.ts";
 import { planSegments } from "./ranges.ts";
 import type { Transfer } from "./transfer.ts";
 
-const chunkBytes = 4 * 1024 * 1024;
 const stickyBit = 0o1000;
 
 export interface HandOverOptions {
@@ -62,12 +61,14 @@ export class HandOver {
       partial.add([0, bytes]);
       return await received(bytes, signal);
     }
-    const buffer = Buffer.allocUnsafe(chunkBytes);
+    const buffer = await partial.copyBuffer(bytes);
     for (let [start, end] of gaps) {
       while (start < end) {
         signal.throwIfAborted();
         while (cached.end <= start) cached = await this.#next();
-        const length = Math.min(chunkBytes, end - start, cached.end - start);
+        // After a resume at any offset, the second chunk is aligned again.
+        const room = buffer.length - (start % buffer.length);
+        const length = Math.min(room, end - start, cached.end - start);
         const { bytesRead } = await handle.read(buffer, 0, length, start);
         if (bytesRead === 0) throw modifiedError();
         checkSame(handle, cached);

@@ -19,15 +19,21 @@ import {
 } from "node:fs/promises";
 import { join } from "node:path";
 import { IoError } from "@sampan/env";
+import { DirectWriter } from "./direct-writer.ts";
 import { contentOf, publish } from "./output.ts";
 import { addSpan, type Span } from "./ranges.ts";
 
-/** A copy by the kernel can be neither interrupted nor resumed, so a larger file is only cloned. */
-const kernelCopyBytesMax = 2 * 1024 ** 3;
+/**
+ * A copy by the kernel fills the page cache, and can be neither interrupted nor resumed. A larger file
+ * is cloned, or else written with direct I/O.
+ */
+export const kernelCopyBytesMax = 512 * 1024 * 1024;
+const copyBufferBytes = 8 * 1024 * 1024;
 
 export class PartialFile {
   readonly #base: string;
   readonly #handle: FileHandle;
+  #direct: DirectWriter | null = null;
   #done: readonly Span[];
 
   private constructor(base: string, handle: FileHandle, done: readonly Span[]) {
@@ -58,8 +64,17 @@ export class PartialFile {
     return this.#done;
   }
 
+  /** Returns the buffer through which to copy a local file of this size. */
+  async copyBuffer(bytes: number): Promise<Uint8Array> {
+    if (bytes > kernelCopyBytesMax) {
+      this.#direct ??= await DirectWriter.open(this.#handle, copyBufferBytes);
+    }
+    return this.#direct?.buffer ?? Buffer.allocUnsafe(Math.min(bytes, copyBufferBytes));
+  }
+
   async write(position: number, chunk: Uint8Array): Promise<void> {
-    for (let at = 0; at < chunk.length; ) {
+    let at = (await this.#direct?.write(position, chunk)) ?? 0;
+    while (at < chunk.length) {
       at += (await this.#handle.write(chunk, at, chunk.length - at, position + at)).bytesWritten;
     }
     if (chunk.length > 0) this.add([position, position + chunk.length]);
@@ -118,6 +133,7 @@ export class PartialFile {
 
   /** With `keep`, a later download can resume from the last checkpoint. */
   async close(keep: boolean): Promise<void> {
+    await this.#direct?.close();
     await this.#handle.close();
     for (const suffix of keep ? ["next"] : ["done", "next", "data"]) {
       await rm(`${this.#base}.${suffix}`, { force: true });

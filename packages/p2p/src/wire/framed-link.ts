@@ -90,6 +90,8 @@ export class FramedLink implements Link {
     this.closed = new Promise((resolve) => {
       stream.once("close", () => resolve(this.#onClose()));
     });
+    // TLS copies the parts of a gathered write. For large frames, separate writes are cheaper.
+    if (this.isDataLink) Object.assign(stream, { _writev: null });
     stream.on("error", (error) => this.#setReason(errorMessage(error)));
     stream.on("data", (chunk: Buffer) => this.take(chunk));
     // An end without `bye` means that the peer died or the network dropped the connection.
@@ -206,16 +208,14 @@ export class FramedLink implements Link {
   #write(message: MessageOf<"data">): Promise<boolean> {
     const stream = this.#stream;
     return new Promise((resolve) => {
-      // TLS copies the parts of a corked write. For a large frame, a second write is cheaper.
-      const corks = !this.isDataLink;
-      if (corks) stream.cork();
+      stream.cork();
       stream.write(encodeDataHead(message));
       stream.write(message.content, (error) => {
         // A completed write shows that the peer is alive, even if its pong is delayed.
         this.#wasActive = true;
         resolve(error === null || error === undefined);
       });
-      if (corks) stream.uncork();
+      stream.uncork();
     });
   }
 
