@@ -5,6 +5,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { isPrepared, prepare } from "#clients/built-programs";
+import { releasedNeed, releasedProgram } from "#clients/swarm/released";
 import { type BenchOptions, BenchRefusal, type Better, type Row, row } from "../harness/result.ts";
 import { aria2 } from "./aria2.ts";
 import { goodput, swarmBound } from "./bound.ts";
@@ -16,6 +18,8 @@ import { type Round, runRound } from "./round.ts";
 import { sampan } from "./sampan.ts";
 import { starMissing } from "./star.ts";
 import type { Way } from "./way.ts";
+
+const release = "0.2.0";
 
 interface Workload {
   readonly name: string;
@@ -33,7 +37,10 @@ const workloads: readonly Workload[] = [
   {
     name: "dfget",
     way: withDfget(sampanFiles("sampan")),
-    peers: { dragonfly: withDfget(dragonfly) },
+    peers: {
+      dragonfly: withDfget(dragonfly),
+      [release]: withDfget(sampanFiles(release, { program: releasedProgram(release) })),
+    },
     warmUps: 0,
     overBoundMax: 1.4,
   },
@@ -89,6 +96,8 @@ export async function benchSwarm(options: BenchOptions): Promise<Row[]> {
   const missing = [starMissing(), ...ways.map((way) => way.missing())];
   const complaints = missing.filter((text) => text !== null);
   if (complaints.length > 0) throw new BenchRefusal(complaints.join("\n"));
+  const need = releasedNeed(release);
+  if (options.peers.includes(release) && !isPrepared(need)) await prepare(need);
   const rows: Row[] = [];
   for (const workload of wanted) {
     rows.push(...rowsOf(workload, await runRounds(workload, options), options));
