@@ -95,7 +95,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   kv-ycsb        YCSB workloads A to F on a standalone node, with go-ycsb
   links          P2P connections: throughput, CPU time, and memory of 5,000 idle ones
   p2p            one blob to N nodes at once over shaped links (needs root); peers: aria2, curl,
-                 dragonfly (--only pull, started or dfget; SAMPAN_BENCH_LOGS=DIR keeps the logs)
+                 dragonfly, 0.2.0 (--only pull, started or dfget; SAMPAN_BENCH_LOGS=DIR keeps the logs)
   p2p-files      one file to 8 nodes, with and without compression (needs root); peers: curl
   p2p-idle       memory and CPU time of an idle agent
   p2p-large      one large file to one node over an unlimited link (needs root), compared with 0.2.0,

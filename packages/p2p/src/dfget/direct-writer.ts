@@ -28,7 +28,10 @@ export class DirectWriter {
     try {
       const { buffer } = new WebAssembly.Memory({ initial: bufferBytes / alignmentBytes });
       const flags = constants.O_WRONLY | constants.O_DIRECT;
-      return new DirectWriter(new Uint8Array(buffer), await open(`/proc/self/fd/${file.fd}`, flags));
+      return new DirectWriter(
+        new Uint8Array(buffer),
+        await open(`/proc/self/fd/${file.fd}`, flags),
+      );
     } catch {
       return null;
     }
