@@ -30,6 +30,7 @@ export * from "./project.ts";
 export * from "./quota.ts";
 export * from "./registry.ts";
 export * from "./replication.ts";
+export * from "./restore.ts";
 export * from "./retention.ts";
 export * from "./retention-rule.ts";
 export * from "./robot.ts";
