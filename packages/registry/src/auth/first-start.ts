@@ -8,6 +8,7 @@ import type { FormatFailure } from "../features/system/installation.store.ts";
 import { install, isInstalled } from "../features/system/installation.store.ts";
 import type { UpgradeOptions } from "../features/system/upgrade.store.ts";
 import { pendingMigration, upgrade } from "../features/system/upgrade.store.ts";
+import { saveTrashSettings, type TrashSettings } from "../features/trash/period/period.store.ts";
 import { findUser, setPasswordHash } from "../features/users/users.store.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
@@ -25,6 +26,8 @@ export type PasswordFailure = { readonly code: "password-weak"; readonly message
 export interface InitialiseOptions extends Omit<UpgradeOptions, "onProgress"> {
   /** Used only if the store is empty; null generates a password. */
   readonly adminPassword: string | null;
+  /** The server's settings for the recycle bin. Without them, a new installation has it off. */
+  readonly trash?: TrashSettings;
 }
 
 /**
@@ -41,7 +44,9 @@ export async function initialise(
   const there: Initialised = { created: false, generatedPassword: null };
   if (installed.value) {
     const migrated = await migrate(env, store, options);
-    return migrated.ok ? ok(there) : migrated;
+    if (!migrated.ok) return migrated;
+    const saved = options.trash ? await saveTrashSettings(store, options.trash) : ok(null);
+    return saved.ok ? ok(there) : saved;
   }
   const password = options.adminPassword ?? generatePassword(env);
   const hash = await hashOf(env, password);
@@ -49,6 +54,7 @@ export async function initialise(
   const created = await install(store, {
     adminPasswordHash: hash.value,
     nowMs: env.clock.now(),
+    trash: options.trash,
   });
   if (!created.ok) return created;
   if (!created.value) return ok(there);

@@ -47,3 +47,4 @@ export * from "./trust.ts";
 export * from "./user.ts";
 export * from "./webhook.ts";
 export * from "./workload-identity.ts";
+export * from "./trash-status.ts";

@@ -2,6 +2,7 @@
 // Harbor's items for features that this registry lacks.
 
 import type { Result } from "@sampan/env";
+import { normalizeTrashSetting } from "../../core/trash-period.ts";
 import { parseSyslogEndpoint } from "../audit/syslog.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
 import { loginItems, type SecretName, secretCharsMax, secretUrlItems } from "./login-items.core.ts";
@@ -50,6 +51,16 @@ export const configurationItems = {
     default: -1,
     means: "Default storage quota of a new project, in bytes; -1 means no limit",
     refuse: limit,
+  },
+  trash_retention: {
+    default: "default",
+    means:
+      "How long deletions stay in the recycle bin, such as 7d or off; overrides trashRetention",
+    refuse(value) {
+      const period = normalizeTrashSetting(String(value));
+      return period.ok ? null : period.error;
+    },
+    trimmed: true,
   },
   notification_enable: {
     default: true,

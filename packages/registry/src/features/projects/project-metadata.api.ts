@@ -2,6 +2,7 @@
 // "false".
 
 import { err, ok, type Result } from "@sampan/env";
+import { normalizeTrashSetting } from "../../core/trash-period.ts";
 import { storageLimitBytesMax } from "../quotas/quota.core.ts";
 
 type Rule =
@@ -19,6 +20,8 @@ type Rule =
   | "limit"
   /** A number of bytes, or -1 or 0 for no limit. */
   | "size"
+  /** A duration, `off` or `default`. */
+  | "period"
   /** Part of the repository filter, whose pattern and kind are validated together. */
   | "filter";
 
@@ -44,6 +47,8 @@ const rules: Readonly<Record<string, Rule>> = {
   retention_id: "retention",
   // The ID that an imported project had in Harbor, whose portal URLs contain it.
   harbor_project_id: "id",
+  // How long the recycle bin, which Harbor lacks, keeps a deletion.
+  trash_retention: "period",
 };
 
 /** The settings of proxy cache projects. They are ignored for other projects, as in Harbor. */
@@ -104,11 +109,20 @@ export function readMetadata(
         return ok(`${Number(value)}`);
       }
       return err(`metadata ${key} must be a whole number of bytes up to 2^50, or -1 for no limit`);
+    case "period":
+      return readPeriod(key, value, isProxy);
     case "filter":
       return ok(value);
     case undefined:
       return err(`unknown metadata key ${JSON.stringify(key)}`);
   }
+}
+
+function readPeriod(key: string, value: string, isProxy: boolean): Result<string, string> {
+  const period = normalizeTrashSetting(value);
+  if (!period.ok) return err(`metadata ${key} ${period.error}`);
+  if (!isProxy || ["off", "default"].includes(period.value)) return period;
+  return err(`cannot set metadata ${key}: a proxy cache project has no recycle bin`);
 }
 
 // The values that Go's `strconv.ParseBool` accepts, since Harbor's clients may send any of them.

@@ -11,6 +11,7 @@ import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { addProject } from "../projects/projects.store.ts";
+import { installTrashSettings, type TrashSettings } from "../trash/period/period.store.ts";
 import { addUser, findUser } from "../users/users.store.ts";
 
 /**
@@ -60,7 +61,11 @@ function checkFormat(value: Uint8Array): Result<boolean, FormatFailure> {
  */
 export function install(
   store: Store,
-  options: { readonly adminPasswordHash: string; readonly nowMs: number },
+  options: {
+    readonly adminPasswordHash: string;
+    readonly nowMs: number;
+    readonly trash?: TrashSettings | undefined;
+  },
 ): Promise<Result<boolean, FormatFailure | CommitFailure>> {
   return runTransaction(store, async (transaction, attempt) => {
     const value = await transaction.get(formatKey());
@@ -80,6 +85,7 @@ export function install(
     assert(id === adminId, "the first user is the administrator");
     const library = { name: libraryName, public: true, metadata: {}, ownerId: adminId, ...by };
     await addProject(transaction, outbox, library);
+    if (options.trash !== undefined) installTrashSettings(transaction, options.trash);
     return ok(true);
   });
 }

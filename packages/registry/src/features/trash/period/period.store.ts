@@ -1,0 +1,76 @@
+// How long the recycle bin keeps a deletion. The first of these that is set applies:
+//
+//   1. the project's metadata `trash_retention`
+//   2. the system setting `trash_retention`
+//   3. the server's `trashRetention`, which every start copies into the store
+//   4. seven days, unless the installation was upgraded or its server sets `gcGrace`
+
+import { ok, type Result } from "@sampan/env";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { defaultTrashPeriodMs, parseTrashPeriod } from "../../../core/trash-period.ts";
+import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
+import { findSetting, putSetting } from "../../../meta/settings.ts";
+import type { TrashPeriodSource } from "../../../schema/trash-status.ts";
+import { readConfiguration } from "../../configuration/configuration.store.ts";
+import type { Project } from "../../projects/projects.store.ts";
+
+export interface TrashSettings {
+  /** 0 turns the bin off, and null selects the default. */
+  readonly retentionMs: number | null;
+  /** The operator has chosen how soon space is freed, so the bin is off by default. */
+  readonly setsGcGrace?: boolean;
+}
+
+/** `isNew` is true if the installation was created with a recycle bin. */
+type SettingsRecord = TrashSettings & { readonly isNew: boolean };
+
+const settingName = "trash";
+
+export interface TrashPeriod {
+  /** 0 if the bin is off. */
+  readonly periodMs: number;
+  readonly source: TrashPeriodSource;
+}
+
+type ProjectSettings = Pick<Project, "metadata" | "registryId">;
+
+/** Returns the period of a project, or of the system if `project` is null. Reads at most two keys. */
+export async function readTrashPeriod(
+  reader: Reader,
+  project: ProjectSettings | null,
+): Promise<TrashPeriod> {
+  if (project?.registryId !== undefined) return { periodMs: 0, source: "proxy_cache" };
+  const own = parseTrashPeriod(project?.metadata["trash_retention"] ?? "");
+  if (own.ok) return { periodMs: own.value, source: "project" };
+  const system = parseTrashPeriod((await readConfiguration(reader)).trash_retention);
+  if (system.ok) return { periodMs: system.value, source: "system" };
+  const server = await readSettings(reader);
+  if (server.retentionMs !== null) return { periodMs: server.retentionMs, source: "server" };
+  if (!server.isNew) return { periodMs: 0, source: "upgrade" };
+  if (server.setsGcGrace) return { periodMs: 0, source: "gc_grace" };
+  return { periodMs: defaultTrashPeriodMs, source: "default" };
+}
+
+async function readSettings(reader: Reader): Promise<SettingsRecord> {
+  const stored = await findSetting<SettingsRecord>(reader, settingName);
+  return { isNew: false, retentionMs: null, setsGcGrace: false, ...stored };
+}
+
+/** Runs in the transaction that creates the installation. */
+export function installTrashSettings(transaction: Transaction, settings: TrashSettings): void {
+  putSetting(transaction, settingName, { ...settings, isNew: true });
+}
+
+/** Writes only if a setting has changed, so that a server starts on a full disk. */
+export function saveTrashSettings(
+  store: Store,
+  { retentionMs, setsGcGrace = false }: TrashSettings,
+): Promise<Result<null, CommitFailure>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    const stored = await readSettings(transaction);
+    if (stored.retentionMs !== retentionMs || stored.setsGcGrace !== setsGcGrace) {
+      putSetting(transaction, settingName, { ...stored, retentionMs, setsGcGrace });
+    }
+    return ok(null);
+  });
+}
