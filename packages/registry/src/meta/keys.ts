@@ -79,8 +79,6 @@
 //
 //   SV  feature:u8 kind:u8 …                   every newer key; see `featurePrefix`
 //
-//   Reserved: SH (history of tags)
-//
 // References are records, never counters: two pushes of one layer then write different keys.
 // Records shared by all repositories (Sc, Sg, Sb) are written only when they are new or a push
 // finds them condemned, so pushes that share base layers do not conflict. Only the sequencer
@@ -183,6 +181,8 @@ export const featureBytes = {
   pulls: 24,
   importLedger: 25,
   importedContent: 26,
+  trash: 27,
+  tagHistory: 28,
 } as const;
 
 /**

@@ -17,6 +17,7 @@ import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
 import { optionalBlobs, referrerArtifactType, requiredBlobs } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
+import type { Cause } from "../../core/cause.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
@@ -92,6 +93,8 @@ export interface ManifestPush {
   readonly sparse?: boolean;
   /** The user name for the audit log, or `anonymous`. */
   readonly actor: string;
+  /** The cause in the history of the tags. The default is a push. */
+  readonly cause?: Cause | undefined;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
   /** The version of a replicated write. The caller checks it against `tagVersionAheadMsMax`. */
@@ -213,7 +216,8 @@ async function runPush(
   const plan = await withOptionalBlobs(transaction, planned);
   const { push, outline } = plan;
   const seen = await readPush(transaction, plan);
-  if (seen.project[0] === null) return err({ code: "project-unknown" });
+  const [project = null] = seen.project;
+  if (project === null) return err({ code: "project-unknown" });
   const [repository = null] = seen.repository;
   const isCondemned = repository !== null && decodeRepository(repository).state.type !== "live";
   if (isCondemned && (await isBeingDeleted(transaction, push.repository))) {
@@ -249,7 +253,7 @@ async function runPush(
     await lockChildren(transaction, plan);
     linkManifest(transaction, plan, children);
   }
-  const { moved, raised } = await moveTags(transaction, push, seen);
+  const { moved, raised } = await moveTags(transaction, push, { ...seen, project });
   if (linked && moved.length > 0) {
     await transaction.lock([manifestKey(push.repository, push.digest)]);
   }

@@ -3,10 +3,13 @@
 import type { Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag, TagState } from "@sampan/oci/model";
 import { isNewerTagState } from "@sampan/oci/model";
+import { byPush, type Cause } from "../../core/cause.ts";
 import {
   immutableTagsIn,
   type TagImmutable,
 } from "../../features/immutability/immutable-tags.store.ts";
+import { decodeProject } from "../../features/projects/projects.store.ts";
+import { recordTagChange } from "../../features/tag-history/changes.store.ts";
 import type { Values } from "../../meta/groups.ts";
 import { manifestTagKey } from "../../meta/keys.ts";
 import { unlistUntagged } from "../manifests/artifact-visibility.ts";
@@ -23,6 +26,8 @@ export interface TagsPush {
   readonly manifest: { readonly mediaType: string };
   /** Size of the manifest. */
   readonly bytes: number;
+  readonly actor: string;
+  readonly cause?: Cause | undefined;
   readonly nowMs: number;
   readonly tagVersion?: number | undefined;
   readonly pushedMs?: number | undefined;
@@ -79,9 +84,9 @@ export interface TagChanges {
 export async function moveTags(
   transaction: Transaction,
   push: TagsPush,
-  stored: StoredTags,
+  stored: StoredTags & { readonly project: Uint8Array },
 ): Promise<TagChanges> {
-  const { repository, digest } = push;
+  const { repository, digest, actor, cause = byPush, nowMs: atMs } = push;
   const { mediaType } = push.manifest;
   const isReplicated = (push.tagVersion ?? push.pushedMs) !== undefined;
   const moved: Tag[] = [];
@@ -100,6 +105,9 @@ export async function moveTags(
       continue;
     }
     putTag(transaction, { repository, tag }, { ...record, tagVersion });
+    const projectId = decodeProject(stored.project).id;
+    const change = { projectId, repository, tag, digest, previous: before, actor, cause, atMs };
+    recordTagChange(transaction, change);
     if (stored.tombstones[index] !== null) transaction.delete(tombstoneKey({ repository, tag }));
     if (before !== null) {
       transaction.delete(manifestTagKey(repository, before.digest, tag));

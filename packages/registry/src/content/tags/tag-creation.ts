@@ -4,8 +4,12 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { byUser } from "../../core/cause.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
+import { projectKey } from "../../features/projects/project-keys.store.ts";
+import { decodeProject } from "../../features/projects/projects.store.ts";
+import { recordTagChange } from "../../features/tag-history/changes.store.ts";
 import { manifestKey, outlineKey, tagKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
@@ -34,26 +38,30 @@ export async function createTag(
   what: TagCreation,
 ): Promise<Result<null, TagCreationFailure | CommitFailure>> {
   const { repository, digest, tag, actor, nowMs } = what;
-  if (projectOf(repository) === null) return err({ code: "manifest-unknown" });
+  const projectName = projectOf(repository);
+  if (projectName === null) return err({ code: "manifest-unknown" });
   const keys = [
     manifestKey(repository, digest),
     tagKey(repository, tag),
     outlineKey(digest),
     tombstoneKey(what),
+    projectKey(projectName),
   ];
   return runTransaction<null, TagCreationFailure>(store, async (transaction, attempt) => {
     if (attempt.isRetry) await transaction.lock([manifestKey(repository, digest)], { hot: true });
-    const [link = null, value = null, outline = null, tombstone = null] =
+    const [link = null, value = null, outline = null, tombstone = null, project = null] =
       await transaction.getMany(keys);
     const isOurs = value !== null && attempt.mayBeDone && decodeTag(value).digest === digest;
     if (isOurs) return ok(null);
     if (value !== null) return err({ code: "tag-exists" });
-    if (link === null) return err({ code: "manifest-unknown" });
+    if (link === null || project === null) return err({ code: "manifest-unknown" });
     // Conflicts with a concurrent deletion of the manifest.
     await transaction.lock([manifestKey(repository, digest)]);
     const { mediaType, bytes, pushedMs } = decodeManifest(link);
     const tagVersion = nextTagVersion(tagStateOf(null, tombstone), nowMs);
     putTag(transaction, what, { digest, mediaType, bytes, pushedMs: nowMs, tagVersion });
+    const projectId = decodeProject(project).id;
+    recordTagChange(transaction, { ...what, projectId, previous: null, cause: byUser, atMs: nowMs });
     if (tombstone !== null) transaction.delete(tombstoneKey(what));
     // A child of an index is listed from now on.
     const isAccessory = outline !== null && decodeOutline(outline).isAccessory;
