@@ -1,7 +1,7 @@
 // Records the changes of tags. A change is one row, which the transaction that writes the tag adds
 // without a read.
 //
-//   kind 1   project:u32 repository:text tag:text startTs:u64   →   version ‖ flags:u8 ‖ atMs:varint ‖
+//   kind 1   project:u32 path:text tag:text startTs:u64   →   version ‖ flags:u8 ‖ atMs:varint ‖
 //            actor:text ‖ cause:u8 ‖ [executionId:varint] ‖ [digest] ‖ [previous digest ‖ pushedMs:varint]
 //   kind 2   cause:u8 isRemote:u8 execution:u64, then as kind 1   →   (empty) the execution deleted or
 //            overwrote the tag
@@ -20,11 +20,16 @@ import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
 
 export interface ProjectTag {
   readonly projectId: number;
-  readonly repository: RepositoryName;
+  /** The repository without its project, which may be restored under another name. */
+  readonly path: string;
   readonly tag: Tag;
 }
 
-export interface TagChange extends ProjectTag {
+export function pathOf(repository: RepositoryName): string {
+  return repository.slice(repository.indexOf("/") + 1);
+}
+
+interface Change {
   /** Null if the tag was deleted. */
   readonly digest: Digest | null;
   /** The tag's record before the change, or null if there was none. */
@@ -35,7 +40,11 @@ export interface TagChange extends ProjectTag {
   readonly atMs: number;
 }
 
-export interface StoredChange extends TagChange {
+export interface TagChange extends Change, Omit<ProjectTag, "path"> {
+  readonly repository: RepositoryName;
+}
+
+export interface StoredChange extends Change, ProjectTag {
   readonly startTs: Timestamp;
   /** True if earlier changes have expired, and `previous` with them. */
   readonly isTruncated: boolean;
@@ -46,11 +55,11 @@ const flags = { digest: 1, previous: 2, execution: 4, remote: 8, truncated: 16 }
 
 export const changesPrefix = featurePrefix("tagHistory", 1);
 
-export function tagSegments({ projectId, repository, tag }: ProjectTag): string {
-  return u32Segment(projectId) + textSegment(repository) + textSegment(tag);
+export function tagSegments({ projectId, path, tag }: ProjectTag): string {
+  return u32Segment(projectId) + textSegment(path) + textSegment(tag);
 }
 
-export function changeKey(tag: ProjectTag, startTs: Timestamp): Key {
+function changeKey(tag: ProjectTag, startTs: Timestamp): Key {
   return bytes(changesPrefix + tagSegments(tag) + u64Segment(startTs));
 }
 
@@ -59,22 +68,23 @@ export function executionPrefix({ type, isRemote, executionId = 0 }: Cause): str
   return featurePrefix("tagHistory", 2) + kind + u64Segment(BigInt(executionId));
 }
 
-function executionKey(change: TagChange, startTs: Timestamp): Key | null {
+function executionKey(change: Change, tag: ProjectTag, startTs: Timestamp): Key | null {
   if (change.cause.executionId === undefined || change.previous === null) return null;
-  return bytes(executionPrefix(change.cause) + tagSegments(change) + u64Segment(startTs));
+  return bytes(executionPrefix(change.cause) + tagSegments(tag) + u64Segment(startTs));
 }
 
 /** Call it once for each tag that the transaction creates, moves or deletes. It writes one or two keys. */
 export function recordTagChange(transaction: Transaction, change: TagChange): void {
   const { startTs } = transaction;
-  transaction.put(changeKey(change, startTs), encodeChange(change, false));
-  const indexed = executionKey(change, startTs);
+  const tag = { projectId: change.projectId, path: pathOf(change.repository), tag: change.tag };
+  transaction.put(changeKey(tag, startTs), encodeChange(change, false));
+  const indexed = executionKey(change, tag, startTs);
   if (indexed !== null) transaction.put(indexed, Buffer.alloc(0));
 }
 
 export function deleteChange(transaction: Transaction, change: StoredChange): void {
   transaction.delete(changeKey(change, change.startTs));
-  const indexed = executionKey(change, change.startTs);
+  const indexed = executionKey(change, change, change.startTs);
   if (indexed !== null) transaction.delete(indexed);
 }
 
@@ -85,7 +95,7 @@ export function truncateAt(transaction: Transaction, change: StoredChange): void
   transaction.put(changeKey(change, change.startTs), value);
 }
 
-function encodeChange(change: TagChange, isTruncated: boolean): Uint8Array {
+function encodeChange(change: Change, isTruncated: boolean): Uint8Array {
   const { digest, previous, cause } = change;
   const writer = new RecordWriter(changeVersion);
   writer.u8(
@@ -120,7 +130,7 @@ export function decodeChange({ key, value }: Entry): StoredChange {
   }
   return {
     projectId: segments.u32(),
-    repository: segments.text() as RepositoryName,
+    path: segments.text(),
     tag: segments.text() as Tag,
     startTs: segments.u64(),
     atMs,

@@ -1,0 +1,117 @@
+// Limits the history of each tag by age and by count. The newest change beyond a limit stays as the start
+// of the history, because its state may have lasted into the period that is retained.
+
+import { type Env, errorMessage, ok } from "@sampan/env";
+import { runPeriodically } from "@sampan/env/async";
+import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
+import { trashPeriodMsMax } from "../../core/trash-period.ts";
+import { under } from "../../meta/keys.ts";
+import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
+import { millisecondsOf } from "../backup/origin.store.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
+import { findProjectById } from "../projects/projects.store.ts";
+import { readTrashPeriod } from "../trash/period/period.store.ts";
+import {
+  changesPrefix,
+  decodeChange,
+  deleteChange,
+  type StoredChange,
+  tagSegments,
+  truncateAt,
+} from "./changes.store.ts";
+import { beginHistory, raiseHorizon } from "./horizon.store.ts";
+
+const dayMs = 86_400_000;
+const delayMs = 15 * 60_000;
+
+/** A change within the period of the project's recycle bin stays regardless of age and count. */
+export const historyLimits = { ageMs: 90 * dayMs, changesPerTag: 1_000, changesPerStep: 500 };
+
+type Expiry = typeof historyLimits & { readonly nowMs: number };
+
+export async function runExpiry(env: Env, store: Store, signal: AbortSignal): Promise<void> {
+  const startedMs = env.clock.now();
+  const begin = () => store.transact((transaction) => beginHistory(transaction, startedMs));
+  const warn = (error: unknown) => {
+    if (signal.aborted) return;
+    if (!isStoreFailure(error)) throw error;
+    env.log.warn("cannot maintain the tag history", { error: errorMessage(error) });
+  };
+  const expire = () => expireHistory(store, { ...historyLimits, nowMs: env.clock.now() }, signal);
+  const run = () => begin().then(expire).catch(warn);
+  await begin().catch(warn);
+  await runPeriodically(env.clock, { delayMs, intervalMs: dayMs, run }, signal);
+}
+
+/** The scan runs backwards, so it meets the newest change of each tag first. */
+interface Position {
+  readonly end: Key | null;
+  readonly tag: string;
+  /** The number of the tag's changes that stay. */
+  readonly kept: number;
+  /** The oldest change that stays, once the scan has reached it. */
+  readonly start: StoredChange | null;
+}
+
+export async function expireHistory(
+  store: Store,
+  expiry: Expiry,
+  signal: AbortSignal,
+): Promise<void> {
+  let position: Position = { end: under(changesPrefix).end, tag: "", kept: 0, start: null };
+  while (position.end !== null && !signal.aborted && !(await isReadOnly(store))) {
+    const step = await runTransaction<Position, never>(store, async (transaction) =>
+      ok(await expirePage(transaction, expiry, position)),
+    );
+    // A conflict means that another registry is doing the same work.
+    if (!step.ok) return;
+    position = step.value;
+  }
+}
+
+async function expirePage(
+  transaction: Transaction,
+  { nowMs, ageMs, changesPerTag, changesPerStep: limit }: Expiry,
+  position: Position,
+): Promise<Position> {
+  const range = { ...under(changesPrefix), end: position.end };
+  const entries = await transaction.scan(range, { limit, reverse: true });
+  const periods = new Map<number, number>();
+  let { tag, kept, start } = position;
+  // A deleted tag's last change goes after the others, which would otherwise describe a live tag.
+  const finishTag = async () => {
+    if (start === null || start.digest !== null || kept > 1) return;
+    deleteChange(transaction, start);
+    await raiseHorizon(transaction, start.projectId, start.atMs);
+  };
+  for (const change of entries.map(decodeChange)) {
+    if (tagSegments(change) !== tag) {
+      await finishTag();
+      [tag, kept, start] = [tagSegments(change), 0, null];
+    }
+    if (start !== null) {
+      deleteChange(transaction, change);
+      truncateAt(transaction, start);
+      continue;
+    }
+    kept += 1;
+    // The store's time protects a change from a registry whose clock was behind.
+    const age = nowMs - Math.max(change.atMs, millisecondsOf(change.startTs));
+    if (age <= ageMs && kept < changesPerTag) continue;
+    const { projectId } = change;
+    const periodMs = periods.get(projectId) ?? (await trashPeriodOf(transaction, projectId));
+    periods.set(projectId, periodMs);
+    if (age <= periodMs) continue;
+    start = change;
+    if (change.previous !== null) truncateAt(transaction, change);
+  }
+  const end = entries[limit - 1]?.key ?? null;
+  if (end === null) await finishTag();
+  return { end, tag, kept, start };
+}
+
+/** A deleted project may have had the longest period. */
+async function trashPeriodOf(reader: Reader, projectId: number): Promise<number> {
+  const project = await findProjectById(reader, projectId);
+  return project === null ? trashPeriodMsMax : (await readTrashPeriod(reader, project)).periodMs;
+}

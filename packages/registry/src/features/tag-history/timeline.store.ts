@@ -1,0 +1,87 @@
+// Reads the states that a tag has had, newest first.
+
+import type { Range, Reader } from "@sampan/kv/txn";
+import type { Digest } from "@sampan/oci/model";
+import { under } from "../../meta/keys.ts";
+import type { TagHistoryEntry } from "../../schema/tag-history.ts";
+import {
+  changesPrefix,
+  decodeChange,
+  type ProjectTag,
+  type StoredChange,
+  tagSegments,
+} from "./changes.store.ts";
+
+export interface PastState {
+  readonly action: TagHistoryEntry["action"];
+  /** Null while the tag was deleted. */
+  readonly digest: Digest | null;
+  readonly sinceMs: number;
+  /** The tag's push time, which a replica takes from its source. */
+  readonly pushedMs: number;
+  /** Null if a release without a history wrote the tag. */
+  readonly change: StoredChange | null;
+}
+
+export type Timeline = AsyncIterable<PastState>;
+
+const changesPerScan = 256;
+
+export function changesRange(tag: ProjectTag): Range {
+  return under(changesPrefix + tagSegments(tag));
+}
+
+export async function* readChanges(reader: Reader, tag: ProjectTag): AsyncGenerator<StoredChange> {
+  for (let range = changesRange(tag); ; ) {
+    const entries = await reader.scan(range, { limit: changesPerScan, reverse: true });
+    yield* entries.map(decodeChange);
+    const last = entries[changesPerScan - 1];
+    if (last === undefined) return;
+    range = { ...range, end: last.key };
+  }
+}
+
+/** A state that no change explains is taken from the tag's record, or from the change that ended it. */
+export async function* timelineOf(
+  current: StoredChange["previous"],
+  newestFirst: AsyncIterable<StoredChange> | Iterable<StoredChange>,
+): Timeline {
+  let record = current;
+  for await (const change of newestFirst) {
+    const { digest, atMs: sinceMs } = change;
+    if (record !== null && record.digest !== digest) yield unrecorded(record);
+    const pushedMs = record?.digest === digest ? record.pushedMs : sinceMs;
+    yield { action: actionOf(change), digest, sinceMs, pushedMs, change };
+    if (change.isTruncated) return;
+    record = change.previous;
+  }
+  if (record !== null) yield unrecorded(record);
+}
+
+function unrecorded({ digest, pushedMs }: NonNullable<StoredChange["previous"]>): PastState {
+  return { action: "set", digest, sinceMs: pushedMs, pushedMs, change: null };
+}
+
+function actionOf({ digest, previous, isTruncated }: StoredChange): PastState["action"] {
+  if (digest === null) return "deleted";
+  if (isTruncated) return "set";
+  return previous === null ? "created" : "moved";
+}
+
+export type StateAt =
+  | { readonly type: "known"; readonly state: PastState }
+  | { readonly type: "not-created" }
+  | { readonly type: "unknown"; readonly knownSinceMs: number };
+
+/** If clocks disagreed, the last change that is dated `atMs` or earlier counts. */
+export async function stateAt(
+  timeline: Timeline,
+  { atMs, horizonMs }: { readonly atMs: number; readonly horizonMs: number },
+): Promise<StateAt> {
+  let knownSinceMs = horizonMs;
+  for await (const state of timeline) {
+    if (state.sinceMs <= atMs) return { type: "known", state };
+    knownSinceMs = state.action === "created" ? Math.min(state.sinceMs, horizonMs) : state.sinceMs;
+  }
+  return atMs < knownSinceMs ? { type: "unknown", knownSinceMs } : { type: "not-created" };
+}
