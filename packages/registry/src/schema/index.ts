@@ -44,6 +44,7 @@ export * from "./storage.ts";
 export * from "./system.ts";
 export * from "./tag-history.ts";
 export * from "./token.ts";
+export * from "./trash.ts";
 export * from "./trust.ts";
 export * from "./user.ts";
 export * from "./webhook.ts";

@@ -2,7 +2,7 @@
 // creates a link that no manifest uses yet, records what to check. Garbage collection therefore
 // never scans the whole registry.
 //
-//   work   version ‖ atMs:varint ‖ count:varint ‖ item*
+//   work   version ‖ atMs:varint ‖ count:varint ‖ item* [‖ 01 if urgent]
 //   item   1 ‖ repository:text ‖ digest     the repository's link to the blob, then the blob
 //          2 ‖ digest                       the blob
 //          3 ‖ digest                       the manifest's content
@@ -35,13 +35,17 @@ export interface WorkRow {
   /** Wall clock of that transaction, milliseconds since the epoch. */
   readonly atMs: number;
   readonly items: readonly WorkItem[];
+  /** The items skip the grace period. */
+  readonly isUrgent?: boolean;
 }
+
+type Work = Pick<WorkRow, "atMs" | "items" | "isUrgent">;
 
 /** Queues work. Call it at most once per stage in a transaction. */
 export function addWork(
   transaction: Transaction,
   stage: CollectionStage,
-  work: { readonly atMs: number; readonly items: readonly WorkItem[] },
+  work: Work,
 ): void {
   if (work.items.length === 0) return;
   transaction.put(collectionKey(stage, transaction.startTs), encodeWork(work));
@@ -87,7 +91,7 @@ export async function readWork(
   });
 }
 
-export function encodeWork(work: Pick<WorkRow, "atMs" | "items">): Uint8Array {
+export function encodeWork(work: Work): Uint8Array {
   const writer = new RecordWriter(workVersion);
   writer.varint(work.atMs);
   writer.varint(work.items.length);
@@ -96,6 +100,7 @@ export function encodeWork(work: Pick<WorkRow, "atMs" | "items">): Uint8Array {
     if (item.kind === "link") writer.text(item.repository);
     writer.digest(item.digest);
   }
+  if (work.isUrgent === true) writer.u8(1);
   return writer.finish();
 }
 
@@ -106,7 +111,7 @@ function decodeWork(stage: CollectionStage, { key, value }: Entry): WorkRow {
   const reader = new RecordReader(value, workVersion);
   const atMs = reader.varint();
   const items = Array.from({ length: reader.varint() }, () => readItem(reader));
-  return { key, stage, startTs, atMs, items };
+  return { key, stage, startTs, atMs, items, ...(!reader.done && { isUrgent: true }) };
 }
 
 function readItem(reader: RecordReader): WorkItem {

@@ -1,0 +1,146 @@
+// Removes an entry from the recycle bin, after a restore, a purge or its expiry. The first transaction
+// unlists it, so a listed entry is always whole. An entry of ordinary size needs no second one.
+
+import { ok, type Result } from "@sampan/env";
+import type { Store, Transaction } from "@sampan/kv/txn";
+import { repositoryDeletionKey } from "../../../content/gc/gc-keys.ts";
+import { addWork, type WorkItem } from "../../../content/gc/work-queue.ts";
+import { under } from "../../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { findProjectById } from "../../projects/projects.store.ts";
+import {
+  byDigest,
+  byPath,
+  byTag,
+  descriptionKey,
+  type EntryOf,
+  entryKey,
+  entryTagsRange,
+  holdKeys,
+  indexKey,
+  membersRange,
+  unlistedKey,
+  unlistedRange,
+} from "./keys.store.ts";
+import {
+  decodeRecord,
+  findEntry,
+  findRecord,
+  listingKeys,
+  putRecord,
+  repositoryOf,
+  rowsIn,
+  type TrashEntry,
+  type TrashMember,
+  type TrashTag,
+  type UnlistedEntry,
+} from "./records.store.ts";
+
+export interface EntryRemoval {
+  /** Wall clock, milliseconds since the epoch. */
+  readonly nowMs: number;
+  /** Garbage collection skips the grace period for what the removal frees. */
+  readonly isUrgent?: boolean;
+  /** Runs in the transaction that unlists the entry, for example to add an event. */
+  readonly onUnlist?: (transaction: Transaction, entry: TrashEntry) => void;
+}
+
+/** A step ends at this many keys, which leaves room for one more member of the largest size. */
+const stepKeys = 800;
+
+/** Returns false if the entry was not listed. */
+export async function removeEntry(
+  store: Store,
+  of: EntryOf,
+  how: EntryRemoval,
+): Promise<Result<boolean, CommitFailure>> {
+  let wasListed = false;
+  for (;;) {
+    const step = await runTransaction<boolean, never>(store, async (transaction) => {
+      const listed = await findEntry(transaction, of);
+      const unlisted =
+        listed === null ? await findRecord<UnlistedEntry>(transaction, unlistedKey(of)) : null;
+      const entry = listed ?? unlisted?.entry;
+      if (entry === undefined) return ok(true);
+      if (listed !== null) {
+        wasListed = true;
+        unlistEntry(transaction, entry);
+        how.onUnlist?.(transaction, entry);
+        await removeUnusedDescription(transaction, entry);
+      }
+      const isUrgent = how.isUrgent === true || unlisted?.isUrgent === true;
+      const items: WorkItem[] = [];
+      const isDone = await removeRows(transaction, entry, items);
+      addWork(transaction, "freed", { atMs: how.nowMs, items, isUrgent });
+      if (isDone) transaction.delete(unlistedKey(of));
+      else putRecord(transaction, unlistedKey(of), { entry, isUrgent });
+      return ok(isDone);
+    });
+    if (!step.ok) return step;
+    if (step.value) return ok(wasListed);
+  }
+}
+
+/** Unlists the entry in the caller's transaction. `removeEntry` or the collector removes its rows. */
+export function unlistEntry(transaction: Transaction, entry: TrashEntry): void {
+  for (const key of [entryKey(entry), ...listingKeys(entry)]) transaction.delete(key);
+  putRecord(transaction, unlistedKey(entry), { entry });
+}
+
+/** Returns true if no row is left. */
+async function removeRows(
+  transaction: Transaction,
+  entry: TrashEntry,
+  freed: WorkItem[],
+): Promise<boolean> {
+  let keys = 0;
+  for await (const { key, value } of rowsIn(transaction, entryTagsRange(entry, null))) {
+    if (keys >= stepKeys) return false;
+    transaction.delete(key);
+    transaction.delete(indexKey(byTag(entry, decodeRecord<TrashTag>(value).tag), entry.id));
+    keys += 2;
+  }
+  for await (const { key, value } of rowsIn(transaction, membersRange(entry))) {
+    if (keys >= stepKeys) return false;
+    const member = decodeRecord<TrashMember>(value);
+    const indexed = indexKey(byDigest(entry, member.digest), entry.id);
+    const rows = [key, indexed, ...holdKeys(entry, member)];
+    for (const row of rows) transaction.delete(row);
+    keys += rows.length;
+    freed.push({ kind: "content", digest: member.digest });
+    for (const digest of member.blobs) freed.push({ kind: "blob", digest });
+  }
+  return true;
+}
+
+/** A deleted repository's description goes with its last entry. */
+async function removeUnusedDescription(transaction: Transaction, entry: TrashEntry): Promise<void> {
+  const key = descriptionKey(entry);
+  if ((await transaction.get(key)) === null) return;
+  const first = { limit: 1, keysOnly: true };
+  if ((await transaction.scan(under(byPath(entry)), first)).length > 0) return;
+  // A deletion that is still running adds further entries.
+  const project = await findProjectById(transaction, entry.projectId);
+  const deletion = project === null ? null : repositoryDeletionKey(repositoryOf(project, entry));
+  if (deletion === null || (await transaction.get(deletion)) === null) transaction.delete(key);
+}
+
+/** An entry that is still being written after this long belongs to a deletion that has failed. */
+const abandonedMs = 60 * 60_000;
+const unlistedPage = 256;
+
+/** Removes a page of unlisted entries. Returns true if it removed any. */
+export async function removeUnlistedEntries(store: Store, nowMs: number): Promise<boolean> {
+  const due = await withSnapshot(store, async (reader) => {
+    const entries: TrashEntry[] = [];
+    for await (const { value } of rowsIn(reader, unlistedRange(null))) {
+      const { entry, walk } = decodeRecord<UnlistedEntry>(value);
+      if (walk !== undefined && nowMs - entry.deletedMs < abandonedMs) continue;
+      if (entries.push(entry) === unlistedPage) break;
+    }
+    return entries;
+  });
+  for (const entry of due) if (!(await removeEntry(store, entry, { nowMs })).ok) return false;
+  return due.length > 0;
+}

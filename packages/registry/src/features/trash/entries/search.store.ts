@@ -1,0 +1,140 @@
+// Finds the listed entries of the recycle bin.
+
+import type { Key, Reader } from "@sampan/kv/txn";
+import type { Digest, Tag } from "@sampan/oci/model";
+import type { CauseType } from "../../../core/cause.ts";
+import { keyAfter, readFeatureKey, under } from "../../../meta/keys.ts";
+import {
+  ageKey,
+  agesRange,
+  byDigest,
+  byDigestStart,
+  byExecution,
+  byPath,
+  byTag,
+  type EntryOf,
+  entriesPrefix,
+  entryKey,
+  entryTagKey,
+  idIn,
+  indexKey,
+} from "./keys.store.ts";
+import { decodeRecord, memberRoles, rowsIn, type TrashEntry } from "./records.store.ts";
+
+export interface EntryFilter {
+  readonly projectId: number;
+  readonly path?: string | undefined;
+  /** A tag of the artifact itself. */
+  readonly tag?: Tag | undefined;
+  /** The digest of the artifact itself or, with `orChild`, also of one of its children. */
+  readonly digest?: Digest | undefined;
+  readonly orChild?: boolean;
+  readonly cause?: CauseType | undefined;
+  readonly executionId?: number | undefined;
+}
+
+export interface EntryOrder {
+  /** The ID after which the list continues. */
+  readonly after?: string | null;
+  readonly oldestFirst?: boolean;
+}
+
+const idsPage = 128;
+
+/** Yields the matching entries, by default newest first. */
+export async function* entriesOf(
+  reader: Reader,
+  filter: EntryFilter,
+  { after = null, oldestFirst = false }: EntryOrder = {},
+): AsyncGenerator<TrashEntry> {
+  const { projectId } = filter;
+  const prefix = indexFor(filter);
+  const options = { limit: idsPage, reverse: !oldestFirst, keysOnly: true };
+  for (let last = after; ; ) {
+    const range = { ...under(prefix) };
+    if (last !== null && oldestFirst) range.start = keyAfter(indexKey(prefix, last));
+    if (last !== null && !oldestFirst) range.end = indexKey(prefix, last);
+    const ids = (await reader.scan(range, options)).map(({ key }) => idIn(key));
+    const keys = ids.map((id) => entryKey({ projectId, id }));
+    for (const entry of await readEntries(reader, keys)) {
+      if (await matches(reader, entry, filter)) yield entry;
+    }
+    last = ids[idsPage - 1] ?? null;
+    if (last === null) return;
+  }
+}
+
+/** Returns fewer than `limit` entries only at the end of the list. */
+export async function listEntries(
+  reader: Reader,
+  filter: EntryFilter,
+  page: EntryOrder & { readonly limit: number },
+): Promise<TrashEntry[]> {
+  const entries: TrashEntry[] = [];
+  for await (const entry of entriesOf(reader, filter, page)) {
+    if (entries.push(entry) >= page.limit) break;
+  }
+  return entries;
+}
+
+export async function findNewestEntry(
+  reader: Reader,
+  filter: EntryFilter,
+): Promise<TrashEntry | null> {
+  return (await listEntries(reader, filter, { limit: 1 }))[0] ?? null;
+}
+
+/** Lists the entries of all projects, including deleted ones, oldest first. */
+export async function listOldestEntries(
+  reader: Reader,
+  { after = null, limit }: { readonly after?: EntryOf | null; readonly limit: number },
+): Promise<TrashEntry[]> {
+  const range = after === null ? agesRange() : { ...agesRange(), start: keyAfter(ageKey(after)) };
+  const keys = (await reader.scan(range, { limit, keysOnly: true })).map(({ key }) => {
+    const segments = readFeatureKey(key);
+    return entryKey({ id: segments.text(), projectId: segments.u32() });
+  });
+  return readEntries(reader, keys);
+}
+
+/** Returns up to two digests of members that begin with `start`, such as `sha256:4f2a`. */
+export async function completeDigest(
+  reader: Reader,
+  { projectId, path }: Pick<EntryFilter, "projectId" | "path">,
+  start: string,
+): Promise<Digest[]> {
+  const found = new Set<Digest>();
+  for await (const { key } of rowsIn(reader, under(byDigestStart(projectId, start)))) {
+    const segments = readFeatureKey(key);
+    segments.u32();
+    const digest = segments.text() as Digest;
+    if (path === undefined || segments.text() === path) found.add(digest);
+    if (found.size === 2) break;
+  }
+  return [...found];
+}
+
+async function readEntries(reader: Reader, keys: readonly Key[]): Promise<TrashEntry[]> {
+  const values = await reader.getMany(keys);
+  return values.filter((value) => value !== null).map((value) => decodeRecord<TrashEntry>(value));
+}
+
+function indexFor({ projectId, path, tag, digest, executionId }: EntryFilter): string {
+  if (path !== undefined && digest !== undefined) return byDigest({ projectId, path }, digest);
+  if (path !== undefined && tag !== undefined) return byTag({ projectId, path }, tag);
+  if (executionId !== undefined) return byExecution(projectId, executionId);
+  return path === undefined ? entriesPrefix(projectId) : byPath({ projectId, path });
+}
+
+async function matches(reader: Reader, entry: TrashEntry, filter: EntryFilter): Promise<boolean> {
+  const { path = entry.path, digest = entry.digest, cause = entry.cause.type, tag } = filter;
+  const { executionId = entry.cause.executionId } = filter;
+  if (path !== entry.path || cause !== entry.cause.type) return false;
+  if (executionId !== entry.cause.executionId) return false;
+  if (digest !== entry.digest) {
+    if (filter.orChild !== true || entry.childCount === 0) return false;
+    const role = await reader.get(indexKey(byDigest(entry, digest), entry.id));
+    if (role?.[0] !== memberRoles.indexOf("child")) return false;
+  }
+  return tag === undefined || (await reader.get(entryTagKey(entry, entry.digest, tag))) !== null;
+}
