@@ -74,6 +74,7 @@ export type { Result } from "./result.ts";
 export { statusTextWith } from "./status-text.ts";
 export type { TagState } from "./tag-version.ts";
 export {
+  causeHeader,
   isNewerTagState,
   parseTagVersion,
   pushTimeHeader,

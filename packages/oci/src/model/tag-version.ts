@@ -5,6 +5,7 @@ import type { Digest } from "./digest.ts";
 export const tagVersionHeader = "sampan-tag-version";
 export const tagOriginHeader = "sampan-tag-origin";
 export const pushTimeHeader = "sampan-push-time";
+export const causeHeader = "sampan-cause";
 
 /** How far a carried version may be ahead of the receiver's clock. */
 export const tagVersionAheadMsMax = 60 * 60 * 1000;

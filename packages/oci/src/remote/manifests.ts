@@ -5,6 +5,7 @@ import { IoError, ok } from "@sampan/env";
 import type { Digest, Reference } from "../model/index.ts";
 import {
   bareMediaType,
+  causeHeader,
   computeDigest,
   digestAlgorithm,
   formatReference,
@@ -150,10 +151,11 @@ function digestHeader(response: HttpResponse): Digest | null {
   throw new IoError("protocol", `the registry returned an invalid digest: ${header}`);
 }
 
-function versionHeaders({ tagVersion, pushedMs }: TagWriteOptions): Record<string, string> {
+function versionHeaders({ tagVersion, pushedMs, cause }: TagWriteOptions): Record<string, string> {
   return {
     ...(tagVersion === undefined ? {} : { [tagVersionHeader]: String(tagVersion) }),
     ...(pushedMs === undefined ? {} : { [pushTimeHeader]: String(pushedMs) }),
+    ...(cause === undefined ? {} : { [causeHeader]: cause }),
   };
 }
 

@@ -28,6 +28,9 @@
 //                         replica lists and retains artifacts in the order of its source. Only an account
 //                         that may delete in the repository moves a stored time back.
 //
+// A PUT or DELETE may have `Sampan-Cause: import`, or `Sampan-Cause: replication N` with the ID of the
+// sender's execution. It only labels the change in the tag's history and in the recycle bin.
+//
 // Sites converge if every replicator follows these rules:
 // 1. Read the digest and the version together, and send that pair.
 // 2. Skip a target that has the digest only if it reports no version or one that is at least as high.
@@ -54,6 +57,8 @@ export interface TagWriteOptions {
   readonly tagVersion?: number | undefined;
   /** When the tag or digest was pushed at the source. */
   readonly pushedMs?: number | undefined;
+  /** The value of the `Sampan-Cause` header. */
+  readonly cause?: string | undefined;
 }
 
 /** Returns true if the target refused a write because its own state of the tag is newer. */

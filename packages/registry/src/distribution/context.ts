@@ -32,6 +32,8 @@ export interface DistributionContext {
   readonly findMissHandler?: FindMissHandler | undefined;
   /** If true, an index may reference manifests that the repository lacks. */
   readonly sparseIndexes: boolean;
+  /** True if the requests come from a feature of this registry. */
+  readonly isLocal?: boolean;
   readonly pool: BufferPool;
   readonly hashes: HashPool;
   readonly intake: UploadIntake;

@@ -1,7 +1,7 @@
 // The connections of an import: to Harbor, which is only read, and to Sampan.
 
 import { assert, type Env, IoError } from "@sampan/env";
-import { uncountedHeaders } from "@sampan/oci/model";
+import { causeHeader, uncountedHeaders } from "@sampan/oci/model";
 import {
   backoffMs,
   bytesSource,
@@ -57,7 +57,7 @@ export function connectHarbor(env: Env, options: SideOptions): Side {
 }
 
 export function connectSampan(env: Env, options: SideOptions): Side {
-  return sideOf(env, httpClientOf(env, options), options);
+  return sideOf(env, httpClientOf(env, options), options, { [causeHeader]: "import" });
 }
 
 function httpClientOf(env: Env, { url, credentials: _, ...tls }: SideOptions): HttpClient {
@@ -65,10 +65,14 @@ function httpClientOf(env: Env, { url, credentials: _, ...tls }: SideOptions): H
   return createHttpClient(env, { ...limits, ...tls, certsDirs, registry: new URL(url) });
 }
 
-function sideOf(env: Env, http: HttpClient, { url, credentials }: SideOptions): Side {
+function sideOf(env: Env, http: HttpClient, { url, credentials }: SideOptions, headers = {}): Side {
   return {
     api: withRetries(env, apiOf(http, url, credentials)),
-    remote: createRemote(env, { http, credentials }, { ...limits, registry: new URL(url) }),
+    remote: createRemote(
+      env,
+      { http, credentials },
+      { ...limits, headers, registry: new URL(url) },
+    ),
     close: () => http.close(),
   };
 }

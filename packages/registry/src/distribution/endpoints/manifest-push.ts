@@ -36,7 +36,7 @@ import {
 } from "../reply.ts";
 import { type Call, headerOf, queryOf, type RequestBody } from "../request.ts";
 import { repairManifest } from "../uploads/repair.ts";
-import { carriedPushTimeOf, carriedVersionOf } from "./tag-versions.ts";
+import { carriedCauseOf, carriedPushTimeOf, carriedVersionOf } from "./tag-versions.ts";
 
 /** What the path and query request: the tags to set, and the digest that the body must have. */
 interface Target {
@@ -146,6 +146,7 @@ async function push(
     content,
     sparse: context.sparseIndexes,
     actor: actorOf(call.identity),
+    cause: carriedCauseOf(context, call),
     nowMs: context.env.clock.now(),
     tagVersion,
     pushedMs: pushedMs ?? tagVersion,

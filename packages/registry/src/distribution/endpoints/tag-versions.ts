@@ -1,6 +1,7 @@
 // The Sampan-* headers of manifest requests (@sampan/oci, remote/tag-versions.ts).
 
 import {
+  causeHeader,
   parseTagVersion,
   pushTimeHeader,
   tagOriginHeader,
@@ -8,6 +9,8 @@ import {
   tagVersionHeader,
 } from "@sampan/oci/model";
 import type { ManifestStat } from "../../content/manifests/manifests.ts";
+import type { Cause } from "../../core/cause.ts";
+import type { DistributionContext } from "../context.ts";
 import { failureReply, type Reply } from "../reply.ts";
 import { type Call, headerOf } from "../request.ts";
 
@@ -38,6 +41,22 @@ export function carriedPushTimeOf(call: Call, nowMs: number): number | undefined
   return failureReply("tag-version-invalid", {
     message: "the Sampan-Push-Time header must be a whole number of milliseconds since the epoch",
   });
+}
+
+/**
+ * Returns the cause that a write states, or undefined for a user's write. A client cannot name an execution
+ * of this registry. Of a replication, 0.2.0 sends only the version.
+ */
+export function carriedCauseOf(context: DistributionContext, call: Call): Cause | undefined {
+  const text = headerOf(call.request, causeHeader);
+  if (text === "import") return { type: "import" };
+  const id = text?.match(/^replication (\d{1,15})$/)?.[1];
+  if (id === undefined && headerOf(call.request, tagVersionHeader) === null) return undefined;
+  return {
+    type: "replication",
+    ...(id !== undefined && { executionId: Number(id) }),
+    ...(context.isLocal !== true && { isRemote: true }),
+  };
 }
 
 /** Returns the names and values of the headers for a read that has asked for the version. */

@@ -36,6 +36,7 @@ function distributionFor(context: DistributionContext, actor: string): Distribut
     store: context.store,
     blobs: context.blobs,
     sparseIndexes: context.sparseIndexes,
+    isLocal: true,
     pool: context.pool,
     hashes: context.hashes,
     intake: context.intake,

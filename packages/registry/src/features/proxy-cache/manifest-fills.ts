@@ -151,6 +151,7 @@ export function createManifestFills(
       content: stored,
       sparse: true,
       actor: proxyCacheActor,
+      cause: { type: "proxy-cache" },
       nowMs: env.clock.now(),
     });
     if (!pushed.ok) return storeFailed(pushed.error);

@@ -124,7 +124,13 @@ export async function listExecutionTags(
 type Group = [StoredChange, ...StoredChange[]];
 
 function groupByTag(changes: readonly StoredChange[]): Group[] {
-  return [...Map.groupBy(changes, tagSegments).values()] as Group[];
+  const groups: Group[] = [];
+  for (const change of changes) {
+    const last = groups.at(-1);
+    if (last !== undefined && tagSegments(last[0]) === tagSegments(change)) last.push(change);
+    else groups.push([change]);
+  }
+  return groups;
 }
 
 function cursorAfter(cut: Group | undefined): string | null {

@@ -195,6 +195,7 @@ async function pushCopy(
     const pushed = await putManifest(store, {
       ...push,
       tags: some,
+      cause: { type: "copy" },
       isCopy: true,
       sparse: isSparse,
     });

@@ -42,14 +42,19 @@ const statusCharsMax = 1_000;
 export async function runItem(
   { sides, retries, transfers, counters }: PolicyContext,
   item: Item,
-  options: RunOptions & { onRetry?(message: string): void },
+  options: RunOptions & { readonly executionId?: number; onRetry?(message: string): void },
 ): Promise<ItemResult> {
   const { policy } = sides;
   const { signal, startedMs } = options;
   const destination = destinationOf(policy, item.repository);
   let result: ItemResult;
   if (destination.ok) {
-    const request = { destination: destination.value, overridesNewer: startedMs !== null, signal };
+    const request = {
+      destination: destination.value,
+      overridesNewer: startedMs !== null,
+      executionId: options.executionId,
+      signal,
+    };
     const repository = policy.direction === "push" ? destination.value : item.repository;
     result = await retries.run(() => transfers.run(item, request), { ...options, repository });
   } else {
@@ -109,6 +114,10 @@ export class TaskRun {
     this.items = items;
     this.#left = items.length;
     this.#log = new JobLog(context.env.clock, firstPiece);
+  }
+
+  get executionId(): number {
+    return this.#task.executionId;
   }
 
   begin(): void {
@@ -188,7 +197,8 @@ export async function runTasks(
         task.begin();
         const onRetry = (message: string) =>
           task.log("warn", `${nameOf(item)}: ${message}; retrying`);
-        const result = await runItem(context, item, { ...options, onRetry });
+        const { executionId } = task;
+        const result = await runItem(context, item, { ...options, executionId, onRetry });
         task.record(item, result);
         settling.push(
           Promise.all([options.onResult?.(item, result), task.save()]).then(noop, noop),

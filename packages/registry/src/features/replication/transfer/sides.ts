@@ -70,8 +70,22 @@ export class Sides {
     return this.#isPush ? this.#deps.localRepository(name, actor) : remote.repository(name);
   }
 
-  destination(remote: RegistryConnection, name: RepositoryName): RemoteRepository {
-    return this.#isPush ? remote.repository(name) : this.#deps.localRepository(name, actor);
+  /** Writes name their execution, so that a Sampan can undo it. */
+  destination(
+    remote: RegistryConnection,
+    name: RepositoryName,
+    executionId?: number,
+  ): RemoteRepository {
+    const target = this.#isPush ? remote.repository(name) : this.#deps.localRepository(name, actor);
+    if (executionId === undefined) return target;
+    const cause = `replication ${executionId}`;
+    return {
+      ...target,
+      putManifest: (reference, content, signal, options) =>
+        target.putManifest(reference, content, signal, { ...options, cause }),
+      deleteManifest: (reference, signal, options) =>
+        target.deleteManifest(reference, signal, { ...options, cause }),
+    };
   }
 
   /** Passes the upstream repository if the local one belongs to a proxy cache project, or else null. */

@@ -41,6 +41,7 @@ export interface TransferRequest {
   readonly destination: RepositoryName;
   /** If true, a newer tag or deletion at the destination counts like any other, as in Harbor. */
   readonly overridesNewer: boolean;
+  readonly executionId: number | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -198,7 +199,7 @@ export class Transfers {
     const { sides } = this.#deps;
     const { remote, destination, signal } = transfer;
     const read = new Map<string, Found>();
-    const plain = remote.repository(destination);
+    const plain = sides.destination(remote, destination, transfer.executionId);
     const target = this.#recordsOf(item, transfer).recording(
       this.#inOrder(plain, item, transfer),
       read,
@@ -219,7 +220,7 @@ export class Transfers {
   async #pull(item: CopyItem, transfer: Transfer): Attempted<Copied> {
     const { sides } = this.#deps;
     const { remote, destination, signal } = transfer;
-    const local = sides.destination(remote, destination);
+    const local = sides.destination(remote, destination, transfer.executionId);
     // One copy at a time fetches manifests. Otherwise a pull limit could end in the middle of every
     // index, and no run would make progress. Harbor and Sampan have no such limit.
     const releases: (() => void)[] = [];
@@ -362,7 +363,7 @@ export class Transfers {
     const deletion = {
       policy: sides.policy,
       source: sides.source(remote, item.repository),
-      target: sides.destination(remote, destination),
+      target: sides.destination(remote, destination, transfer.executionId),
       records: this.#recordsOf(item, transfer),
       survey,
       listArtifacts:
