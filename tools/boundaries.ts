@@ -287,7 +287,7 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/registry/src/core",
-    values: ["packages/oci/src/model", "packages/scanner/src/model.ts"],
+    values: ["packages/oci/src/model", "packages/scanner/src/model.ts", "packages/env/src/parse"],
     types: ["packages/env", "packages/registry", "packages/scanner", "packages/trust"],
     why: pureNote,
   },

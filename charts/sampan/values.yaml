@@ -71,7 +71,7 @@ registry:
   shutdownDelaySeconds: 5
   # Seconds that it then waits for requests in progress. Raise it if large layers take longer.
   drainSeconds: 120
-  # More settings by their names in the configuration reference, such as `gcGrace: 4h`.
+  # More settings by their names in the configuration reference, such as `trashRetention: 14d`.
   settings: {}
   # More environment variables, as in a container's `env`.
   extraEnv: []

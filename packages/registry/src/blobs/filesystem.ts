@@ -130,8 +130,10 @@ export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions)
     },
 
     async space(): Promise<BlobSpace> {
-      // The blob directory itself may not exist yet.
-      const disk = await explained("check free disk space", () => statfs(dirname(directory)));
+      // The blob directory may be a volume of its own, or may not exist yet.
+      const disk = await explained("check free disk space", async () => {
+        return (await absentAsNull(statfs(directory))) ?? (await statfs(dirname(directory)));
+      });
       return { totalBytes: disk.blocks * disk.bsize, freeBytes: disk.bavail * disk.bsize };
     },
   };

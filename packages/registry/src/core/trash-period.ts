@@ -1,13 +1,15 @@
-// The period of the recycle bin as text. The registry, the server's settings and clients share it.
+// The period of the recycle bin as text. The registry and its clients share it.
 
-import { err, ok, type Result } from "@sampan/env";
+import type { Result } from "@sampan/env";
 import { parseBoolean, parseDuration } from "@sampan/env/parse";
 
 const dayMs = 86_400_000;
 export const defaultTrashPeriodMs = 7 * dayMs;
-export const trashPeriodMsMax = 365 * dayMs;
-export const trashPeriodsAllowed = "a duration from 1s to 365d, such as 12h or 7d; or off";
+const trashPeriodMsMax = 365 * dayMs;
 const periodCharsMax = 64;
+
+const ok = <Value>(value: Value) => ({ ok: true, value }) as const;
+const err = (error: string) => ({ ok: false, error }) as const;
 
 /** Returns milliseconds, or 0 for `off`. `on` is seven days. The error is a clause about the input. */
 export function parseTrashPeriod(text: string): Result<number, string> {

@@ -48,7 +48,7 @@ export function resolveConfig(layers: readonly Layer[]): Result<ResolvedConfig, 
   const read = readValues(settings, layers);
   if (!read.ok) return read;
   const { origins, values, warnings } = read.value;
-  const config: Config = values;
+  const config: Config = origins.has("gcGrace") ? { ...values, setsGcGrace: true } : values;
   const broken = rules.map((rule) => rule(config, origins)).filter((problem) => problem !== null);
   if (broken.length > 0) return err(broken);
   return ok({

@@ -290,6 +290,11 @@ export function duration(bounds: Bounds): Kind<number> {
   return quantity(parseDuration, { name: "duration", examples: "30s, 1h30m or 7d", ...bounds });
 }
 
+/** The value is in milliseconds, and 0 for `off`. */
+export function durationOrOff(bounds: Bounds): Kind<number> {
+  return orWord(duration(bounds), ["off", "false", "no", "0", "0s", "0m", "0h", "0d"], 0);
+}
+
 /** The value is in bytes. */
 export function size(bounds: Bounds): Kind<number> {
   // Commands refuse a fraction of a byte. Releases rounded it, and their servers must still start.

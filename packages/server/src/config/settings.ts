@@ -15,6 +15,7 @@ import {
   count,
   directory,
   duration,
+  durationOrOff,
   file,
   httpUrl,
   type Kind,
@@ -154,7 +155,14 @@ export const settings = {
       "Grace period for garbage collection. An unreferenced blob is deleted after this long, " +
       "unless a push references it again. A blob that was uploaded but never referenced stays " +
       "available for this long before its grace period starts. Must be longer than the longest " +
-      "push.",
+      "push. If it is set, the recycle bin is off by default.",
+  }),
+  trashRetention: optional(durationOrOff({ min: "1s", max: "365d" }), {
+    absent: "7d; off after an upgrade, or if gcGrace is set",
+    description:
+      "How long deleted artifacts stay in the recycle bin. The system setting `trash_retention` " +
+      "and a project's own period override it. A shorter period also applies to what is in the " +
+      "bin, and `off` empties it.",
   }),
   sparseIndexes: setting(toggle, {
     default: "false",
@@ -423,7 +431,10 @@ export const settings = {
 
 export type SettingName = keyof typeof settings;
 
-export type Config = ConfigOf<typeof settings>;
+export type Config = ConfigOf<typeof settings> & {
+  /** Present if `gcGrace` was given, even with its default value. */
+  readonly setsGcGrace?: true;
+};
 
 /** In the order of the table, which is the order of help and reference. */
 export const settingNames = Object.keys(settings) as readonly SettingName[];

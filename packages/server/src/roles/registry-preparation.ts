@@ -14,7 +14,7 @@ export interface PreparationDeps {
   readonly records: Records;
   readonly blobs: BlobStore;
   readonly role: {
-    readonly config: Pick<Config, "adminPassword">;
+    readonly config: Pick<Config, "adminPassword"> & Partial<Config>;
     readonly showPassword: (password: string) => void;
   };
 }
@@ -25,9 +25,11 @@ export async function prepareRecords(
   { records, blobs, role }: PreparationDeps,
   signal: AbortSignal,
 ): Promise<Result<"prepared" | "interrupted", string>> {
+  const { trashRetention: retentionMs = null, setsGcGrace = false } = role.config;
   try {
     const installed = await initialise(env, records.store, {
       adminPassword: role.config.adminPassword,
+      trash: { retentionMs, setsGcGrace },
       blobs,
       beforeMigration: (migration) => checkpointBeforeMigration(env.log, records, migration),
       signal,

@@ -1,7 +1,12 @@
 // The system settings and a project's metadata, under the names that the API has for them.
 
 import { err, ok } from "@sampan/env";
-import { type Configuration, checkChange, configurationItems } from "@sampan/registry/checks";
+import {
+  type Configuration,
+  checkChange,
+  configurationItems,
+  normalizeTrashSetting,
+} from "@sampan/registry/checks";
 import { about, type Field, object, scalar } from "./field.ts";
 import { choice, flag, integer, size, text } from "./scalars.ts";
 import { secret } from "./secret.ts";
@@ -23,9 +28,12 @@ const items = Object.fromEntries(
   Object.entries(configurationItems).map(([name, item]) => [name, setting(name, item)]),
 ) as { [Name in keyof Configuration]: Field<Configuration[Name]> };
 
+const trashPeriod = scalar<string>({ type: "string" }, normalizeTrashSetting);
+
 export const settings = object({
   ...items,
   storage_per_project: about("Default storage quota of a new project", size, "unlimited"),
+  trash_retention: about(configurationItems.trash_retention.means, trashPeriod, "default"),
   ldap_search_password: about("Password of ldap_search_dn", secret),
   oidc_client_secret: about("Secret of oidc_client_id", secret),
 });
@@ -60,6 +68,11 @@ export const metadataFields = {
     "auto",
   ),
   reuse_sys_cve_allowlist: flag("Use the system's CVE allowlist instead of the project's", true),
+  trash_retention: about(
+    "How long deletions stay in the recycle bin, such as 30d or off",
+    trashPeriod,
+    "default",
+  ),
   proxy_speed_kb: about("Bandwidth limit of a proxy cache, in KiB/s", limit, -1),
   max_upstream_conn: about("Connection limit of a proxy cache", limit, -1),
   proxy_cache_local_on_not_found: flag("Serve cached images that the upstream has deleted"),

@@ -78,6 +78,9 @@ export const projectMetadata: Kind<Metadata> = {
     const names = Object.keys(value);
     const stray = planning.project?.proxy_cache === undefined ? names.find(isProxyKey) : undefined;
     if (stray !== undefined) return `${stray} applies only to a project with proxy_cache`;
+    if (planning.project?.proxy_cache !== undefined && /\d/.test(value.trash_retention ?? "")) {
+      return "trash_retention does not apply to a project with proxy_cache";
+    }
     return errorOf(parseRepositoryFilter(apiMetadata(value, names)));
   },
   async read(scope) {

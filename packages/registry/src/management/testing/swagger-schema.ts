@@ -7,6 +7,8 @@ const retentionCounts = ["deleted_artifacts", "deleted_tags", "freed_bytes"];
 
 /** Sampan's extra fields in Harbor's objects. Harbor's generated clients ignore unknown fields. */
 const ownFields: Readonly<Record<string, readonly string[]>> = {
+  ConfigurationsResponse: ["trash_retention"],
+  ProjectMetadata: ["trash_retention"],
   CVEAllowlist: ["expiring_items"],
   GeneralInfo: ["sampan_auth", "sampan_version"],
   ImmutableRule: ["problem"],

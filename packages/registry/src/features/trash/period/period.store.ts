@@ -51,6 +51,14 @@ export async function readTrashPeriod(
   return { periodMs: defaultTrashPeriodMs, source: "default" };
 }
 
+/**
+ * Returns how long existing entries stay. A bin that is off only by default keeps them, so that a server
+ * that starts with other flags, as after the restore of a backup, does not empty it.
+ */
+export function keptMsOf({ periodMs, source }: TrashPeriod): number {
+  return source === "upgrade" || source === "gc_grace" ? defaultTrashPeriodMs : periodMs;
+}
+
 async function readSettings(reader: Reader): Promise<SettingsRecord> {
   const stored = await findSetting<SettingsRecord>(reader, settingName);
   return { isNew: false, retentionMs: null, setsGcGrace: false, ...stored };
