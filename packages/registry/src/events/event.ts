@@ -103,7 +103,7 @@ export type EventBody =
   | {
       readonly type: "managed";
       readonly resource: ManagedResource;
-      readonly operation: "create" | "update" | "delete" | "disable" | "enable";
+      readonly operation: "create" | "update" | "delete" | "disable" | "enable" | "purge";
       /** The resource's name; for a member, the user name. */
       readonly name: string;
       /** Null for a system-level resource. */
@@ -115,6 +115,7 @@ export type LoginFailureReason = "wrong" | "disabled" | "expired" | "throttled" 
 
 export type ManagedResource =
   | "access-token"
+  | "artifact"
   | "artifact-label"
   | "backup"
   | "configuration"
@@ -125,6 +126,7 @@ export type ManagedResource =
   | "member"
   | "preheat-instance"
   | "preheat-policy"
+  | "project"
   | "pull-policy"
   | "quota"
   | "registry"

@@ -11,7 +11,7 @@
 //   digest   01 ‖ 32 bytes | 02 ‖ 64 bytes
 //   media    varint: an index in the table below, plus one; 0 is followed by a text
 
-import { assert, IoError } from "@sampan/env";
+import { assert, errorCode, IoError } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 
 // The numbers are in stored records: append only, never reorder.
@@ -225,4 +225,9 @@ function parseJson(bytes: Uint8Array): { readonly v?: unknown } {
     throw new IoError("corrupt", "a record is not JSON", error);
   }
   throw corrupt("a record is not a JSON object");
+}
+
+/** Returns true for the errors of a record that is malformed. A wrong first byte reads as a version. */
+export function isUnreadable(error: unknown): boolean {
+  return errorCode(error) === "corrupt" || errorCode(error) === "format-newer";
 }

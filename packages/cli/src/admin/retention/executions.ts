@@ -48,7 +48,10 @@ function resultOf(counts: Task | Execution, isDryRun: boolean | undefined): stri
   // Harbor does not report these counts.
   if (artifacts === undefined) return "";
   const what = `${counted(artifacts, "artifact")} and ${counted(tags, "tag")}`;
-  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${binarySize(bytes)}`;
+  const later = counts.trash_bytes
+    ? ` now and ${binarySize(counts.trash_bytes)} when they leave the recycle bin`
+    : "";
+  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${binarySize(bytes)}${later}`;
 }
 
 export function summaryOf(execution: Execution): string {

@@ -5,11 +5,11 @@
 // repository for rows whose manifest is gone. A push of that manifest writes the same rows, so it
 // conflicts with the scan's transaction.
 
-import { errorCode } from "@sampan/env";
 import type { Entry, Key, Range, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { createOutbox } from "../../events/outbox.ts";
 import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
+import { findProjectOf } from "../../features/trash/entries/capture.store.ts";
 import {
   blobLinksRange,
   keyAfter,
@@ -22,6 +22,7 @@ import {
   repositoryReferrersRange,
   tagKey,
 } from "../../meta/keys.ts";
+import { isUnreadable } from "../../meta/record-bytes.ts";
 import { decodeBlobLink } from "../blobs/blob-records.ts";
 import { manifestCleanups } from "../cleanup.ts";
 import { repushKey } from "../gc/gc-keys.ts";
@@ -29,18 +30,15 @@ import { addWork, type WorkItem } from "../gc/work-queue.ts";
 import { deletionVersion, putTombstones, tagStateOf } from "../tags/tag-versions.ts";
 import { listTagsOf } from "../tags/tags.ts";
 import { listParents, manifestInReference } from "./artifact-visibility.ts";
-import type { ManifestOf } from "./manifest-records.ts";
-import { type ManifestDeletion, tagsTogetherMax } from "./manifest-removal.ts";
+import { decodeTag, type ManifestOf } from "./manifest-records.ts";
+import { type ManifestDeletion, recordTagDeletion, tagsTogetherMax } from "./manifest-removal.ts";
 import { deletePushTime } from "./push-times.ts";
 
 const rowsPerStep = 32;
 /** The most references to one digest that a step checks. */
 const referencesMax = 64;
 
-/** Returns true for the errors of a record that is malformed. A wrong first byte reads as a version. */
-export function isUnreadable(error: unknown): boolean {
-  return errorCode(error) === "corrupt" || errorCode(error) === "format-newer";
-}
+export { isUnreadable };
 
 /** Returns null if the record is unreadable. */
 export function unlessUnreadable<Value>(decode: () => Value): Value | null {
@@ -61,7 +59,10 @@ export async function dropManifest(
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   const tags = await listTagsOf(transaction, repository, { digest, limit: tagsTogetherMax });
   const records = await transaction.getMany(tags.map((tag) => tagKey(repository, tag)));
+  const project = await findProjectOf(transaction, repository);
   const tombstones = tags.map((tag, index) => {
+    const previous = unlessUnreadable(() => (records[index] ? decodeTag(records[index]) : null));
+    recordTagDeletion(transaction, { ...what, project }, tag, previous);
     transaction.delete(tagKey(repository, tag));
     transaction.delete(manifestTagKey(repository, digest, tag));
     const state = unlessUnreadable(() => tagStateOf(records[index] ?? null, null));
@@ -84,7 +85,11 @@ export async function dropManifest(
       if (!isUnreadable(error)) throw error;
     });
   }
-  addWork(transaction, "freed", { atMs: nowMs, items: [{ kind: "content", digest }] });
+  addWork(transaction, "freed", {
+    atMs: nowMs,
+    items: [{ kind: "content", digest }],
+    isUrgent: what.isPermanent === true,
+  });
   outbox.add({ type: "artifact.deleted", repository, digest, tags });
 }
 

@@ -4,8 +4,10 @@
 import type { Result } from "@sampan/env";
 import { err, IoError, ok } from "@sampan/env";
 import type { Key, Store, Transaction } from "@sampan/kv/txn";
+import { transactionKeysMax } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { isNewerTagState } from "@sampan/oci/model";
+import { byUser, type Cause } from "../../core/cause.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { immutableTagsKey } from "../../features/immutability/immutable-keys.store.ts";
@@ -19,6 +21,13 @@ import { proxyCacheActor } from "../../features/proxy-cache/names.core.ts";
 import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import { type Named, refundQuota, sizedBlobs } from "../../features/quotas/quota-charge.store.ts";
 import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
+import { recordTagChange } from "../../features/tag-history/changes.store.ts";
+import {
+  type Capture,
+  capture,
+  type DeletingProject,
+  findProjectOf,
+} from "../../features/trash/entries/capture.store.ts";
 import {
   manifestKey,
   manifestTagKey,
@@ -27,7 +36,7 @@ import {
   referrerKey,
   tagKey,
 } from "../../meta/keys.ts";
-import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
+import type { Attempt, Body, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { heldBlobs } from "../blobs/manifest-blobs.ts";
 import { adoptBlobs } from "../blobs/optional-blobs.ts";
@@ -43,17 +52,30 @@ import {
   tagStateOf,
 } from "../tags/tag-versions.ts";
 import { listTagsOf } from "../tags/tags.ts";
-import { relistChildren, unlistUntagged } from "./artifact-visibility.ts";
+import { hiddenChildrenMax, relistChildren, unlistUntagged } from "./artifact-visibility.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
-import { decodeManifest, decodeTag } from "./manifest-records.ts";
+import { decodeManifest, decodeTag, type TagRecord } from "./manifest-records.ts";
 import { deletePushTime } from "./push-times.ts";
 
-export interface ManifestDeletion {
-  readonly repository: RepositoryName;
-  readonly digest: Digest;
+/** What all steps of one deletion share. */
+export interface DeletionOrigin {
   readonly actor: string;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
+  /** The default is a user's request. */
+  readonly cause?: Cause | undefined;
+  /** Skips the recycle bin and the grace period of garbage collection. */
+  readonly isPermanent?: boolean | undefined;
+}
+
+interface DeletionStep extends DeletionOrigin {
+  readonly repository: RepositoryName;
+  /** The recycle bin may have it already, in the entry of an artifact that an earlier step deleted. */
+  readonly isDependant?: boolean;
+}
+
+export interface ManifestDeletion extends DeletionStep {
+  readonly digest: Digest;
   /** Deletes the manifest even if it has immutable tags; the caller has already checked them. */
   readonly evenImmutable?: boolean;
   /** Runs in the transaction that removes the manifest. */
@@ -67,6 +89,10 @@ export type ManifestDeletionFailure = { readonly code: "manifest-unknown" } | Ta
  * pages.
  */
 export const tagsTogetherMax = 256;
+/** The keys of a transaction that are left for references, tags and the recycle bin. */
+const keysMax = transactionKeysMax - 600;
+/** A tag's records, tombstones, history, event and copy in the recycle bin. */
+const keysPerTag = 10;
 
 /**
  * Removes the manifest from the repository, with its tags, labels, references and referrer entry.
@@ -107,7 +133,7 @@ interface Met {
   contested: Key[];
 }
 
-/** `more` means that only a page of the manifest's tags was deleted. */
+/** `more` means that only a page of the manifest's tags was deleted, or of its entry written. */
 type StepResult = Result<"done" | "more" | "needed", ManifestDeletionFailure>;
 
 async function deleteStep(
@@ -118,7 +144,11 @@ async function deleteStep(
   if (attempt.isRetry) await transaction.lock(what.met.contested, { hot: true });
   const freed: WorkItem[] = [];
   const step = await deleteManifestIn(transaction, { ...what, freed });
-  addWork(transaction, "freed", { atMs: what.nowMs, items: freed });
+  addWork(transaction, "freed", {
+    atMs: what.nowMs,
+    items: freed,
+    isUrgent: what.isPermanent === true,
+  });
   const isGone = !step.ok && step.error.code === "manifest-unknown";
   return isGone && attempt.mayBeDone ? ok("done") : step;
 }
@@ -144,8 +174,9 @@ export async function deleteManifestIn(
     quotaKey(project),
     immutableTagsKey(project),
   ]);
+  const references = outline === null ? null : decodeOutline(outline);
   // Indexes with the same children lock all of them, so a retry need only wait for the first.
-  const [child] = outline === null ? [] : decodeOutline(outline).children;
+  const [child] = references?.children ?? [];
   met.contested = [
     ...(quota === null ? [] : [quotaKey(project)]),
     ...(child === undefined ? [] : [manifestKey(repository, child)]),
@@ -157,16 +188,22 @@ export async function deleteManifestIn(
   if (immutableTag !== null) return err(immutableTag);
   const limit = tagsTogetherMax + 1;
   const tags = await listTagsOf(transaction, repository, { digest, limit });
-  await removeTags(transaction, what, tags);
+  const spareKeys =
+    keysMax - tags.length * keysPerTag - (references === null ? 0 : keysOf(references));
+  const onlyTags = tags.length === limit || (tags.length > 0 && spareKeys < 0);
+  const step = { ...what, project: await findProjectOf(transaction, repository) };
+  const kind = onlyTags ? "tag" : "artifact";
+  if (!(await keep(transaction, step, { kind, tags, spareKeys: Math.max(0, spareKeys) })))
+    return ok("more");
+  await removeTags(transaction, step, tags);
   const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: what.nowMs });
-  if (tags.length === limit) {
+  if (onlyTags) {
     for (const tag of tags) outbox.add({ type: "tag.deleted", repository, digest, tag });
     await unlistUntagged(transaction, what);
     return ok("more");
   }
-  if (outline === null)
+  if (references === null)
     throw new IoError("corrupt", `the reference list of manifest ${digest} is missing`);
-  const references = decodeOutline(outline);
   await what.onUnlink?.(transaction, references);
   const held = await heldBlobs(transaction, what, references);
   await unlinkManifest(transaction, what, { outline: references, held });
@@ -189,6 +226,39 @@ export async function deleteManifestIn(
   deletePushTime(transaction, { repository, digest, pushedMs: decodeManifest(link).pushedMs });
   outbox.add({ type: "artifact.deleted", repository, digest, tags });
   return ok("done");
+}
+
+/** A hidden child is also locked and listed again. */
+function keysOf({ blobs, children, optionalBlobs = [] }: Outline): number {
+  const perChild = children.length <= hiddenChildrenMax ? 4 : 1;
+  return blobs.length + optionalBlobs.length + children.length * perChild;
+}
+
+type InProject = DeletionStep & {
+  readonly digest: Digest;
+  readonly project: DeletingProject | null;
+};
+
+/** Returns false if the recycle bin needs another transaction before anything is deleted. */
+async function keep(
+  transaction: Transaction,
+  what: InProject,
+  removed: Pick<Capture, "kind" | "tags" | "spareKeys">,
+): Promise<boolean> {
+  const { project, cause = byUser } = what;
+  if (!project?.hasTrash || what.isPermanent === true) return true;
+  return capture(transaction, { ...what, ...project, ...removed, cause });
+}
+
+export function recordTagDeletion(
+  transaction: Transaction,
+  { project, repository, actor, nowMs, cause = byUser }: InProject,
+  tag: Tag,
+  previous: TagRecord | null,
+): void {
+  if (project === null) return;
+  const change = { repository, tag, digest: null, previous, actor, cause, atMs: nowMs };
+  recordTagChange(transaction, { ...change, projectId: project.projectId });
 }
 
 async function unlinkManifest(
@@ -236,27 +306,26 @@ function isEviction(actor: string): boolean {
 
 async function removeTags(
   transaction: Transaction,
-  { repository, digest, actor, nowMs }: ManifestDeletion,
+  what: InProject,
   tags: readonly Tag[],
 ): Promise<void> {
+  const { repository, digest, actor, nowMs } = what;
   if (tags.length === 0) return;
   const values = await transaction.getMany(tags.map((tag) => tagKey(repository, tag)));
   const tombstones = tags.map((tag, index) => {
-    const version = deletionVersion(tagStateOf(values[index] ?? null, null));
+    const value = values[index] ?? null;
+    recordTagDeletion(transaction, what, tag, value === null ? null : decodeTag(value));
+    const version = deletionVersion(tagStateOf(value, null));
     return { repository, tag, version, deletedMs: nowMs };
   });
   for (const tag of tags) removeTag(transaction, { repository, digest, tag });
   if (!isEviction(actor)) await putTombstones(transaction, tombstones);
 }
 
-export interface TagDeletion {
-  readonly repository: RepositoryName;
+export interface TagDeletion extends DeletionStep {
   readonly tag: Tag;
   /** If set, the tag is deleted only if it points at this digest. */
   readonly digest?: Digest;
-  readonly actor: string;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly nowMs: number;
   /** The version of a replicated deletion. The caller checks it against `tagVersionAheadMsMax`. */
   readonly tagVersion?: number | undefined;
 }
@@ -272,7 +341,7 @@ export function deleteTag(
 }
 
 /** As `deleteTag`, but succeeds without a change if `isNeeded` returns true in the transaction. */
-export function deleteTagUnless(
+export async function deleteTagUnless(
   store: Store,
   what: TagDeletion,
   isNeeded: IsNeeded,
@@ -281,7 +350,7 @@ export function deleteTagUnless(
   // The lock that a retry waits for (see `Met`). Deleting a tag of an index's child locks the
   // child.
   let manifest: Key | null = null;
-  return runTransaction<null, TagDeletionFailure>(store, async (transaction, attempt) => {
+  const body: Body<"more" | null, TagDeletionFailure> = async (transaction, attempt) => {
     if (attempt.isRetry && manifest !== null) await transaction.lock([manifest], { hot: true });
     const project = projectOf(repository);
     if (project === null) return err({ code: "tag-unknown" });
@@ -300,6 +369,10 @@ export function deleteTagUnless(
     if (!isNewerTagState({ version, digest: null }, state)) return err({ code: "tag-superseded" });
     if (immutableTagsIn(repository, rules).has(tag)) return err({ code: "tag-immutable", tag });
     if (await isNeeded(transaction)) return ok(null);
+    const step = { ...what, digest, project: await findProjectOf(transaction, repository) };
+    if (!(await keep(transaction, step, { kind: "tag", tags: [tag], spareKeys: keysMax })))
+      return ok("more");
+    recordTagDeletion(transaction, step, tag, record);
     removeTag(transaction, { repository, digest, tag });
     if (!isEviction(actor)) {
       await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs }]);
@@ -313,7 +386,12 @@ export function deleteTagUnless(
       tag,
     });
     return ok(null);
-  });
+  };
+  for (;;) {
+    const step = await runTransaction(store, body);
+    if (!step.ok) return step;
+    if (step.value === null) return ok(null);
+  }
 }
 
 /**

@@ -17,6 +17,7 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
 import { noteCount } from "../../features/quotas/usage-count.store.ts";
+import { hasTrash } from "../../features/trash/entries/capture.store.ts";
 import {
   blobLinksRange,
   manifestsRange,
@@ -39,7 +40,8 @@ import {
   isUnreadable,
   type LeftoversPosition,
 } from "../manifests/damaged-manifests.ts";
-import { deleteManifestIn } from "../manifests/manifest-removal.ts";
+import { type DeletionOrigin, deleteManifestIn } from "../manifests/manifest-removal.ts";
+import { hasSubject } from "../tags/accessory-tags.ts";
 import { decodeRepository } from "./repositories.ts";
 
 /**
@@ -53,22 +55,27 @@ const manifestsPerStep = 32;
 /** A step ends early at this many items for garbage collection, which handles them together. */
 const freedPerStep = 256;
 
-export interface RepositoryDeletion {
+export interface RepositoryDeletion extends DeletionOrigin {
   readonly repository: RepositoryName;
-  readonly actor: string;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly nowMs: number;
+}
+
+/** One pass over the manifests. */
+interface Pass {
+  readonly phase: "manifests";
+  readonly after: Digest | null;
+  /** A child had to wait for its index, or an accessory for its subject, so another pass is needed. */
+  readonly hasSkipped: boolean;
+  readonly hasDeleted?: boolean;
+  /** The last pass deleted nothing, because accessories form a cycle. In this one they do not wait. */
+  readonly isForced?: boolean;
 }
 
 type Position =
-  /** `hasSkipped` is set if a child had to wait for its index, so that another pass is needed. */
-  | { readonly phase: "manifests"; readonly after: Digest | null; readonly hasSkipped: boolean }
+  | Pass
   /** `from` is a key in hexadecimal, or null for the first link. */
   | { readonly phase: "links"; readonly from: string | null };
 
-interface DeletionRecord {
-  readonly actor: string;
-  readonly nowMs: number;
+interface DeletionRecord extends DeletionOrigin {
   readonly position: Position;
   /**
    * Present after an unreadable record, and null once its leftovers are deleted. That happens between
@@ -77,14 +84,14 @@ interface DeletionRecord {
   readonly leftovers?: LeftoversPosition | null;
 }
 
-const firstPosition: Position = { phase: "manifests", after: null, hasSkipped: false };
+const firstPosition: Pass = { phase: "manifests", after: null, hasSkipped: false };
 
 /** Call it in a transaction that writes or locks the condemned repository's record. */
 export function queueDeletion(
   transaction: Transaction,
-  { repository, actor, nowMs }: RepositoryDeletion,
+  { repository, actor, nowMs, cause, isPermanent }: RepositoryDeletion,
 ): void {
-  const record: DeletionRecord = { actor, nowMs, position: firstPosition };
+  const record: DeletionRecord = { actor, nowMs, cause, isPermanent, position: firstPosition };
   transaction.put(repositoryDeletionKey(repository), encodeJson(recordVersion, record));
 }
 
@@ -201,7 +208,8 @@ async function runStep(
   // An older release that shares the store revives a repository without looking for this record.
   if (stored !== null && decodeRepository(stored).state.type === "condemned") {
     await transaction.lock([repositoryKey(repository)]);
-    changes = await work(transaction, { ...record, repository });
+    const { cause = { type: "repository-deletion" } } = record;
+    changes = await work(transaction, { ...record, cause, repository });
   }
   if (changes === null) {
     transaction.delete(key);
@@ -239,34 +247,45 @@ async function dropNextManifest(transaction: Transaction, what: Deletion): Promi
     await dropManifest(transaction, { ...what, digest: digestIn(entry.key) });
 }
 
-/** Deletes indexes before their children, so that no index is ever incomplete. */
+/**
+ * Deletes indexes before their children, so that no index is ever incomplete. With a recycle bin it also
+ * deletes subjects before their accessories, so that these share the subject's entry.
+ */
 async function deleteManifests(
   transaction: Transaction,
   what: Deletion,
-  page: { readonly after: Digest | null; readonly hasSkipped: boolean; readonly limit: number },
+  page: Pass & { readonly limit: number },
 ): Promise<Position> {
-  let { after, hasSkipped } = page;
+  let { after, hasSkipped, hasDeleted = false, isForced = false } = page;
+  const waits = !isForced && !what.isPermanent && (await hasTrash(transaction, what.repository));
   const range = manifestsRange(what.repository, after);
   const entries = await transaction.scan(range, { limit: page.limit, keysOnly: true });
   const digests = entries.map(({ key }) => digestIn(key));
   const freed: WorkItem[] = [];
   for (const digest of digests) {
-    const deletion = { ...what, digest, evenImmutable: true };
+    const deletion = { ...what, digest, evenImmutable: true, isDependant: true };
     const hasParent = what.leftovers === undefined ? isChild : hasStoredParent;
-    const isNeeded = () => hasParent(transaction, deletion);
+    const isNeeded = async () =>
+      (await hasParent(transaction, deletion)) ||
+      (waits && (await hasSubject(transaction, deletion)));
     const deleted = await deleteManifestIn(transaction, { ...deletion, isNeeded, freed });
     assert(deleted.ok, "a manifest that exists is deleted, whatever its tags");
     if (deleted.value === "more") break;
     if (deleted.value === "needed") hasSkipped = true;
+    else hasDeleted = true;
     after = digest;
     if (freed.length >= freedPerStep) break;
   }
   // Manifests that share a layer each report its link.
   const items = new Map(freed.map((item) => [`${item.kind} ${item.digest}`, item]));
-  addWork(transaction, "freed", { atMs: what.nowMs, items: [...items.values()] });
+  addWork(transaction, "freed", {
+    atMs: what.nowMs,
+    items: [...items.values()],
+    isUrgent: what.isPermanent === true,
+  });
   const isPassDone = digests.length < page.limit && after === (digests.at(-1) ?? after);
-  if (!isPassDone) return { phase: "manifests", after, hasSkipped };
-  return hasSkipped ? firstPosition : { phase: "links", from: null };
+  if (!isPassDone) return { phase: "manifests", after, hasSkipped, hasDeleted, isForced };
+  return hasSkipped ? { ...firstPosition, isForced: !hasDeleted } : { phase: "links", from: null };
 }
 
 function digestIn(manifestKey: Key): Digest {

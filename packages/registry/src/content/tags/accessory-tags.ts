@@ -8,11 +8,12 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { digestAlgorithm, digestHex, mediaTypes } from "@sampan/oci/model";
-import { outlineKey, readFeatureKey, tagKey } from "../../meta/keys.ts";
+import { manifestKey, outlineKey, readFeatureKey, tagKey } from "../../meta/keys.ts";
 import { formerAccessoryKey, formerSubjectKey, formerSubjectsRange } from "../gc/gc-keys.ts";
 import { decodeOutline } from "../manifests/content-records.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { decodeTag, type TagRecord } from "../manifests/manifest-records.ts";
+import { listTagsOf } from "./tags.ts";
 
 export interface AccessoryTag extends TagRecord {
   readonly tag: Tag;
@@ -93,12 +94,36 @@ export async function forgetFormerSubjects(
   transaction: Transaction,
   of: ManifestOf,
 ): Promise<void> {
+  for (const subject of await formerSubjectsOf(transaction, of)) {
+    forgetFormerAccessory(transaction, of, subject);
+  }
+}
+
+async function formerSubjectsOf(reader: Reader, of: ManifestOf): Promise<Digest[]> {
   const range = formerSubjectsRange(of.repository, of.digest);
-  const entries = await transaction.scan(range, { limit: formerSubjectsMax, keysOnly: true });
-  for (const { key } of entries) {
+  return (await reader.scan(range, { limit: formerSubjectsMax, keysOnly: true })).map(({ key }) => {
     const segments = readFeatureKey(key);
     segments.text();
     segments.digest();
-    forgetFormerAccessory(transaction, of, segments.digest());
-  }
+    return segments.digest();
+  });
+}
+
+/** Returns true if the repository has a manifest that this one refers to, or is or was attached to. */
+export async function hasSubject(reader: Reader, of: ManifestOf): Promise<boolean> {
+  const { repository, digest } = of;
+  const [outline, tags, former] = await Promise.all([
+    reader.get(outlineKey(digest)),
+    listTagsOf(reader, repository, { digest, limit: formerSubjectsMax }),
+    formerSubjectsOf(reader, of),
+  ]);
+  const subjects = [
+    outline && decodeOutline(outline).subject,
+    ...tags.map(subjectOfTag),
+    ...former,
+  ];
+  const keys = subjects.flatMap((each) =>
+    each === null || each === digest ? [] : [manifestKey(repository, each)],
+  );
+  return (await reader.getMany(keys)).some((link) => link !== null);
 }

@@ -2,6 +2,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
+import { type Digest, parseDigest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import type { Artifact } from "../../content/manifests/push-times.ts";
@@ -21,6 +22,14 @@ import { arrayOf, artifactSchema } from "../../schema/index.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { reportTypeOf } from "../scanning/reports/scan-overview.api.ts";
 import type { Verdicts } from "../signing/verdicts.ts";
+import { pathOf } from "../trash/entries/keys.store.ts";
+import {
+  denyPermanent,
+  type PermanentQuery,
+  permanentQuery,
+  purgeReply,
+} from "../trash/entries/permanent.api.ts";
+import { checkedBlobsMax } from "../trash/entries/purge.store.ts";
 import type { ArtifactOptions, ArtifactReadContext } from "./artifact.api.ts";
 import { artifactOptions, artifactsJson } from "./artifact.api.ts";
 import type { ArtifactDetailsReader } from "./artifact-details.api.ts";
@@ -32,6 +41,7 @@ import {
   artifactParams,
   artifactPath,
   artifactsPath,
+  repositoryIn,
   repositoryParams,
   resolveRepository,
 } from "./path-params.api.ts";
@@ -82,7 +92,7 @@ export const artifactRoutes: readonly Route<ArtifactDeps>[] = [
     method: "DELETE",
     path: artifactPath,
     access: { project: "artifact:delete" },
-    schema: { params: artifactParams },
+    schema: { params: artifactParams, query: permanentQuery },
     handle: remove,
   },
 ];
@@ -207,12 +217,34 @@ async function get(
   });
 }
 
-async function remove(context: Context, request: ApiRequest<ArtifactParams>): Promise<ApiReply> {
+async function remove(
+  context: Context,
+  request: ApiRequest<ArtifactParams, PermanentQuery>,
+): Promise<ApiReply> {
+  const denied = await denyPermanent(context, request);
+  if (denied !== null) return denied;
+  const isPermanent = request.query.permanent === true;
   const source = await read(context, (reader) => artifactAt(reader, request));
-  if (!source.ok) return source.error;
+  if (!source.ok) {
+    // The recycle bin may have the digest. A tag would be ambiguous there.
+    const name = repositoryIn(projectIn(request), request.params.repository);
+    const digest = parseDigest(request.params.reference);
+    if (!isPermanent || name === null || !digest.ok) return source.error;
+    const filter = { path: pathOf(name), digest: digest.value, orChild: true };
+    return purgeReply(context, request, filter, { ifNone: source.error });
+  }
   const { repository, digest } = source.value;
   const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
-  const deleted = await deleteArtifact(context.store, { repository, digest, ...by });
+  const blobs = new Set<Digest>();
+  const onFreed = (freed: readonly Digest[]) => {
+    if (blobs.size <= checkedBlobsMax) for (const blob of freed) blobs.add(blob);
+  };
+  const deletion = { repository, digest, ...by, isPermanent, onFreed };
+  const deleted = await deleteArtifact(context.store, deletion);
+  if (deleted.ok && isPermanent) {
+    const filter = { path: pathOf(repository), digest, orChild: true };
+    return purgeReply(context, request, filter, { blobs });
+  }
   if (deleted.ok) return reply(200, null);
   switch (deleted.error.code) {
     case "manifest-unknown":

@@ -3,7 +3,7 @@
 //
 //   freed      references were removed          mark phase immediately
 //   linked     a blob was uploaded or mounted   mark phase after the grace period
-//   condemned  marked by the mark phase         delete phase after the grace period
+//   condemned  marked by the mark phase         delete phase after the grace period, unless it is urgent
 //
 // Any number of processes may run it: their transactions conflict, and one of them commits. It pauses
 // in read-only mode.
@@ -21,6 +21,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { resumeDeletion } from "../artifacts/deletion/artifact-removal.store.ts";
 import { listPendingDeletions } from "../artifacts/deletion/pending-deletions.store.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
+import { removeUnlistedEntries } from "../trash/entries/removal.store.ts";
 import { isRipe } from "./collection.core.ts";
 import { CollectionAgenda } from "./collection-agenda.core.ts";
 import { itemsTogetherMax } from "./collection-items.store.ts";
@@ -168,11 +169,12 @@ class QueueCollector implements Collector {
     return freed || linked || condemned;
   }
 
-  /** Finishes the deletions of artifacts that a crash or a store failure interrupted. */
+  /** Finishes the interrupted deletions of artifacts and of entries of the recycle bin. */
   async #resumeDeletions(signal: AbortSignal): Promise<void> {
     const startMs = this.#env.clock.monotonic();
     if (startMs < this.#resumeAtMs) return;
     this.#resumeAtMs = startMs + resumeEveryMs;
+    if (await removeUnlistedEntries(this.#store, this.#env.clock.now())) this.#resumeAtMs = startMs;
     for (const pending of await withSnapshot(this.#store, (reader) =>
       listPendingDeletions(reader, rowsPage),
     )) {
@@ -369,7 +371,7 @@ function sortRows(rows: readonly WorkRow[], nowMs: number, graceMs: number): Sor
   const due: WorkRow[] = [];
   let waitMs = Number.POSITIVE_INFINITY;
   for (const row of rows) {
-    if (isRipe(row.atMs, nowMs, graceMs)) due.push(row);
+    if (row.isUrgent === true || isRipe(row.atMs, nowMs, graceMs)) due.push(row);
     else waitMs = Math.min(waitMs, row.atMs + graceMs - nowMs, graceMs);
   }
   return { due, waitMs };

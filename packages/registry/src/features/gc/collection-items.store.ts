@@ -60,7 +60,7 @@ export function takeItems(transaction: Transaction, { rows, rest }: Taken): void
   for (const { key } of rows) transaction.delete(key);
   const last = rows.at(-1);
   if (last === undefined || rest.length === 0) return;
-  transaction.put(last.key, encodeWork({ atMs: last.atMs, items: rest }));
+  transaction.put(last.key, encodeWork({ ...last, items: rest }));
 }
 
 /** Call it before `findItems`, so that a link that a manifest awaits counts as referenced. */

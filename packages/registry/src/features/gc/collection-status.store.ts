@@ -2,6 +2,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import { decodeBlob } from "../../content/blobs/blob-records.ts";
+import { readBlobUses } from "../../content/blobs/blob-uses.ts";
 import { listWork, type WorkRow } from "../../content/gc/work-queue.ts";
 import { blobKey, type CollectionStage } from "../../meta/keys.ts";
 
@@ -36,10 +37,17 @@ export async function countWork(reader: Reader, stage: CollectionStage): Promise
 
 async function count(
   reader: Reader,
-  { items }: WorkRow,
+  { items, stage }: WorkRow,
   status: { links: number; blobs: number; manifests: number; bytes: number },
 ): Promise<void> {
-  const digests = items.filter(({ kind }) => kind === "blob").map(({ digest }) => digest);
+  let digests = items.filter(({ kind }) => kind === "blob").map(({ digest }) => digest);
+  if (stage === "freed") {
+    // An entry of the recycle bin releases all its blobs, including those that are still in use.
+    const uses = await readBlobUses(reader, digests);
+    digests = [...uses]
+      .filter(([, use]) => use.isWhole && use.naming.size === 0)
+      .map(([digest]) => digest);
+  }
   for (const value of await reader.getMany(digests.map(blobKey))) {
     if (value !== null) status.bytes += decodeBlob(value).bytes;
   }

@@ -8,6 +8,7 @@ import type { JobContext, JobKind } from "../../jobs/job-kind.ts";
 import type { Attributes } from "../../jobs/records.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
+import { listOldestEntries } from "../trash/entries/search.store.ts";
 import type { Collector, Freed } from "./collect.job.ts";
 import { countWork, type StageStatus } from "./collection-status.store.ts";
 import { manifestName } from "./untagged.store.ts";
@@ -44,9 +45,13 @@ export function createGarbageCollection(
         // A manifest pushed within the grace period may be about to be tagged.
         sinceMs: env.clock.now() - options.graceMs,
         actor: garbageCollection,
+        cause: { type: "gc", executionId: context.execution } as const,
         found: (manifest: Parameters<typeof manifestName>[0]) =>
           log.info(`${dryRun ? "would delete" : "deleted"} untagged ${manifestName(manifest)}`),
       };
+      const oldest = await withSnapshot(deps.store, (at) => listOldestEntries(at, { limit: 1 }));
+      if (oldest.length > 0)
+        log.info("artifacts in the recycle bin stay until they expire or are purged");
       const walkDeps = { env, store: deps.store, signal };
       if (dryRun) {
         const estimate = untagged ? await estimateUntagged(walkDeps, walk) : nothing;

@@ -3,7 +3,7 @@
 
 import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
-import type { Store, Transaction } from "@sampan/kv/txn";
+import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { type BlobOf, putLink } from "../../content/blobs/blob-links.ts";
 import {
@@ -12,16 +12,18 @@ import {
   encodeBlob,
 } from "../../content/blobs/blob-records.ts";
 import { isBlobNeeded, isNamedBy } from "../../content/blobs/blob-uses.ts";
-import { addWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
+import { addWork, readWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
 import { type ContentRecord, encodeContent } from "../../content/manifests/content-records.ts";
 import { blobKey, contentKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import type { RecordState } from "../../meta/record-state.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import { shouldCondemn } from "./collection.core.ts";
 import {
   adoptItems,
   type Found,
   findItems,
+  itemsTogetherMax,
   linkName,
   readItems,
   type TakenItem,
@@ -31,25 +33,38 @@ import {
 /**
  * Processes rows of the stages `freed` and `linked`: condemns the unreferenced items and queues
  * them for the delete phase with the wall clock time `nowMs`. The rows are removed from the queue,
- * except for items beyond `itemsMax`.
+ * except for items beyond `itemsMax`, and rows from the first whose urgency differs.
  */
 export function condemnUnneeded(
   store: Store,
   rows: readonly WorkRow[],
   options: { readonly nowMs: number; readonly itemsMax: number },
 ): Promise<Result<{ readonly condemned: number }, CommitFailure>> {
+  const isUrgent = rows[0]?.isUrgent === true;
+  const end = rows.findIndex((row) => (row.isUrgent === true) !== isUrgent);
+  const alike = end === -1 ? rows : rows.slice(0, end);
   return runTransaction<{ readonly condemned: number }, never>(store, async (transaction) => {
-    const taken = await readItems(transaction, rows, options.itemsMax);
+    const taken = await readItems(transaction, alike, options.itemsMax);
     await adoptItems(transaction, taken.items);
     const found = await findItems(transaction, taken.items);
     const links = await linksToCondemn(transaction, taken.items, found);
-    const blobs = await blobsToCondemn(transaction, { items: taken.items, found, links });
-    const contents = contentsToCondemn(found);
+    const blobs = await blobsToCondemn(transaction, { items: taken.items, found, links, isUrgent });
+    const contents = contentsToCondemn(found, isUrgent);
     takeItems(transaction, taken);
     const items = condemn(transaction, { links, blobs, contents });
-    addWork(transaction, "condemned", { atMs: options.nowMs, items });
+    addWork(transaction, "condemned", { atMs: options.nowMs, items, isUrgent });
     return ok({ condemned: items.length });
   });
+}
+
+/** Processes these rows of the stage `freed`. After a failure it leaves them to the collector. */
+export async function markNow(store: Store, keys: readonly Key[], nowMs: number): Promise<void> {
+  for (let isDone = keys.length === 0; !isDone; ) {
+    const rows = await withSnapshot(store, (reader) => readWork(reader, "freed", keys));
+    if (rows.length === 0) return;
+    const marked = await condemnUnneeded(store, rows, { nowMs, itemsMax: itemsTogetherMax });
+    isDone = !marked.ok || rows.flatMap(({ items }) => items).length <= itemsTogetherMax;
+  }
 }
 
 interface FoundLink {
@@ -89,20 +104,25 @@ async function blobsToCondemn(
     readonly items: readonly TakenItem[];
     readonly found: Found;
     readonly links: ReadonlyMap<string, FoundLink>;
+    /** What is already condemned is marked again, so that it does not wait for its grace period. */
+    readonly isUrgent: boolean;
   },
 ): Promise<Map<Digest, BlobRecord>> {
   const unlinked = new Map<Digest, Set<RepositoryName>>();
   for (const { item } of options.items)
-    if (item.kind === "blob") unlinked.set(item.digest, new Set());
+    if (item.kind === "blob" || (item.kind === "link" && options.isUrgent))
+      unlinked.set(item.digest, new Set());
   for (const { of } of options.links.values()) {
     const repositories = unlinked.get(of.digest) ?? new Set();
     unlinked.set(of.digest, repositories.add(of.repository));
   }
+  // Two concurrent marks could otherwise each keep a blob for the link that the other condemns.
+  await transaction.lock([...unlinked.keys()].map(blobKey));
   const chosen = new Map<Digest, BlobRecord>();
   for (const [digest, without] of unlinked) {
     const blob = options.found.blobs.get(digest);
     const uses = options.found.uses.get(digest);
-    if (blob?.state.type !== "live") continue;
+    if (blob === undefined || (blob.state.type !== "live" && !options.isUrgent)) continue;
     assert(uses !== undefined, "the uses of every item's blob are read");
     const isNeeded = await isBlobNeeded(transaction, uses, { digest, without });
     if (shouldCondemn({ state: "live", isNeeded, isYoung: false })) chosen.set(digest, blob);
@@ -110,10 +130,13 @@ async function blobsToCondemn(
   return chosen;
 }
 
-function contentsToCondemn({ contents, neededContents }: Found): Map<Digest, ContentRecord> {
+function contentsToCondemn(
+  { contents, neededContents }: Found,
+  isUrgent: boolean,
+): Map<Digest, ContentRecord> {
   const chosen = new Map<Digest, ContentRecord>();
   for (const [digest, content] of contents) {
-    const state = content.state.type === "live" ? "live" : "condemned";
+    const state = content.state.type === "live" || isUrgent ? "live" : "condemned";
     const isNeeded = neededContents.has(digest);
     if (shouldCondemn({ state, isNeeded, isYoung: false })) chosen.set(digest, content);
   }

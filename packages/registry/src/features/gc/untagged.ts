@@ -9,18 +9,21 @@ import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { listManifests } from "../../content/manifests/manifests.ts";
 import type { RepositoryCursor } from "../../content/repositories/repositories.ts";
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
+import type { Cause } from "../../core/cause.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact, immutableIn } from "../artifacts/deletion/artifact-removal.store.ts";
 import { planDeletion } from "../artifacts/deletion/dependants.store.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
+import { hasTrash } from "../trash/entries/capture.store.ts";
 import { isManifestNeeded, type ManifestSet, manifestName, ownBlobs } from "./untagged.store.ts";
 
 export interface UntaggedWalk {
   /** Manifests pushed since then stay. Wall clock, milliseconds since the epoch. */
   readonly sinceMs: number;
   readonly actor: string;
+  readonly cause?: Cause;
   found(manifest: ManifestOf): void;
 }
 
@@ -47,6 +50,7 @@ export async function deleteUntagged(deps: UntaggedDeps, walk: UntaggedWalk): Pr
       await deleteArtifact(store, {
         ...manifest,
         actor: walk.actor,
+        cause: walk.cause ?? { type: "gc" },
         nowMs: env.clock.now(),
         keepSinceMs: walk.sinceMs,
         onDeleted: walk.found,
@@ -65,17 +69,22 @@ export interface UntaggedEstimate {
 /** The estimate omits further manifests, and the blobs that only they reference. */
 const estimatedMax = 100_000;
 
-/** Counts what `deleteUntagged` would delete, and the blobs that nothing else references. */
+/**
+ * Counts what `deleteUntagged` would delete, and the blobs that nothing else references, except for
+ * what would go to a recycle bin.
+ */
 export async function estimateUntagged(
   deps: UntaggedDeps,
   walk: Omit<UntaggedWalk, "actor">,
 ): Promise<UntaggedEstimate> {
   const gone = new Map<string, ManifestOf>();
+  const binned = new Set<RepositoryName>();
   await eachRepository(deps, (repository) =>
     eachUnneeded(deps, { repository, sinceMs: walk.sinceMs, gone }, async (root) => {
       if (gone.has(manifestName(root)) || gone.size >= estimatedMax) return;
       const manifests = await withSnapshot(deps.store, async (reader) => {
         const plan = await planDeletion(reader, root, { gone, keepSinceMs: walk.sinceMs });
+        if (await hasTrash(reader, repository)) binned.add(repository);
         const immutable = await readImmutableTags(reader, repository);
         return immutableIn(plan, immutable) === null ? plan.manifests : [];
       });
@@ -85,6 +94,9 @@ export async function estimateUntagged(
       }
     }),
   );
+  for (const [name, { repository }] of gone) {
+    if (binned.has(repository)) gone.delete(name);
+  }
   const seen = new Set<Digest>();
   let blobs = 0;
   let bytes = 0;

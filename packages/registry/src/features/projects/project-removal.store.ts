@@ -54,6 +54,8 @@ import { removeProjectMembers } from "../members/members.store.ts";
 import { unlinkUpstream } from "../proxy-cache/upstream-links.store.ts";
 import { repositoryPullsKey } from "../pulls/pull-keys.store.ts";
 import { removeProjectRobots } from "../robots/robots.store.ts";
+import { keepDescription } from "../trash/entries/capture.store.ts";
+import { auditPurge } from "../trash/entries/purge.store.ts";
 import { projectIdKey, projectKey, publicProjectKey } from "./project-keys.store.ts";
 import { findProject } from "./projects.store.ts";
 
@@ -95,13 +97,14 @@ async function findImmutableTag(
 
 function condemn(
   store: Store,
-  { repository, actor, nowMs }: RepositoryDeletion,
+  what: RepositoryDeletion,
 ): Promise<Result<null, { readonly code: "repository-unknown" } | CommitFailure>> {
+  const { repository, actor, nowMs } = what;
   return runTransaction(store, async (transaction) => {
     const value = await transaction.get(repositoryKey(repository));
     if (value === null) return err({ code: "repository-unknown" as const });
     const record = decodeRepository(value);
-    queueDeletion(transaction, { repository, actor, nowMs });
+    queueDeletion(transaction, what);
     if (record.state.type === "condemned") {
       // The deletion starts over. The lock conflicts with a push that revives the repository.
       await transaction.lock([repositoryKey(repository)]);
@@ -109,6 +112,9 @@ function condemn(
     }
     const state = { type: "condemned", atTs: transaction.startTs } as const;
     transaction.put(repositoryKey(repository), encodeRepository({ ...record, state }));
+    if (what.isPermanent)
+      auditPurge(transaction, what, { resource: "repository", name: repository });
+    else await keepDescription(transaction, repository);
     transaction.delete(repositoryDescriptionKey(repository));
     transaction.delete(repositoryPullsKey(repository));
     transaction.delete(importedRepositoryKey(repository));
@@ -124,6 +130,10 @@ export interface ProjectDeletion {
    * The expected project ID. The deletion may wait, and a new project may take the name meanwhile.
    */
   readonly id?: number;
+  /** Runs when the project has no content left, before its record is removed. */
+  readonly onEmptied?: () => Promise<Result<unknown, CommitFailure>>;
+  /** The project cannot be restored. */
+  readonly isPermanent?: boolean;
   readonly actor: string;
 }
 
@@ -165,6 +175,8 @@ export async function deleteProject(
     env.clock.now(),
   );
   if (!unlinked.ok) return unlinked;
+  const prepared = await what.onEmptied?.();
+  if (prepared?.ok === false) return prepared;
   const deletion = { ...what, nowMs: env.clock.now() };
   for (;;) {
     const removed = await runTransaction(store, (transaction, attempt) =>
@@ -265,6 +277,7 @@ async function removeProject(
   if (project.registryId !== undefined) unlinkUpstream(transaction, project.registryId, name);
   for (const cleanup of projectCleanups) await cleanup(transaction, project);
   await removeProjectMembers(transaction, name);
+  if (what.isPermanent) auditPurge(transaction, what, { resource: "project", name });
   endProjectLog(transaction, name, (await readHead(transaction)).seq);
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "project.deleted", project: name });

@@ -26,6 +26,8 @@ import {
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { storageLimitProblem } from "../quotas/quota.core.ts";
 import { setStorageLimit } from "../quotas/quotas.api.ts";
+import { type PermanentQuery, permanentQuery } from "../trash/entries/permanent.api.ts";
+import { purgeEntries } from "../trash/entries/purge.store.ts";
 import { apiProjects, hasRepositories } from "./project.api.ts";
 import { deleteProject } from "./project-removal.store.ts";
 import { readSettings } from "./project-settings.api.ts";
@@ -101,7 +103,7 @@ export const projectRoutes: readonly Route[] = [
     method: "DELETE",
     path: one,
     access: { project: "project:delete" },
-    schema: { params: projectParams },
+    schema: { params: projectParams, query: permanentQuery },
     handle: remove,
   },
 ];
@@ -291,11 +293,27 @@ function projectGone(name: string): ApiReply {
   return failed("not-found", `project ${name} not found`);
 }
 
-async function remove(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
+async function remove(
+  context: Context,
+  request: ApiRequest<Params, PermanentQuery>,
+): Promise<ApiReply> {
   const { id, name } = projectIn(request);
-  const deletion = { name, id, actor: actorOf(request.identity) };
+  const actor = actorOf(request.identity);
+  let report: object | null = null;
+  const onEmptied = async () => {
+    const purge = { project: name, actor, nowMs: context.env.clock.now() };
+    const purged = await purgeEntries(context.store, { projectId: id }, purge);
+    if (purged.ok) report = purged.value;
+    return purged;
+  };
+  const deletion = {
+    name,
+    id,
+    actor,
+    ...(request.query.permanent && { isPermanent: true, onEmptied }),
+  };
   const removed = await deleteProject(context.env, context.store, deletion);
-  if (removed.ok) return reply(200, null);
+  if (removed.ok) return reply(200, report);
   switch (removed.error.code) {
     case "project-unknown":
       return projectGone(name);

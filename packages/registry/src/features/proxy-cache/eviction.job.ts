@@ -131,6 +131,7 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
     const bytes = await withSnapshot(store, (reader) => sizeOf(reader, root));
     if (bytes === null) return null;
     const deleted = await deleteArtifact(store, {
+      cause: { type: "proxy-cache" },
       ...root,
       actor: proxyCacheActor,
       nowMs: env.clock.now(),

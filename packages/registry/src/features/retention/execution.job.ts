@@ -60,6 +60,7 @@ export async function runExecution(
     ...given,
     env,
     signal,
+    cause: { type: "retention", executionId: id },
     unit: policy.unit,
     gone: new Set(),
     history: new History(store, policy, id),
@@ -164,8 +165,9 @@ async function runTask(
       counts.total += items;
       counts.retained += items;
     },
-    freed(bytes) {
-      counts.freedBytes += bytes;
+    freed(bytes, isInTrash) {
+      if (isInTrash) counts.trashBytes = (counts.trashBytes ?? 0) + bytes;
+      else counts.freedBytes += bytes;
     },
     async decided(items, verdict, isWhole) {
       for (const item of items) log.add(item, verdict);
@@ -207,10 +209,11 @@ async function runTask(
 }
 
 function summaryOf(counts: Counts, { isDryRun }: RunParameters): string {
-  const { total, retained, deletedArtifacts, deletedTags, freedBytes } = counts;
+  const { total, retained, deletedArtifacts, deletedTags, freedBytes, trashBytes } = counts;
   return (
     `retained ${retained} of ${total}; ${isDryRun ? "a real run would delete" : "deleted"} ` +
-    `${deletedArtifacts} artifacts and ${deletedTags} tags, freeing ${freedBytes} bytes`
+    `${deletedArtifacts} artifacts and ${deletedTags} tags, freeing ${freedBytes} bytes` +
+    (trashBytes ? ` now and ${trashBytes} bytes when they leave the recycle bin` : "")
   );
 }
 
@@ -221,5 +224,6 @@ function sum(a: Counts, b: Counts): Counts {
     deletedArtifacts: a.deletedArtifacts + b.deletedArtifacts,
     deletedTags: a.deletedTags + b.deletedTags,
     freedBytes: a.freedBytes + b.freedBytes,
+    trashBytes: (a.trashBytes ?? 0) + (b.trashBytes ?? 0),
   };
 }

@@ -9,6 +9,7 @@ import { decodeOutline } from "../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { blobKey, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
 import { type ManifestSet, manifestName } from "../gc/untagged.store.ts";
+import { holdsRange } from "../trash/entries/keys.store.ts";
 
 const keysTogether = 1_000;
 
@@ -47,13 +48,19 @@ export async function* readEach<Item>(
 const firstReferencesPage = 4;
 const referencesPage = 1_000;
 
-/** Returns true if a manifest that is not in `gone` references the blob. */
-export async function isReferenced(
+/** Returns what references the blob, apart from the manifests in `gone`. */
+export async function userOf(
   reader: Reader,
   blob: Digest,
   gone: ManifestSet,
-): Promise<boolean> {
-  let range = referencesRange(blob, "blob", null);
+): Promise<"manifest" | "trash" | null> {
+  if (await isReferenced(reader, blob, gone)) return "manifest";
+  const holds = await reader.scan(holdsRange(blob), { limit: 1, keysOnly: true });
+  return holds.length > 0 ? "trash" : null;
+}
+
+async function isReferenced(reader: Reader, blob: Digest, gone: ManifestSet): Promise<boolean> {
+  let range = { ...referencesRange(blob, "blob", null), end: holdsRange(blob).start };
   for (let limit = firstReferencesPage; ; limit = referencesPage) {
     // A run visits repositories in key order, so a reference that remains is most likely at the end.
     const entries = await reader.scan(range, { limit, reverse: true, keysOnly: true });

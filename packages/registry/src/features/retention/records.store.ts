@@ -35,6 +35,8 @@ export interface Counts {
   readonly deletedArtifacts: number;
   readonly deletedTags: number;
   readonly freedBytes: number;
+  /** The bytes that only the recycle bin still holds. */
+  readonly trashBytes?: number;
 }
 
 export const noCounts: Counts = {

@@ -11,6 +11,7 @@ import {
 } from "../../content/manifests/manifest-records.ts";
 import { deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
 import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
+import type { Cause } from "../../core/cause.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
 import { manifestKey, tagKey } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -38,6 +39,7 @@ export interface RetentionDeps {
 
 export interface Removal extends RetentionDeps, RunParameters {
   readonly env: Env;
+  readonly cause: Cause;
   readonly repository: RepositoryName;
   readonly immutable: ImmutableTags;
   /** True if a rule of the repository depends on pull times. */
@@ -135,6 +137,7 @@ export async function removeArtifact(removal: Removal, candidate: Candidate): Pr
   const deleted = await deleteArtifact(store, {
     ...root,
     actor,
+    cause: removal.cause,
     nowMs: env.clock.now(),
     // A push, a new tag and a pull each write or lock a key that the deletion writes or locks, so
     // whatever commits after this check makes the transaction run again.
@@ -179,7 +182,7 @@ export async function removeTag(removal: Removal, item: Item): Promise<Verdict> 
     return lastPullMs > pulledMs;
   };
   let isKept = false;
-  const deletion = { repository, tag, digest, actor, nowMs: env.clock.now() };
+  const deletion = { repository, tag, digest, actor, cause: removal.cause, nowMs: env.clock.now() };
   const deleted = await deleteTagUnless(store, deletion, async (transaction) => {
     isKept = await mustKeep(transaction);
     return isKept;

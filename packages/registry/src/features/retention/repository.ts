@@ -7,9 +7,11 @@
 import type { Env } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { Cause } from "../../core/cause.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
+import { hasTrash } from "../trash/entries/capture.store.ts";
 import { listCandidates } from "./candidates.store.ts";
 import {
   type Candidate,
@@ -22,7 +24,7 @@ import {
   selectorOf,
   uncertainBy,
 } from "./evaluation.core.ts";
-import { isReferenced } from "./freed-bytes.store.ts";
+import { userOf } from "./freed-bytes.store.ts";
 import type { PolicyFields, Rule } from "./policy.core.ts";
 import type { RunParameters } from "./records.store.ts";
 import {
@@ -36,6 +38,7 @@ import type { Verdict } from "./task-log.core.ts";
 
 export interface Run extends RetentionDeps, RunParameters {
   readonly env: Env;
+  readonly cause: Cause;
   readonly signal: AbortSignal;
   readonly unit: PolicyFields["unit"];
   /** The artifacts and tags that are held in memory at once. */
@@ -49,7 +52,8 @@ export interface Progress {
   evaluated(items: number): void;
   /** `isWhole` is true if the items are all those of an artifact, and the verdict is the artifact's. */
   decided(items: readonly Item[], verdict: Verdict, isWhole: boolean): Promise<void>;
-  freed(bytes: number): void;
+  /** `isInTrash` is true if the bytes stay until they leave the recycle bin. */
+  freed(bytes: number, isInTrash: boolean): void;
   warn(message: string): void;
 }
 
@@ -240,8 +244,10 @@ async function countFreed(run: Run & Removal, progress: Progress): Promise<void>
   for (let start = 0; start < blobs.length; start += readsTogether) {
     if (start > 0) await pause(run);
     await withSnapshot(run.store, async (reader) => {
+      const isBinned = await hasTrash(reader, run.repository);
       const counted = blobs.slice(start, start + readsTogether).map(async ([blob, bytes]) => {
-        if (!(await isReferenced(reader, blob, run.gone))) progress.freed(bytes);
+        const user = await userOf(reader, blob, run.gone);
+        if (user !== "manifest") progress.freed(bytes, isBinned || user === "trash");
       });
       await Promise.all(counted);
     });

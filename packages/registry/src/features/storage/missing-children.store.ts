@@ -8,6 +8,7 @@ import { projectOf } from "../../core/project-name.ts";
 import { keyAfter, manifestKey, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProject } from "../projects/projects.store.ts";
+import { holderOf } from "../trash/entries/keys.store.ts";
 
 export interface IncompleteIndex {
   readonly repository: RepositoryName;
@@ -35,6 +36,8 @@ export async function findIncompleteIndexes(
       const [reference] = await reader.scan(range, { limit: 1, keysOnly: true });
       if (reference === undefined) return null;
       const repository = repositoryIn(reference.key);
+      // The references of the recycle bin come last.
+      if (holderOf(repository) !== null) return null;
       const absent = await absentFrom(reader, repository, children);
       const [child] = absent;
       if (child !== undefined && !(await isInProxyCache(reader, repository))) {

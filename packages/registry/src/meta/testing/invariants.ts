@@ -29,6 +29,7 @@ import {
   decodeScanRecord,
   findScanRecord,
 } from "../../features/scanning/records/scan-records.store.ts";
+import { entryKey, holderOf, unlistedKey } from "../../features/trash/entries/keys.store.ts";
 import {
   blobKey,
   contentKey,
@@ -220,6 +221,21 @@ async function checkReferences({ reader, check }: CheckContext): Promise<void> {
     const kind = segments.u8();
     if (kind === 1) continue;
     const repository = segments.text() as RepositoryName;
+    const holder = holderOf(repository);
+    if (holder !== null) {
+      const held = kind === 4 ? contentKey(digest) : blobKey(digest);
+      const [record, ...entry] = await reader.getMany([
+        held,
+        entryKey(holder),
+        unlistedKey(holder),
+      ]);
+      check(record !== null, `the recycle bin holds ${digest}, which is gone`);
+      check(
+        entry.some((value) => value !== null),
+        `${digest} is held by ${repository}, which is not there`,
+      );
+      continue;
+    }
     const manifest = kind === 4 ? digest : segments.digest();
     const link = await reader.get(manifestKey(repository, manifest));
     check(

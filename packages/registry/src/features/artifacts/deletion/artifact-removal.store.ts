@@ -13,13 +13,16 @@
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
-import type { Store, Transaction } from "@sampan/kv/txn";
+import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { pendingDeletionKey } from "../../../content/gc/gc-keys.ts";
 import { isChild, listParents } from "../../../content/manifests/artifact-visibility.ts";
 import type { Outline } from "../../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import type { ManifestDeletionFailure } from "../../../content/manifests/manifest-removal.ts";
+import type {
+  DeletionOrigin,
+  ManifestDeletionFailure,
+} from "../../../content/manifests/manifest-removal.ts";
 import {
   deleteManifestUnless,
   deleteTagUnless,
@@ -31,14 +34,17 @@ import {
   recordFormerAccessory,
 } from "../../../content/tags/accessory-tags.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
-import { manifestKey } from "../../../meta/keys.ts";
+import { collectionKey, manifestKey } from "../../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
+import { markNow } from "../../gc/mark-phase.store.ts";
 import { isManifestNeeded } from "../../gc/untagged.store.ts";
 import {
   type ImmutableTags,
   readImmutableTags,
   type TagImmutable,
 } from "../../immutability/immutable-tags.store.ts";
+import { hasTrash } from "../../trash/entries/capture.store.ts";
+import { auditPurge } from "../../trash/entries/purge.store.ts";
 import {
   type DeletionPlan,
   type Dependant,
@@ -56,10 +62,7 @@ import {
   putPendingDeletion,
 } from "./pending-deletions.store.ts";
 
-export interface ArtifactDeletion extends ManifestOf {
-  readonly actor: string;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly nowMs: number;
+export interface ArtifactDeletion extends ManifestOf, DeletionOrigin {
   /**
    * Set by garbage collection. The artifact and its children are deleted only if they are untagged and
    * were last pushed before this time, and no tags are removed except accessory tags.
@@ -72,6 +75,8 @@ export interface ArtifactDeletion extends ManifestOf {
   readonly isChildKept?: IsChildKept;
   /** Called for the artifact and for each dependant once it is deleted. */
   readonly onDeleted?: (manifest: ManifestOf) => void;
+  /** Called with the blobs of the same manifests. */
+  readonly onFreed?: (blobs: readonly Digest[]) => void;
 }
 
 export type ArtifactDeletionFailure =
@@ -94,7 +99,7 @@ export async function deleteArtifact(
   store: Store,
   what: ArtifactDeletion,
 ): Promise<Result<null, ArtifactDeletionFailure | CommitFailure>> {
-  const { repository, digest, actor, nowMs, keepSinceMs = null, onDeleted = () => {} } = what;
+  const { repository, digest, keepSinceMs = null, onDeleted = () => {} } = what;
   const root = { repository, digest };
   const { isKept, isChildKept } = what;
   const gone = nothingRemoved.manifests;
@@ -110,8 +115,8 @@ export async function deleteArtifact(
   if (blocked !== null) return err(blocked);
   const run: Run = {
     store,
-    actor,
-    nowMs,
+    origin: originOf(what),
+    onFreed: what.onFreed,
     keepSinceMs,
     onDeleted,
     isChildKept,
@@ -140,15 +145,20 @@ export function resumeDeletion(
   store: Store,
   pending: PendingDeletion,
 ): Promise<Result<null, CommitFailure>> {
-  const { repository, digest, actor, nowMs, keepSinceMs } = pending;
+  const { repository, digest, keepSinceMs } = pending;
   const queue = [{ repository, digest }];
-  return drain({ store, actor, nowMs, keepSinceMs, onDeleted: () => {}, isResumed: true, queue });
+  const origin = originOf(pending);
+  return drain({ store, origin, keepSinceMs, onDeleted: () => {}, isResumed: true, queue });
+}
+
+function originOf({ actor, nowMs, cause, isPermanent }: DeletionOrigin): DeletionOrigin {
+  return { actor, nowMs, cause, isPermanent };
 }
 
 interface Run {
   readonly store: Store;
-  readonly actor: string;
-  readonly nowMs: number;
+  readonly origin: DeletionOrigin;
+  readonly onFreed?: ArtifactDeletion["onFreed"];
   readonly keepSinceMs: number | null;
   readonly onDeleted: (manifest: ManifestOf) => void;
   readonly isChildKept?: IsChildKept | undefined;
@@ -160,22 +170,45 @@ interface Run {
 /** Returns false if the manifest is needed. */
 async function deleteOne(
   run: Run,
-  { repository, digest }: ManifestOf,
+  manifest: ManifestOf | Dependant,
   isNeeded: (transaction: Transaction) => Promise<boolean>,
 ): Promise<Result<boolean, ManifestDeletionFailure | CommitFailure>> {
-  const { store, actor, nowMs, keepSinceMs } = run;
+  const { store, origin, keepSinceMs } = run;
+  const { repository, digest } = manifest;
+  const isDependant = "relation" in manifest;
   const of = { repository, digest };
   let isPending = false;
-  const onUnlink = async (transaction: Transaction, { children }: Outline): Promise<void> => {
+  let blobs: readonly Digest[] = [];
+  // Each attempt has its own row of work, and an undetermined one may have committed.
+  const work: Key[] = [];
+  const onUnlink = async (transaction: Transaction, outline: Outline): Promise<void> => {
+    const { children, optionalBlobs = [] } = outline;
+    blobs = [...outline.blobs, ...optionalBlobs];
+    if (
+      !run.isResumed &&
+      blobs.length > 0 &&
+      (origin.isPermanent || (await hasTrash(transaction, repository)))
+    ) {
+      work.push(collectionKey("freed", transaction.startTs));
+    }
+    if (origin.isPermanent && !isDependant)
+      auditPurge(transaction, origin, { resource: "artifact", name: `${repository}@${digest}` });
     if (children.length === 0 && !(await hasAccessories(transaction, of))) return;
     const { startTs } = transaction;
-    putPendingDeletion(transaction, { ...of, startTs, actor, nowMs, keepSinceMs, children });
+    putPendingDeletion(transaction, { ...of, ...origin, startTs, keepSinceMs, children });
     isPending = true;
   };
-  const deleted = await deleteManifestUnless(store, { ...of, actor, nowMs, onUnlink }, isNeeded);
+  const deleted = await deleteManifestUnless(
+    store,
+    { ...of, ...origin, isDependant, onUnlink },
+    isNeeded,
+  );
   if (deleted.ok && deleted.value) {
     run.onDeleted(of);
+    run.onFreed?.(blobs);
     if (isPending) run.queue.push(of);
+    // Pulls and mounts stop finding the blobs before the deletion is acknowledged.
+    await markNow(store, work, origin.nowMs);
   }
   return deleted;
 }
@@ -208,12 +241,12 @@ async function deleteAccessoryTags(
   run: Run,
   subject: ManifestOf,
 ): Promise<Result<null, CommitFailure>> {
-  const { store, actor, nowMs } = run;
+  const { store, origin } = run;
   const { repository } = subject;
   const tags = await readerOf(store)((reader) => accessoryTagsOf(reader, subject));
   for (const { tag, digest, pushedMs } of tags) {
-    if (run.isResumed && pushedMs > nowMs) continue;
-    const deletion = { repository, tag, digest, actor, nowMs };
+    if (run.isResumed && pushedMs > origin.nowMs) continue;
+    const deletion = { repository, tag, digest, ...origin, isDependant: true };
     const deleted = await deleteTagUnless(store, deletion, async (transaction) => {
       if (await isBack(transaction, subject)) return true;
       // A replicated tag has the push time of its source, so only its manifest shows when it arrived.
@@ -251,7 +284,7 @@ async function deleteDependant(
 
 /** Returns true if the manifest has arrived between an interrupted deletion and its resumption. */
 async function isPushedSince(transaction: Transaction, run: Run, of: ManifestOf): Promise<boolean> {
-  return run.isResumed && ((await lastPushMs(transaction, of)) ?? 0) > run.nowMs;
+  return run.isResumed && ((await lastPushMs(transaction, of)) ?? 0) > run.origin.nowMs;
 }
 
 /** Returns true if the deleted manifest was pushed again; a push in progress conflicts with the lock. */

@@ -2,22 +2,21 @@
 // The transaction that deletes the manifest writes the record, so it survives a crash.
 //
 //   pending deletion   version ‖ startTs:u64 ‖ nowMs:varint ‖ 0 | 1 keepSinceMs:varint ‖ actor:text ‖
-//                      count:varint ‖ child:digest*
+//                      count:varint ‖ child:digest* [‖ cause and isPermanent as JSON]
 
 import type { Reader, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { pendingDeletionKey, pendingDeletionsRange } from "../../../content/gc/gc-keys.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import type { DeletionOrigin } from "../../../content/manifests/manifest-removal.ts";
 import { readFeatureKey } from "../../../meta/keys.ts";
-import { RecordReader, RecordWriter } from "../../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, RecordReader, RecordWriter } from "../../../meta/record-bytes.ts";
 
 const pendingVersion = 1;
 
-export interface PendingDeletion extends ManifestOf {
+export interface PendingDeletion extends ManifestOf, DeletionOrigin {
   /** Distinguishes this deletion from a later one of the same manifest. */
   readonly startTs: Timestamp;
-  readonly actor: string;
-  readonly nowMs: number;
   /** See `ArtifactDeletion`. */
   readonly keepSinceMs: number | null;
   readonly children: readonly Digest[];
@@ -32,6 +31,8 @@ export function putPendingDeletion(transaction: Transaction, pending: PendingDel
   writer.text(pending.actor);
   writer.varint(pending.children.length);
   for (const child of pending.children) writer.digest(child);
+  const { cause, isPermanent } = pending;
+  writer.raw(encodeJson(pendingVersion, { cause, isPermanent }));
   transaction.put(pendingDeletionKey(pending.repository, pending.digest), writer.finish());
 }
 
@@ -62,5 +63,6 @@ function decodePending({ repository, digest }: ManifestOf, value: Uint8Array): P
   const keepSinceMs = reader.u8() === 0 ? null : reader.varint();
   const actor = reader.text();
   const children = Array.from({ length: reader.varint() }, () => reader.digest());
-  return { repository, digest, startTs, actor, nowMs, keepSinceMs, children };
+  const origin = reader.done ? {} : decodeJson(reader.rest(), pendingVersion);
+  return { ...origin, repository, digest, startTs, actor, nowMs, keepSinceMs, children };
 }

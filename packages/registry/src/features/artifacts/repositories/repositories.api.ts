@@ -18,9 +18,18 @@ import { arrayOf, repositorySchema, repositoryUpdateSchema } from "../../../sche
 import { seenProjects } from "../../projects/projects.api.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import { startRepositoryDeletion } from "../../projects/repository-deletions.job.ts";
+import { pathOf } from "../../trash/entries/keys.store.ts";
+import {
+  blobsIn,
+  denyPermanent,
+  type PermanentQuery,
+  permanentQuery,
+  purgeReply,
+} from "../../trash/entries/permanent.api.ts";
 import type { RepositoryParams } from "../path-params.api.ts";
 import {
   repositoriesPath,
+  repositoryIn,
   repositoryParams,
   repositoryPath,
   resolveRepository,
@@ -72,7 +81,7 @@ export const repositoryRoutes: readonly Route[] = [
     method: "DELETE",
     path: repositoryPath,
     access: { project: "repository:delete" },
-    schema: { params: repositoryParams },
+    schema: { params: repositoryParams, query: permanentQuery },
     handle: remove,
   },
 ];
@@ -169,14 +178,29 @@ async function update(
   return failed("not-found", `repository ${name} not found`);
 }
 
-async function remove(context: Context, request: ApiRequest<RepositoryParams>): Promise<ApiReply> {
+async function remove(
+  context: Context,
+  request: ApiRequest<RepositoryParams, PermanentQuery>,
+): Promise<ApiReply> {
+  const denied = await denyPermanent(context, request);
+  if (denied !== null) return denied;
+  const isPermanent = request.query.permanent === true;
   const resolved = await read(context, (reader) => resolveRepository(reader, request));
-  if (!resolved.ok) return resolved.error;
+  if (!resolved.ok) {
+    const name = repositoryIn(projectIn(request), request.params.repository);
+    if (!isPermanent || name === null) return resolved.error;
+    return purgeReply(context, request, { path: pathOf(name) }, { ifNone: resolved.error });
+  }
+  const repository = resolved.value.repository.name;
+  const blobs = isPermanent ? await read(context, (reader) => blobsIn(reader, repository)) : [];
   const deleted = await startRepositoryDeletion(context.env, context.store, {
-    repository: resolved.value.repository.name,
+    repository,
+    isPermanent,
     actor: actorOf(request.identity),
     nowMs: context.env.clock.now(),
   });
+  if (deleted.ok && isPermanent)
+    return purgeReply(context, request, { path: pathOf(repository) }, { blobs });
   if (deleted.ok) return reply(200, null);
   switch (deleted.error.code) {
     case "repository-unknown":

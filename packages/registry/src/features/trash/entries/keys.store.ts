@@ -20,7 +20,7 @@
 import type { Key, Range } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { digestSegment, textSegment, u32Segment, u64Segment } from "../../../meta/key-segments.ts";
-import { bytes, featurePrefix, referenceKey, under } from "../../../meta/keys.ts";
+import { bytes, featurePrefix, referenceKey, referencesRange, under } from "../../../meta/keys.ts";
 
 export interface EntryOf {
   readonly projectId: number;
@@ -65,6 +65,8 @@ export const entriesRange = (projectId: number | null): Range =>
 export const unlistedKey = (of: EntryOf): Key => bytes(inEntry(2, of));
 export const unlistedRange = (projectId: number | null): Range =>
   under(projectId === null ? featurePrefix("trash", 2) : inProject(2, projectId));
+export const unlistedAtRange = (projectId: number, ms: number): Range =>
+  under(inProject(2, projectId) + idPrefixAt(ms));
 
 export const memberKey = (of: EntryOf, position: number): Key =>
   bytes(inEntry(3, of) + u32Segment(position));
@@ -105,6 +107,12 @@ export function holdKeys(
     referenceKey(digest, "content", { repository, manifest: null }),
     ...blobs.map((blob) => referenceKey(blob, "blob", { repository, manifest: digest })),
   ];
+}
+
+/** The references of all entries to the blob, which sort after those of real repositories. */
+export function holdsRange(blob: Digest): Range {
+  const { start, end } = referencesRange(blob, "blob", null);
+  return { start: Buffer.concat([start, bytes("~")]), end };
 }
 
 /** Returns the entry that a reference's repository stands for, or null for a real repository. */

@@ -70,6 +70,9 @@ export interface UnlistedEntry {
   readonly isUrgent?: boolean | undefined;
 }
 
+/** A step ends at this many keys, which leaves room for one more member of the largest size. */
+export const stepKeys = 800;
+
 const recordVersion = 1;
 
 export function putRecord(transaction: Transaction, key: Key, record: object): void {

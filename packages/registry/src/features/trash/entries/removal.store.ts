@@ -2,7 +2,7 @@
 // unlists it, so a listed entry is always whole. An entry of ordinary size needs no second one.
 
 import { ok, type Result } from "@sampan/env";
-import type { Store, Transaction } from "@sampan/kv/txn";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { repositoryDeletionKey } from "../../../content/gc/gc-keys.ts";
 import { addWork, type WorkItem } from "../../../content/gc/work-queue.ts";
 import { under } from "../../../meta/keys.ts";
@@ -31,6 +31,7 @@ import {
   putRecord,
   repositoryOf,
   rowsIn,
+  stepKeys,
   type TrashEntry,
   type TrashMember,
   type TrashTag,
@@ -42,12 +43,11 @@ export interface EntryRemoval {
   readonly nowMs: number;
   /** Garbage collection skips the grace period for what the removal frees. */
   readonly isUrgent?: boolean;
+  /** Leaves an entry that is listed. */
+  readonly onlyUnlisted?: boolean;
   /** Runs in the transaction that unlists the entry, for example to add an event. */
   readonly onUnlist?: (transaction: Transaction, entry: TrashEntry) => void;
 }
-
-/** A step ends at this many keys, which leaves room for one more member of the largest size. */
-const stepKeys = 800;
 
 /** Returns false if the entry was not listed. */
 export async function removeEntry(
@@ -58,7 +58,7 @@ export async function removeEntry(
   let wasListed = false;
   for (;;) {
     const step = await runTransaction<boolean, never>(store, async (transaction) => {
-      const listed = await findEntry(transaction, of);
+      const listed = how.onlyUnlisted ? null : await findEntry(transaction, of);
       const unlisted =
         listed === null ? await findRecord<UnlistedEntry>(transaction, unlistedKey(of)) : null;
       const entry = listed ?? unlisted?.entry;
@@ -121,9 +121,13 @@ async function removeUnusedDescription(transaction: Transaction, entry: TrashEnt
   const first = { limit: 1, keysOnly: true };
   if ((await transaction.scan(under(byPath(entry)), first)).length > 0) return;
   // A deletion that is still running adds further entries.
-  const project = await findProjectById(transaction, entry.projectId);
-  const deletion = project === null ? null : repositoryDeletionKey(repositoryOf(project, entry));
-  if (deletion === null || (await transaction.get(deletion)) === null) transaction.delete(key);
+  if (!(await isInDeletion(transaction, entry))) transaction.delete(key);
+}
+
+async function isInDeletion(reader: Reader, entry: TrashEntry): Promise<boolean> {
+  const project = await findProjectById(reader, entry.projectId);
+  if (project === null) return false;
+  return (await reader.get(repositoryDeletionKey(repositoryOf(project, entry)))) !== null;
 }
 
 /** An entry that is still being written after this long belongs to a deletion that has failed. */
@@ -136,11 +140,13 @@ export async function removeUnlistedEntries(store: Store, nowMs: number): Promis
     const entries: TrashEntry[] = [];
     for await (const { value } of rowsIn(reader, unlistedRange(null))) {
       const { entry, walk } = decodeRecord<UnlistedEntry>(value);
-      if (walk !== undefined && nowMs - entry.deletedMs < abandonedMs) continue;
+      const isRecent = nowMs - entry.deletedMs < abandonedMs;
+      if (walk !== undefined && (isRecent || (await isInDeletion(reader, entry)))) continue;
       if (entries.push(entry) === unlistedPage) break;
     }
     return entries;
   });
-  for (const entry of due) if (!(await removeEntry(store, entry, { nowMs })).ok) return false;
+  const how = { nowMs, onlyUnlisted: true };
+  for (const entry of due) if (!(await removeEntry(store, entry, how)).ok) return false;
   return due.length > 0;
 }

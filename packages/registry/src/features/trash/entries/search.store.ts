@@ -114,7 +114,7 @@ export async function completeDigest(
   return [...found];
 }
 
-async function readEntries(reader: Reader, keys: readonly Key[]): Promise<TrashEntry[]> {
+export async function readEntries(reader: Reader, keys: readonly Key[]): Promise<TrashEntry[]> {
   const values = await reader.getMany(keys);
   return values.filter((value) => value !== null).map((value) => decodeRecord<TrashEntry>(value));
 }

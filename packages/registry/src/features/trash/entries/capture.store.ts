@@ -1,0 +1,210 @@
+// Puts what a deletion removes into the recycle bin. An entry is listed by the transaction that deletes
+// the artifact or tag. If it is too large for that, earlier transactions write it unlisted.
+//
+// All steps of one deletion have the same time, also after a crash. A step finds the entries of the
+// earlier ones by that time.
+
+import { createHash } from "node:crypto";
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { RepositoryName, Tag } from "@sampan/oci/model";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import type { Cause } from "../../../core/cause.ts";
+import { projectOf } from "../../../core/project-name.ts";
+import { manifestsRange, repositoryDescriptionKey, under } from "../../../meta/keys.ts";
+import { findProject } from "../../projects/projects.store.ts";
+import { readTrashPeriod } from "../period/period.store.ts";
+import {
+  byDigest,
+  byPath,
+  byTag,
+  descriptionKey,
+  entryKey,
+  entryTagKey,
+  idIn,
+  idPrefixAt,
+  type PathOf,
+  pathOf,
+  unlistedAtRange,
+  unlistedKey,
+} from "./keys.store.ts";
+import {
+  decodeRecord,
+  entryTagsOf,
+  findEntry,
+  listingKeys,
+  memberRoles,
+  putRecord,
+  rowsIn,
+  type TrashEntry,
+  type UnlistedEntry,
+} from "./records.store.ts";
+import { unlistEntry } from "./removal.store.ts";
+import { listEntries } from "./search.store.ts";
+import {
+  advanceWalk,
+  copyTags,
+  type EntryWriter,
+  isMember,
+  isWalkDone,
+  putEntryTag,
+  readTrashManifest,
+  startWalk,
+  type Walk,
+} from "./walk.store.ts";
+
+export interface DeletingProject extends PathOf {
+  readonly hasTrash: boolean;
+}
+
+/** Returns what a deletion in the repository needs to know of its project. */
+export async function findProjectOf(
+  reader: Reader,
+  repository: RepositoryName,
+): Promise<DeletingProject | null> {
+  const name = projectOf(repository);
+  const project = name === null ? null : await findProject(reader, name);
+  if (project === null) return null;
+  const { periodMs } = await readTrashPeriod(reader, project);
+  return { projectId: project.id, path: pathOf(repository), hasTrash: periodMs > 0 };
+}
+
+export async function hasTrash(reader: Reader, repository: RepositoryName): Promise<boolean> {
+  return (await findProjectOf(reader, repository))?.hasTrash === true;
+}
+
+export interface Capture extends ManifestOf, PathOf {
+  readonly actor: string;
+  readonly cause: Cause;
+  readonly nowMs: number;
+  /** An earlier step of the deletion may have copied the manifest into its entry. */
+  readonly isDependant?: boolean;
+  /** What the transaction deletes: these tags and, for `artifact`, the manifest. */
+  readonly kind: TrashEntry["kind"];
+  readonly tags: readonly Tag[];
+  /** The keys that the deletion leaves for the entry's members. */
+  readonly spareKeys: number;
+}
+
+const first = { limit: 1, keysOnly: true };
+
+/**
+ * Call it before the records are deleted. If it returns false, the caller must commit without deleting
+ * anything, and call it again in a new transaction.
+ */
+export async function capture(transaction: Transaction, what: Capture): Promise<boolean> {
+  const begun = await findBegun(transaction, what);
+  if (begun === "copied") return true;
+  let entry = begun?.entry ?? (await createEntry(transaction, what));
+  const writer = { transaction, repository: what.repository, entry };
+  const walk = begun === null ? startWalk(what.digest) : (begun.walk as Walk | undefined);
+  let { spareKeys } = what;
+  if (walk !== undefined) {
+    spareKeys -= await advanceWalk({ ...writer, walk });
+    if (!isWalkDone(walk) || spareKeys < 0) {
+      putRecord(transaction, unlistedKey(entry), { entry, walk });
+      return false;
+    }
+    if (walk.members.root === 0) {
+      // The artifact's own records are damaged.
+      unlistEntry(transaction, entry);
+      return true;
+    }
+    if (begun !== null) transaction.delete(unlistedKey(entry));
+    entry = { ...entry, childCount: walk.members.child, accessoryCount: walk.members.accessory };
+    for (const key of listingKeys(entry)) transaction.put(key, Buffer.alloc(0));
+  }
+  let tagCount = entry.tagCount + (await copyTags(writer, what.digest, what.tags));
+  if (what.kind === "artifact" && what.cause.type === "replication") {
+    tagCount += await mergeTagEntries({ ...writer, entry }, spareKeys);
+  }
+  putRecord(transaction, entryKey(entry), { ...entry, kind: what.kind, tagCount });
+  return true;
+}
+
+/** Returns the entry that an earlier step began, or `copied` if another artifact's entry has it all. */
+async function findBegun(reader: Reader, what: Capture): Promise<UnlistedEntry | "copied" | null> {
+  const time = idPrefixAt(what.nowMs);
+  let mayBeCopied = what.isDependant === true;
+  for await (const { key, value } of rowsIn(reader, under(byDigest(what, what.digest) + time))) {
+    const isRoot = value[0] === memberRoles.indexOf("root");
+    if (!isRoot && !mayBeCopied) continue;
+    const entry = await findEntry(reader, { projectId: what.projectId, id: idIn(key) });
+    if (entry === null || !isSameOrigin(entry, what)) continue;
+    if (isRoot && entry.kind === "tag") return { entry };
+    if (isRoot) continue;
+    const tags = what.tags.map((tag) => reader.scan(under(byTag(what, tag) + time), first));
+    if ((await Promise.all(tags)).every((rows) => rows.length > 0)) return "copied";
+    mayBeCopied = false;
+  }
+  for await (const { value } of rowsIn(reader, unlistedAtRange(what.projectId, what.nowMs))) {
+    const draft = decodeRecord<UnlistedEntry>(value);
+    const isOurs = draft.entry.path === what.path && draft.entry.digest === what.digest;
+    if (draft.walk !== undefined && isOurs && isSameOrigin(draft.entry, what)) return draft;
+  }
+  return null;
+}
+
+function isSameOrigin(entry: TrashEntry, { actor, cause }: Pick<Capture, "actor" | "cause">) {
+  const { type, executionId } = entry.cause;
+  return entry.actor === actor && type === cause.type && executionId === cause.executionId;
+}
+
+async function createEntry(transaction: Transaction, what: Capture): Promise<TrashEntry> {
+  const { projectId, path, kind, actor, cause, nowMs: deletedMs } = what;
+  // The hash distinguishes the manifests that one transaction deletes.
+  const started = transaction.startTs.toString(16).padStart(16, "0");
+  const hash = createHash("sha256").update(`${started}${what.digest}`).digest("hex");
+  const id = idPrefixAt(deletedMs) + started + hash.slice(0, 12);
+  const manifest = await readTrashManifest(transaction, what);
+  const counts = { tagCount: 0, childCount: 0, accessoryCount: 0 };
+  return { projectId, id, path, kind, deletedMs, actor, cause, ...manifest, ...counts };
+}
+
+const mergedMax = 128;
+const mergeWindowMs = 10 * 60_000;
+
+/**
+ * Replication deletes an artifact's tags one by one, and then the artifact. This moves those tags into
+ * the artifact's entry, and returns their number.
+ */
+async function mergeTagEntries(writer: EntryWriter, spareKeys: number): Promise<number> {
+  const { transaction, entry } = writer;
+  const { projectId, path, digest } = entry;
+  let keys = 0;
+  let moved = 0;
+  for (const other of await listEntries(
+    transaction,
+    { projectId, path, digest },
+    { limit: mergedMax },
+  )) {
+    if (other.id === entry.id) continue;
+    keys += 5 + 2 * (other.tagCount + other.accessoryCount);
+    if (other.kind !== "tag" || !isSameOrigin(other, entry) || keys > spareKeys) break;
+    if (entry.deletedMs - other.deletedMs > mergeWindowMs) break;
+    // A signature that was deleted in between is only in the older entry.
+    if (other.accessoryCount !== entry.accessoryCount) break;
+    for await (const tag of entryTagsOf(transaction, other, null)) {
+      if ((await transaction.get(entryTagKey(entry, tag.digest, tag.tag))) !== null) continue;
+      if (await isMember(writer, tag.digest)) putEntryTag(writer, tag);
+      if (tag.digest === digest) moved += 1;
+    }
+    unlistEntry(transaction, other);
+  }
+  return moved;
+}
+
+/** Call it in the transaction that deletes the repository's description. */
+export async function keepDescription(
+  transaction: Transaction,
+  repository: RepositoryName,
+): Promise<void> {
+  const bin = await findProjectOf(transaction, repository);
+  if (!bin?.hasTrash) return;
+  const [value, manifests, entries] = await Promise.all([
+    transaction.get(repositoryDescriptionKey(repository)),
+    transaction.scan(manifestsRange(repository, null), first),
+    transaction.scan(under(byPath(bin)), first),
+  ]);
+  if (value !== null && manifests.length + entries.length > 0)
+    transaction.put(descriptionKey(bin), value);
+}

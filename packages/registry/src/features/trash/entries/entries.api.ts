@@ -1,0 +1,252 @@
+// Lists, shows and purges the entries of a project's recycle bin (schema/trash.ts).
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Reader, Snapshot } from "@sampan/kv/txn";
+import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
+import type { XStatic } from "typebox/schema";
+import { failed } from "../../../management/failure.ts";
+import { listedMax, type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  projectIn,
+  projectParams,
+  type Route,
+  read,
+  reply,
+} from "../../../management/route.ts";
+import { isoTime } from "../../../management/time.ts";
+import { manifestKey } from "../../../meta/keys.ts";
+import { changeCauseOf } from "../../../schema/tag-history.ts";
+import {
+  type ApiTrashEntry,
+  type ApiTrashFilter,
+  trashFilterSchema,
+  trashItemsMax,
+} from "../../../schema/trash.ts";
+import { findLabels } from "../../labels/labels.store.ts";
+import type { Project } from "../../projects/projects.store.ts";
+import { readTrashPeriod } from "../period/period.store.ts";
+import { entriesRange, entryTagsRange } from "./keys.store.ts";
+import { purgeAccess, purgeReply } from "./permanent.api.ts";
+import {
+  decodeRecord,
+  findEntry,
+  repositoryOf,
+  type TrashEntry,
+  type TrashTag,
+} from "./records.store.ts";
+import { completeDigest, type EntryFilter, entriesOf, readEntries } from "./search.store.ts";
+
+const trashPath = "/api/v2.0/projects/:project/trash";
+const entryPath = `${trashPath}/entries/:id`;
+
+const entryParams = {
+  type: "object",
+  required: ["project", "id"],
+  properties: { ...projectParams.properties, id: { type: "string", maxLength: 255 } },
+} as const;
+type EntryRequest = ApiRequest<XStatic<typeof entryParams>>;
+
+const filters = trashFilterSchema.properties;
+const { page, page_size } = pageQuery;
+const listQuery = { type: "object", properties: { ...filters, page, page_size } } as const;
+const purgeQuery = {
+  type: "object",
+  properties: { ...filters, all: { type: "boolean" } },
+} as const;
+
+/** Those who can restore an entry can see it. A public project's bin is not public. */
+const readAccess = { project: "repository:push" } as const;
+
+export const entryRoutes: readonly Route[] = [
+  {
+    operation: "sampanListTrash",
+    method: "GET",
+    path: trashPath,
+    access: readAccess,
+    schema: { params: projectParams, query: listQuery },
+    handle: list,
+  },
+  {
+    operation: "sampanGetTrashEntry",
+    method: "GET",
+    path: entryPath,
+    access: readAccess,
+    schema: { params: entryParams },
+    handle: show,
+  },
+  {
+    operation: "sampanPurgeTrashEntry",
+    method: "DELETE",
+    path: entryPath,
+    access: purgeAccess,
+    schema: { params: entryParams },
+    handle: purgeOne,
+  },
+  {
+    operation: "sampanPurgeTrash",
+    method: "DELETE",
+    path: trashPath,
+    access: purgeAccess,
+    schema: { params: projectParams, query: purgeQuery },
+    handle: purge,
+  },
+];
+
+function list(
+  context: Context,
+  request: ApiRequest<unknown, ApiTrashFilter & PageQuery>,
+): Promise<ApiReply> {
+  const { url, query } = request;
+  const project = projectIn(request);
+  return read(context, async (reader) => {
+    const filter = await filterOf(reader, project, query);
+    if (!filter.ok) return filter.error;
+    if (filter.value === null) return pagedReply(url, query, { total: 0, body: [] });
+    const { entries, total } = await readPage(reader, filter.value, query);
+    return pagedReply(url, query, { total, body: await apiEntries(reader, project, entries) });
+  });
+}
+
+async function readPage(reader: Snapshot, filter: EntryFilter, query: ApiTrashFilter & PageQuery) {
+  const skip = (query.page - 1) * query.page_size;
+  if (!isFiltered(query)) {
+    const range = entriesRange(filter.projectId);
+    const { total } = await reader.count(range, { skip: 0, limit: 0 });
+    // The keys are in ascending order, so the page is counted from the end.
+    const end = Math.max(0, total - skip);
+    const limit = Math.min(query.page_size, end);
+    const { keys } = await reader.count(range, { skip: end - limit, limit });
+    return { entries: (await readEntries(reader, keys)).reverse(), total };
+  }
+  const entries: TrashEntry[] = [];
+  let total = 0;
+  for await (const entry of entriesOf(reader, filter)) {
+    if (total >= skip && entries.length < query.page_size) entries.push(entry);
+    if (++total === listedMax) break;
+  }
+  return { entries, total };
+}
+
+function show(context: Context, request: EntryRequest): Promise<ApiReply> {
+  return read(context, async (reader) => {
+    const entry = await entryAt(reader, request);
+    if (!entry.ok) return entry.error;
+    return reply(200, (await apiEntries(reader, projectIn(request), [entry.value]))[0] ?? null);
+  });
+}
+
+async function purgeOne(context: Context, request: EntryRequest): Promise<ApiReply> {
+  const entry = await read(context, (reader) => entryAt(reader, request));
+  if (!entry.ok) return entry.error;
+  return purgeReply(context, request, { path: entry.value.path, digest: entry.value.digest });
+}
+
+async function purge(
+  context: Context,
+  request: ApiRequest<unknown, XStatic<typeof purgeQuery>>,
+): Promise<ApiReply> {
+  const { query } = request;
+  // A mistyped filter would otherwise purge more than the caller meant.
+  const unknown = Object.keys(query).find((name) => !Object.hasOwn(purgeQuery.properties, name));
+  if (unknown !== undefined)
+    return failed("bad-request", `unknown filter "${unknown.slice(0, 64)}"`);
+  if (!isFiltered(query) && query.all !== true) {
+    return failed("bad-request", "give a filter, or all=true to empty the recycle bin");
+  }
+  const filter = await read(context, (reader) => filterOf(reader, projectIn(request), query));
+  if (!filter.ok) return filter.error;
+  if (filter.value !== null) return purgeReply(context, request, filter.value);
+  return reply(200, { entries: 0, held: [], held_count: 0, complete: true });
+}
+
+function isFiltered(query: ApiTrashFilter): boolean {
+  return Object.keys(filters).some((name) => name in query);
+}
+
+async function entryAt(
+  reader: Reader,
+  request: EntryRequest,
+): Promise<Result<TrashEntry, ApiReply>> {
+  const { id: projectId, name } = projectIn(request);
+  const { id } = request.params;
+  const entry = await findEntry(reader, { projectId, id });
+  if (entry !== null) return ok(entry);
+  return err(failed("not-found", `entry ${id} not found in the recycle bin of project ${name}`));
+}
+
+/** The value is null if no entry has the short digest. */
+async function filterOf(
+  reader: Reader,
+  project: Project,
+  query: ApiTrashFilter,
+): Promise<Result<EntryFilter | null, ApiReply>> {
+  const invalid = (message: string) => err(failed("bad-request", message));
+  const { repository: path, cause, execution_id: executionId } = query;
+  if (path !== undefined && !parseRepositoryName(`${project.name}/${path}`).ok) {
+    return invalid(`"${path}" is not a valid repository name`);
+  }
+  const tag = query.tag === undefined ? undefined : parseTag(query.tag);
+  if (tag?.ok === false) return invalid(`"${query.tag}" is not a valid tag`);
+  const filter = {
+    projectId: project.id,
+    path,
+    tag: tag?.value,
+    cause,
+    executionId,
+    orChild: true,
+  };
+  if (query.digest === undefined) return ok(filter);
+  const start = (
+    query.digest.includes(":") ? query.digest : `sha256:${query.digest}`
+  ).toLowerCase();
+  if (!/^sha(256|512):[0-9a-f]{4,}$/.test(start)) {
+    return invalid(`"${query.digest}" is not a digest, or at least its first 4 digits`);
+  }
+  const whole = parseDigest(start);
+  const [digest, other] = whole.ok ? [whole.value] : await completeDigest(reader, filter, start);
+  if (other !== undefined) return invalid(`${start} matches both ${digest} and ${other}`);
+  return ok(digest === undefined ? null : { ...filter, digest });
+}
+
+async function apiEntries(
+  reader: Reader,
+  project: Project,
+  entries: readonly TrashEntry[],
+): Promise<ApiTrashEntry[]> {
+  const { periodMs } = await readTrashPeriod(reader, project);
+  const shown: ApiTrashEntry[] = [];
+  for (const entry of entries) {
+    const repository = repositoryOf(project, entry);
+    const [tags, labels, link] = await Promise.all([
+      reader.scan(entryTagsRange(entry, entry.digest), { limit: trashItemsMax }),
+      findLabels(reader, entry.labelIds),
+      reader.get(manifestKey(repository, entry.digest)),
+    ]);
+    shown.push({
+      id: entry.id,
+      kind: entry.kind,
+      project_id: project.id,
+      repository,
+      digest: entry.digest,
+      tags: tags.map(({ value }) => decodeRecord<TrashTag>(value).tag),
+      tag_count: entry.tagCount,
+      media_type: entry.mediaType,
+      artifact_type: entry.artifactType,
+      size: entry.totalBytes,
+      child_count: entry.childCount,
+      accessory_count: entry.accessoryCount,
+      labels: labels.flatMap((label) => label?.name ?? []),
+      push_time: isoTime(entry.pushedMs),
+      pull_time: entry.pulledMs === null ? null : isoTime(entry.pulledMs),
+      deletion_time: isoTime(entry.deletedMs),
+      expiry_time: isoTime(entry.deletedMs + periodMs),
+      user: entry.actor,
+      cause: changeCauseOf(entry.cause),
+      present: link !== null,
+    });
+  }
+  return shown;
+}

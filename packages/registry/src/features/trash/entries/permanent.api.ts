@@ -1,0 +1,75 @@
+// What `permanent=true` adds to the deletion of an artifact, a repository or a project.
+
+import type { Reader } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { XStatic } from "typebox/schema";
+import { actorOf } from "../../../auth/identity.ts";
+import {
+  finishDeletion,
+  finishProjectDeletions,
+} from "../../../content/repositories/repository-removal.ts";
+import { authorize } from "../../../management/authorization.ts";
+import { commitFailed, failed } from "../../../management/failure.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  projectIn,
+  reply,
+} from "../../../management/route.ts";
+import { blobLinksRange, readKey } from "../../../meta/keys.ts";
+import { checkedBlobsMax, purgeEntries } from "./purge.store.ts";
+import { repositoryOf } from "./records.store.ts";
+import type { EntryFilter } from "./search.store.ts";
+
+export const permanentQuery = {
+  type: "object",
+  properties: { permanent: { type: "boolean" } },
+} as const;
+export type PermanentQuery = XStatic<typeof permanentQuery>;
+
+/** Among the roles, only a project administrator has this permission. */
+export const purgeAccess = { project: "project:delete" } as const;
+
+/** Returns the denial if the request is for a permanent deletion that the caller may not make. */
+export async function denyPermanent(
+  context: Context,
+  request: ApiRequest<unknown, PermanentQuery>,
+): Promise<ApiReply | null> {
+  if (request.query.permanent !== true) return null;
+  const { id, name } = projectIn(request);
+  const asked = { identity: request.identity, project: id, isName: false };
+  if ((await authorize(context, purgeAccess, asked)).ok) return null;
+  return failed("forbidden", `only an administrator of project ${name} can delete permanently`);
+}
+
+/** Purges the entries. Returns `ifNone`, if it is given, when no entry matches. */
+export async function purgeReply(
+  { env, store }: Context,
+  request: ApiRequest,
+  filter: Omit<EntryFilter, "projectId">,
+  { blobs = [], ifNone }: { readonly blobs?: Iterable<Digest>; readonly ifNone?: ApiReply } = {},
+): Promise<ApiReply> {
+  const project = projectIn(request);
+  const { id: projectId, name } = project;
+  const { path } = filter;
+  // A repository deletion that is still running would add entries after the purge.
+  const finished = await (path === undefined
+    ? finishProjectDeletions(store, name)
+    : finishDeletion(store, repositoryOf(project, { projectId, path })));
+  if (!finished.ok) return commitFailed(finished.error);
+  const purge = { project: name, actor: actorOf(request.identity), nowMs: env.clock.now(), blobs };
+  const purged = await purgeEntries(store, { ...filter, projectId }, purge);
+  if (!purged.ok) return commitFailed(purged.error);
+  return purged.value.entries === 0 && ifNone !== undefined ? ifNone : reply(200, purged.value);
+}
+
+/** Returns as many of the repository's blobs as a report needs. */
+export async function blobsIn(reader: Reader, repository: RepositoryName): Promise<Digest[]> {
+  const options = { limit: checkedBlobsMax + 1, keysOnly: true };
+  return (await reader.scan(blobLinksRange({ repository }), options)).map(({ key }) => {
+    const segments = readKey(key);
+    segments.text();
+    return segments.digest();
+  });
+}

@@ -1,0 +1,255 @@
+// Copies an artifact's children and accessories into its entry. There may be more than one transaction
+// can hold, so the walk's state is plain data, which the unlisted entry stores between transactions.
+
+import { IoError } from "@sampan/env";
+import type { Range, Reader, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
+import { formerAccessoriesRange, formerAccessoryKey } from "../../../content/gc/gc-keys.ts";
+import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import {
+  decodeManifest,
+  decodeTag,
+  type ManifestOf,
+} from "../../../content/manifests/manifest-records.ts";
+import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
+import { decodeTagTimes } from "../../../content/tags/tag-times.ts";
+import { getGroups } from "../../../meta/groups.ts";
+import { KeyReader } from "../../../meta/key-segments.ts";
+import {
+  keyAfter,
+  manifestKey,
+  manifestTagKey,
+  manifestTagsRange,
+  outlineKey,
+  referrerKey,
+  referrersRange,
+  tagKey,
+} from "../../../meta/keys.ts";
+import { isUnreadable } from "../../../meta/record-bytes.ts";
+import { labelIdsOf } from "../../labels/artifact-labels.store.ts";
+import { manifestPullKey } from "../../pulls/pull-keys.store.ts";
+import { decodeNumber } from "../../pulls/pulls.store.ts";
+import { findSbomRecord } from "../../sbom/sbom-records.store.ts";
+import { byDigest, byTag, entryTagKey, holdKeys, indexKey, memberKey } from "./keys.store.ts";
+import {
+  findRecord,
+  memberRoles,
+  putRecord,
+  stepKeys,
+  type TrashEntry,
+  type TrashManifest,
+  type TrashMember,
+  type TrashTag,
+} from "./records.store.ts";
+
+type ManifestTask = Pick<TrashMember, "digest" | "role" | "formerSubject"> & {
+  readonly type: "manifest";
+  /** The number of its children that are done. */
+  readonly done: number;
+};
+
+type Task =
+  | ManifestTask
+  | { readonly type: "tag"; readonly digest: Digest; readonly tag: Tag }
+  | { readonly type: "tags"; readonly digest: Digest; readonly after?: Tag | undefined }
+  | {
+      readonly type: "referrers" | "former";
+      readonly digest: Digest;
+      readonly after?: Digest | undefined;
+    };
+
+export interface Walk {
+  /** A stack. */
+  readonly tasks: Task[];
+  readonly members: Record<TrashMember["role"], number>;
+  /** The number of members whose accessories have been queued. */
+  searched: number;
+}
+
+export interface EntryWriter {
+  readonly transaction: Transaction;
+  readonly repository: RepositoryName;
+  readonly entry: TrashEntry;
+}
+
+type Walker = EntryWriter & { readonly walk: Walk };
+
+const page = 64;
+const noBytes = Buffer.alloc(0);
+
+export function startWalk(digest: Digest): Walk {
+  const members = { root: 0, child: 0, accessory: 0 };
+  return { tasks: [{ type: "manifest", digest, role: "root", done: 0 }], members, searched: 0 };
+}
+
+const sizeOf = ({ members }: Walk) => members.root + members.child + members.accessory;
+
+export function isWalkDone(walk: Walk): boolean {
+  return walk.tasks.length === 0 && walk.searched === sizeOf(walk);
+}
+
+/** Does one transaction's share of the walk. Returns an upper bound of the keys that it wrote. */
+export async function advanceWalk(walker: Walker): Promise<number> {
+  let keys = 0;
+  while (keys < stepKeys && !isWalkDone(walker.walk)) {
+    // A task that only reads counts too, which bounds the transaction's age.
+    keys += 1;
+    try {
+      keys += await runTask(walker, walker.walk.tasks.pop());
+    } catch (error) {
+      // A damaged record cannot be restored, and must not prevent the deletion.
+      if (!isUnreadable(error)) throw error;
+    }
+  }
+  return keys;
+}
+
+const accessory = (digest: Digest, formerSubject?: Digest): Task => {
+  return { type: "manifest", digest, role: "accessory", formerSubject, done: 0 };
+};
+
+async function runTask(walker: Walker, task: Task | undefined): Promise<number> {
+  const { transaction, repository, walk } = walker;
+  if (task === undefined) return queueAccessories(walker);
+  if (task.type === "manifest") return copyManifest(walker, task);
+  const { digest } = task;
+  if (task.type === "tag") {
+    if (!(await isMember(walker, digest))) return 0;
+    return 2 * (await copyTags(walker, digest, [task.tag]));
+  }
+  if (task.type === "tags") {
+    if (!(await isMember(walker, digest))) return 0;
+    const after = task.after && manifestTagKey(repository, digest, task.after);
+    const keys = await keyEnds(transaction, manifestTagsRange(repository, digest), after);
+    const tags = keys.map((end) => end.text() as Tag);
+    if (tags.length === page) walk.tasks.push({ ...task, after: tags.at(-1) });
+    return 2 * (await copyTags(walker, digest, tags));
+  }
+  const isFormer = task.type === "former";
+  const range = isFormer
+    ? formerAccessoriesRange(repository, digest)
+    : referrersRange(repository, digest, null);
+  const keyOf = isFormer ? formerAccessoryKey : referrerKey;
+  const keys = await keyEnds(
+    transaction,
+    range,
+    task.after && keyOf(repository, digest, task.after),
+  );
+  const found = keys.map((end) => end.digest());
+  if (found.length === page) walk.tasks.push({ ...task, after: found.at(-1) });
+  for (const each of found) {
+    if (isFormer) walk.tasks.push(accessory(each, digest));
+    // Only a referrer loses its own tags when its subject is deleted.
+    else if (each !== walker.entry.digest)
+      walk.tasks.push({ type: "tags", digest: each }, accessory(each));
+  }
+  return 0;
+}
+
+/** Returns a page of the keys with a prefix, each ready to read the segment after that prefix. */
+async function keyEnds(reader: Reader, all: Range, after?: Uint8Array): Promise<KeyReader[]> {
+  const range = after === undefined ? all : { ...all, start: keyAfter(after) };
+  const rows = await reader.scan(range, { limit: page, keysOnly: true });
+  return rows.map(({ key }) => new KeyReader(key, all.start.length));
+}
+
+async function queueAccessories({ transaction, repository, entry, walk }: Walker): Promise<0> {
+  const member = await findRecord<TrashMember>(transaction, memberKey(entry, walk.searched++));
+  if (member === null) return 0;
+  const { digest } = member;
+  walk.tasks.push({ type: "former", digest }, { type: "referrers", digest });
+  for (const each of await accessoryTagsOf(transaction, { repository, digest })) {
+    if (each.digest === entry.digest) continue;
+    walk.tasks.push({ type: "tag", digest: each.digest, tag: each.tag }, accessory(each.digest));
+  }
+  return 0;
+}
+
+export async function isMember(
+  { transaction, entry }: EntryWriter,
+  digest: Digest,
+): Promise<boolean> {
+  return (await transaction.get(indexKey(byDigest(entry, digest), entry.id))) !== null;
+}
+
+/** Queues a page of the manifest's children or, after the last page, makes it a member. */
+async function copyManifest(walker: Walker, task: ManifestTask): Promise<number> {
+  const { transaction, repository, entry, walk } = walker;
+  const { digest, role, formerSubject, done } = task;
+  const of = { repository, digest };
+  const indexed = indexKey(byDigest(entry, digest), entry.id);
+  const keys = [indexed, manifestKey(repository, digest), outlineKey(digest)];
+  const [copied, link, value = null] = await transaction.getMany(keys);
+  if (copied !== null || link === null || value === null) return 0;
+  const outline = decodeOutline(value);
+  if (done < outline.children.length) {
+    walk.tasks.push({ ...task, done: done + page });
+    for (const child of outline.children.slice(done, done + page)) {
+      walk.tasks.push({
+        type: "manifest",
+        digest: child,
+        role: role === "root" ? "child" : role,
+        done: 0,
+      });
+    }
+    return 0;
+  }
+  const [manifest, blobs, sbom] = await Promise.all([
+    readTrashManifest(transaction, of),
+    heldBlobs(transaction, of, outline),
+    findSbomRecord(transaction, of),
+  ]);
+  const member: TrashMember = { ...manifest, role, blobs, formerSubject, sbom: sbom ?? undefined };
+  putRecord(transaction, memberKey(entry, sizeOf(walk)), member);
+  transaction.put(indexed, Uint8Array.of(memberRoles.indexOf(role)));
+  // Like a push, this transaction saw the content in use, so the delete phase will see the references.
+  for (const key of holdKeys(entry, member)) transaction.put(key, noBytes);
+  walk.members[role] += 1;
+  return 3 + blobs.length;
+}
+
+export async function readTrashManifest(reader: Reader, of: ManifestOf): Promise<TrashManifest> {
+  const { repository, digest } = of;
+  const [[link = null, pull = null], labelIds] = await Promise.all([
+    reader.getMany([manifestKey(repository, digest), manifestPullKey(repository, digest)]),
+    labelIdsOf(reader, of),
+  ]);
+  if (link === null) throw new IoError("corrupt", `manifest ${repository}@${digest} is missing`);
+  return { ...decodeManifest(link), digest, pulledMs: decodeNumber(pull) || null, labelIds };
+}
+
+/** Copies the tags that point at the digest. Returns how many of them are new to the entry. */
+export async function copyTags(
+  writer: EntryWriter,
+  digest: Digest,
+  tags: readonly Tag[],
+): Promise<number> {
+  const { transaction, repository, entry } = writer;
+  if (tags.length === 0) return 0;
+  const { records, times, copies } = await getGroups(transaction, {
+    records: tags.map((tag) => tagKey(repository, tag)),
+    times: tags.map((tag) => manifestTagKey(repository, digest, tag)),
+    copies: tags.map((tag) => entryTagKey(entry, digest, tag)),
+  });
+  let added = 0;
+  for (const [index, tag] of tags.entries()) {
+    const [record = null, time = null] = [records[index], times[index]];
+    if (record === null || time === null || copies[index] !== null) continue;
+    const { pushedMs, tagVersion } = decodeTag(record);
+    putEntryTag(writer, {
+      tag,
+      digest,
+      pushedMs,
+      tagVersion,
+      pulledMs: decodeTagTimes(time).pulledMs,
+    });
+    added += 1;
+  }
+  return added;
+}
+
+export function putEntryTag({ transaction, entry }: EntryWriter, tag: TrashTag): void {
+  putRecord(transaction, entryTagKey(entry, tag.digest, tag.tag), tag);
+  transaction.put(indexKey(byTag(entry, tag.tag), entry.id), noBytes);
+}
