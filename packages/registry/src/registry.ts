@@ -71,6 +71,7 @@ import type { StoreCheckDeps } from "./features/storage/check.ts";
 import { createStorageFeature } from "./features/storage/index.ts";
 import { createSystemFeature } from "./features/system/index.ts";
 import type { SystemDeps } from "./features/system/system.api.ts";
+import { createTrashFeature } from "./features/trash/index.ts";
 import { createUsersFeature } from "./features/users/index.ts";
 import { createVulnerabilityPolicyFeature } from "./features/vulnerability-policy/index.ts";
 import { createWebhooksFeature, type WebhookOptions } from "./features/webhooks/index.ts";
@@ -205,6 +206,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createScannersFeature(),
     createSecurityHubFeature(env, { store: deps.store, reports: scanning.reports }),
     createLabelsFeature(),
+    createTrashFeature(),
     createImportedContentFeature(),
     createLdapFeature(env, deps),
     createWebhooksFeature(env, deps, options),

@@ -9,7 +9,20 @@
 
 import type { XStatic } from "typebox/schema";
 import { causeTypes } from "../core/cause.ts";
-import type { ChangeCause } from "./tag-history.ts";
+import { time } from "./api.ts";
+
+const text = { type: "string" } as const;
+const textOrNull = { type: ["string", "null"] } as const;
+const integer = { type: "integer" } as const;
+const changeCauseSchema = {
+  type: "object",
+  required: ["type"],
+  properties: {
+    type: { type: "string", enum: causeTypes },
+    execution_id: integer,
+    remote: { type: "boolean" },
+  },
+} as const;
 
 export const trashFilterSchema = {
   type: "object",
@@ -19,6 +32,8 @@ export const trashFilterSchema = {
     tag: { type: "string", minLength: 1, maxLength: 128 },
     /** A digest or its first digits. It also finds the entries that have it as a platform. */
     digest: { type: "string", minLength: 1, maxLength: 135 },
+    /** A part of `REPOSITORY:TAG`, or the start of a digest. */
+    search: { type: "string", minLength: 1, maxLength: 512 },
     cause: { type: "string", enum: causeTypes },
     execution_id: { type: "integer", minimum: 1, maximum: 0xffff_ffff },
   },
@@ -28,51 +43,87 @@ export type ApiTrashFilter = XStatic<typeof trashFilterSchema>;
 /** The lists in a response end at this length; the counts beside them are complete. */
 export const trashItemsMax = 100;
 
-export interface ApiTrashEntry {
-  readonly id: string;
-  /** `tag` if only tags were deleted, and the artifact stayed. */
-  readonly kind: "artifact" | "tag";
-  readonly project_id: number;
-  /** With the project. */
-  readonly repository: string;
-  readonly digest: string;
-  readonly tags: readonly string[];
-  readonly tag_count: number;
-  readonly media_type: string;
-  readonly artifact_type: string | null;
-  /** The artifact's size, including layers that other artifacts share. */
-  readonly size: number;
-  /** The manifests that an index lists, such as platforms. */
-  readonly child_count: number;
-  /** Signatures, SBOMs and other accessories, also those of the children. */
-  readonly accessory_count: number;
-  /** The names of the labels that still exist. */
-  readonly labels: readonly string[];
-  readonly push_time: string;
-  readonly pull_time: string | null;
-  readonly deletion_time: string;
-  readonly expiry_time: string;
-  readonly user: string;
-  readonly cause: ChangeCause;
-  /** True if the repository has this digest now. */
-  readonly present: boolean;
-}
+export const trashEntrySchema = {
+  type: "object",
+  required: [
+    "id",
+    "kind",
+    "project_id",
+    "repository",
+    "digest",
+    "tags",
+    "tag_count",
+    "media_type",
+    "artifact_type",
+    "size",
+    "child_count",
+    "accessory_count",
+    "labels",
+    "push_time",
+    "pull_time",
+    "deletion_time",
+    "expiry_time",
+    "user",
+    "cause",
+    "present",
+  ],
+  properties: {
+    id: text,
+    /** `tag` if only tags were deleted, and the artifact stayed. */
+    kind: { type: "string", enum: ["artifact", "tag"] },
+    project_id: integer,
+    /** With the project. */
+    repository: text,
+    digest: text,
+    tags: { type: "array", items: text },
+    tag_count: integer,
+    media_type: text,
+    artifact_type: textOrNull,
+    /** The artifact's size, including layers that other artifacts share. */
+    size: integer,
+    /** The manifests that an index lists, such as platforms. */
+    child_count: integer,
+    /** Signatures, SBOMs and other accessories, also those of the children. */
+    accessory_count: integer,
+    /** The names of the labels that still exist. */
+    labels: { type: "array", items: text },
+    push_time: time,
+    pull_time: textOrNull,
+    deletion_time: time,
+    expiry_time: time,
+    user: text,
+    cause: changeCauseSchema,
+    /** True if the repository has this digest now. */
+    present: { type: "boolean" },
+  },
+} as const;
+export type ApiTrashEntry = XStatic<typeof trashEntrySchema>;
 
-export interface ApiHeldBlob {
-  readonly digest: string;
-  /** What still uses the blob: an artifact, an entry of a recycle bin, or a recent upload or mount. */
-  readonly holder: "artifact" | "trash" | "upload";
-  /** Null, like `manifest`, if the holder is in another project. */
-  readonly repository: string | null;
-  readonly manifest: string | null;
-}
+export const heldBlobSchema = {
+  type: "object",
+  required: ["digest", "holder", "repository", "manifest"],
+  properties: {
+    digest: text,
+    /** What still uses the blob: an artifact, an entry of a recycle bin, or a recent upload or mount. */
+    holder: { type: "string", enum: ["artifact", "trash", "upload"] },
+    /** Null, like `manifest`, if the holder is in another project. */
+    repository: textOrNull,
+    manifest: textOrNull,
+  },
+} as const;
+export type ApiHeldBlob = XStatic<typeof heldBlobSchema>;
 
-export interface ApiPurged {
-  /** The entries that were removed from the recycle bin. */
-  readonly entries: number;
-  /** Layers and configs that stay in the blob store. */
-  readonly held: readonly ApiHeldBlob[];
-  readonly held_count: number;
-  /** False if there were too many blobs to check them all, so that more may be held. */
-  readonly complete: boolean;
-}
+export const purgedSchema = {
+  type: "object",
+  required: ["entries", "held", "held_count", "complete"],
+  properties: {
+    /** The entries that were removed from the recycle bin. */
+    entries: integer,
+    /** Layers and configs that stay in the blob store. */
+    held: { type: "array", items: heldBlobSchema },
+    held_count: integer,
+    /** False if there were too many blobs to check them all, so that more may be held. */
+    complete: { type: "boolean" },
+  },
+} as const;
+export type ApiPurged = XStatic<typeof purgedSchema>;

@@ -38,8 +38,6 @@ const rowsPerStep = 32;
 /** The most references to one digest that a step checks. */
 const referencesMax = 64;
 
-export { isUnreadable };
-
 /** Returns null if the record is unreadable. */
 export function unlessUnreadable<Value>(decode: () => Value): Value | null {
   try {

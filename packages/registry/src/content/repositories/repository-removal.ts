@@ -8,6 +8,7 @@
 //   once it is gone. A deletion therefore never removes what was pushed after it.
 // - An unreadable record does not stop the deletion (damaged-manifests.ts).
 
+import { isUnreadable } from "../../meta/record-bytes.ts";
 import { isDeepStrictEqual } from "node:util";
 import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
@@ -37,7 +38,6 @@ import {
   dropManifest,
   firstLeftovers,
   hasStoredParent,
-  isUnreadable,
   type LeftoversPosition,
 } from "../manifests/damaged-manifests.ts";
 import { type DeletionOrigin, deleteManifestIn } from "../manifests/manifest-removal.ts";

@@ -43,7 +43,7 @@ import {
 import { type Call, headerOf } from "../request.ts";
 import { etagOf, isKnownToClient } from "./conditions.ts";
 import { pullDeniedReply } from "./pull-denial.ts";
-import { carriedVersionOf, versionHeadersOf } from "./tag-versions.ts";
+import { carriedCauseOf, carriedVersionOf, versionHeadersOf } from "./tag-versions.ts";
 
 export async function getManifest(context: DistributionContext, call: Call): Promise<Reply> {
   const reference = parseReference(call.argument);
@@ -210,7 +210,8 @@ function remove(
   tagVersion: number | undefined,
 ): Promise<Removal> {
   const { repository } = call;
-  const by = { repository, actor: actorOf(call.identity), nowMs: context.env.clock.now() };
+  const cause = carriedCauseOf(context, call);
+  const by = { repository, actor: actorOf(call.identity), cause, nowMs: context.env.clock.now() };
   if (reference.type === "tag")
     return deleteTag(context.store, { ...by, tag: reference.tag, tagVersion });
   return deleteArtifact(context.store, {

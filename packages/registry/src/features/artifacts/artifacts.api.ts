@@ -1,5 +1,6 @@
 // The routes that list, get and delete artifacts. Lists default to the newest push first.
 
+import { purgedSchema } from "../../schema/trash.ts";
 import { err, ok, type Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import { type Digest, parseDigest } from "@sampan/oci/model";
@@ -92,7 +93,7 @@ export const artifactRoutes: readonly Route<ArtifactDeps>[] = [
     method: "DELETE",
     path: artifactPath,
     access: { project: "artifact:delete" },
-    schema: { params: artifactParams, query: permanentQuery },
+    schema: { params: artifactParams, query: permanentQuery, reply: purgedSchema },
     handle: remove,
   },
 ];

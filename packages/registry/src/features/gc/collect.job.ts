@@ -8,13 +8,13 @@
 // Any number of processes may run it: their transactions conflict, and one of them commits. It pauses
 // in read-only mode.
 
+import { isUnreadable } from "../../meta/record-bytes.ts";
 import { type Counter, type Env, errorMessage } from "@sampan/env";
 import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { transactionGoneMs } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { listWork, listWorkKeys, readWork, type WorkRow } from "../../content/gc/work-queue.ts";
-import { isUnreadable } from "../../content/manifests/damaged-manifests.ts";
 import { isPaused } from "../../jobs/queues.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

@@ -1,10 +1,10 @@
 // Scans all repositories for untagged manifests that can be deleted (untagged.store.ts). The
 // garbage collection job uses it to delete them or, in a dry run, to count them.
 
+import { isUnreadable } from "../../meta/record-bytes.ts";
 import { type Env, errorMessage } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { isUnreadable } from "../../content/manifests/damaged-manifests.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { listManifests } from "../../content/manifests/manifests.ts";
 import type { RepositoryCursor } from "../../content/repositories/repositories.ts";

@@ -1,5 +1,6 @@
 // Projects: /api/v2.0/projects.
 
+import { purgedSchema } from "../../schema/trash.ts";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../auth/auth.ts";
@@ -103,7 +104,7 @@ export const projectRoutes: readonly Route[] = [
     method: "DELETE",
     path: one,
     access: { project: "project:delete" },
-    schema: { params: projectParams, query: permanentQuery },
+    schema: { params: projectParams, query: permanentQuery, reply: purgedSchema },
     handle: remove,
   },
 ];

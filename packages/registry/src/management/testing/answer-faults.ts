@@ -32,8 +32,10 @@ export function answerFaults(exchange: Exchange): readonly string[] {
     ({ route, pattern }) => route.method === exchange.method && pattern.test(path),
   );
   const own = found === undefined ? [] : ownFaults(found, exchange);
-  // Some Sampan-only paths also match a pattern of Harbor's.
-  const isHarbors = found?.route.operation.startsWith("sampan") !== true;
+  // Some Sampan-only paths also match a pattern of Harbor's, and Harbor has no permanent deletion.
+  const isHarbors =
+    found?.route.operation.startsWith("sampan") !== true &&
+    !exchange.url.includes("permanent=true");
   return isHarbors ? [...own, ...(harborFile?.faults(exchange) ?? [])] : own;
 }
 

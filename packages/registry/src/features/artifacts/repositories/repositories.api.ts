@@ -1,5 +1,6 @@
 // The repository routes. Lists cover one project, or all projects that the caller may see.
 
+import { purgedSchema } from "../../../schema/trash.ts";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../../auth/auth.ts";
@@ -81,7 +82,7 @@ export const repositoryRoutes: readonly Route[] = [
     method: "DELETE",
     path: repositoryPath,
     access: { project: "repository:delete" },
-    schema: { params: repositoryParams, query: permanentQuery },
+    schema: { params: repositoryParams, query: permanentQuery, reply: purgedSchema },
     handle: remove,
   },
 ];

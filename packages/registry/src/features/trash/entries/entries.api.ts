@@ -1,5 +1,6 @@
 // Lists, shows and purges the entries of a project's recycle bin (schema/trash.ts).
 
+import { arrayOf } from "../../../schema/api.ts";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
@@ -22,12 +23,14 @@ import { changeCauseOf } from "../../../schema/tag-history.ts";
 import {
   type ApiTrashEntry,
   type ApiTrashFilter,
+  purgedSchema,
+  trashEntrySchema,
   trashFilterSchema,
   trashItemsMax,
 } from "../../../schema/trash.ts";
 import { findLabels } from "../../labels/labels.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
-import { readTrashPeriod } from "../period/period.store.ts";
+import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
 import { entriesRange, entryTagsRange } from "./keys.store.ts";
 import { purgeAccess, purgeReply } from "./permanent.api.ts";
 import {
@@ -52,9 +55,11 @@ type EntryRequest = ApiRequest<XStatic<typeof entryParams>>;
 const filters = trashFilterSchema.properties;
 const { page, page_size } = pageQuery;
 const listQuery = { type: "object", properties: { ...filters, page, page_size } } as const;
+/** A purge takes only the filters that match exactly. */
+const { search: _, ...exactFilters } = filters;
 const purgeQuery = {
   type: "object",
-  properties: { ...filters, all: { type: "boolean" } },
+  properties: { ...exactFilters, all: { type: "boolean" } },
 } as const;
 
 /** Those who can restore an entry can see it. A public project's bin is not public. */
@@ -66,7 +71,7 @@ export const entryRoutes: readonly Route[] = [
     method: "GET",
     path: trashPath,
     access: readAccess,
-    schema: { params: projectParams, query: listQuery },
+    schema: { params: projectParams, query: listQuery, reply: arrayOf(trashEntrySchema) },
     handle: list,
   },
   {
@@ -74,7 +79,7 @@ export const entryRoutes: readonly Route[] = [
     method: "GET",
     path: entryPath,
     access: readAccess,
-    schema: { params: entryParams },
+    schema: { params: entryParams, reply: trashEntrySchema },
     handle: show,
   },
   {
@@ -82,7 +87,7 @@ export const entryRoutes: readonly Route[] = [
     method: "DELETE",
     path: entryPath,
     access: purgeAccess,
-    schema: { params: entryParams },
+    schema: { params: entryParams, reply: purgedSchema },
     handle: purgeOne,
   },
   {
@@ -90,7 +95,7 @@ export const entryRoutes: readonly Route[] = [
     method: "DELETE",
     path: trashPath,
     access: purgeAccess,
-    schema: { params: projectParams, query: purgeQuery },
+    schema: { params: projectParams, query: purgeQuery, reply: purgedSchema },
     handle: purge,
   },
 ];
@@ -190,12 +195,17 @@ async function filterOf(
   }
   const tag = query.tag === undefined ? undefined : parseTag(query.tag);
   if (tag?.ok === false) return invalid(`"${query.tag}" is not a valid tag`);
+  const typed = query.search?.trim().toLowerCase();
+  const search = typed?.startsWith(`${project.name}/`)
+    ? typed.slice(project.name.length + 1)
+    : typed;
   const filter = {
     projectId: project.id,
     path,
     tag: tag?.value,
     cause,
     executionId,
+    search,
     orChild: true,
   };
   if (query.digest === undefined) return ok(filter);
@@ -216,7 +226,7 @@ async function apiEntries(
   project: Project,
   entries: readonly TrashEntry[],
 ): Promise<ApiTrashEntry[]> {
-  const { periodMs } = await readTrashPeriod(reader, project);
+  const periodMs = keptMsOf(await readTrashPeriod(reader, project));
   const shown: ApiTrashEntry[] = [];
   for (const entry of entries) {
     const repository = repositoryOf(project, entry);

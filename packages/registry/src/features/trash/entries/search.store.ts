@@ -19,7 +19,13 @@ import {
   idIn,
   indexKey,
 } from "./keys.store.ts";
-import { decodeRecord, memberRoles, rowsIn, type TrashEntry } from "./records.store.ts";
+import {
+  decodeRecord,
+  entryTagsOf,
+  memberRoles,
+  rowsIn,
+  type TrashEntry,
+} from "./records.store.ts";
 
 export interface EntryFilter {
   readonly projectId: number;
@@ -29,6 +35,8 @@ export interface EntryFilter {
   /** The digest of the artifact itself or, with `orChild`, also of one of its children. */
   readonly digest?: Digest | undefined;
   readonly orChild?: boolean;
+  /** A part of `PATH:TAG` in lower case, or the start of the digest. */
+  readonly search?: string | undefined;
   readonly cause?: CauseType | undefined;
   readonly executionId?: number | undefined;
 }
@@ -136,5 +144,15 @@ async function matches(reader: Reader, entry: TrashEntry, filter: EntryFilter): 
     const role = await reader.get(indexKey(byDigest(entry, digest), entry.id));
     if (role?.[0] !== memberRoles.indexOf("child")) return false;
   }
+  if (filter.search !== undefined && !(await hasText(reader, entry, filter.search))) return false;
   return tag === undefined || (await reader.get(entryTagKey(entry, entry.digest, tag))) !== null;
+}
+
+async function hasText(reader: Reader, entry: TrashEntry, text: string): Promise<boolean> {
+  const { path, digest } = entry;
+  if (path.includes(text) || digest.startsWith(text) || digest.includes(`:${text}`)) return true;
+  for await (const { tag } of entryTagsOf(reader, entry, digest)) {
+    if (`${path}:${tag.toLowerCase()}`.includes(text)) return true;
+  }
+  return false;
 }
