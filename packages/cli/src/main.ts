@@ -34,6 +34,7 @@ import { statusVerb } from "./admin/status.ts";
 import { storeNoun } from "./admin/store.ts";
 import { tagNoun } from "./admin/tag.ts";
 import { tokenNoun } from "./admin/token.ts";
+import { trashNoun } from "./admin/trash/trash.ts";
 import { userNoun } from "./admin/user.ts";
 import { vexNoun } from "./admin/vex.ts";
 import { webhookNoun } from "./admin/webhooks/webhook.ts";
@@ -114,7 +115,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   addCopy(artifact, terminal);
   addSignAndVerify(artifact, terminal);
   for (const noun of [tagNoun, labelNoun]) addNoun(program, terminal, noun);
-  for (const noun of [retentionNoun, webhookNoun]) addNoun(program, terminal, noun);
+  for (const noun of [trashNoun, retentionNoun, webhookNoun]) addNoun(program, terminal, noun);
   for (const noun of [scanNoun, allowlistNoun, vexNoun, sbomNoun]) addNoun(program, terminal, noun);
   addKeygen(addNoun(program, terminal, trustNoun), terminal);
   program.commandsGroup("Files:");

@@ -12,6 +12,7 @@ import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
 import { scanOf, scanText, shortScanText } from "./scanning/severity.ts";
 import { shortSignatureText, signatureFacts, signersText } from "./signing/signature-text.ts";
+import { type DeleteOptions, deletionPath, permanentOption, prepareUndo, warnOfHeld } from "./trash/notices.ts";
 
 const artifactWord = {
   "<ARTIFACT>": "PROJECT/REPOSITORY:TAG or PROJECT/REPOSITORY@DIGEST",
@@ -85,24 +86,30 @@ const show = verb({
   },
 });
 
-const remove = verb<{ yes?: boolean }>({
+const remove = verb<DeleteOptions>({
   name: "delete",
   words: artifactWord,
   description: "Delete an artifact and all its tags.",
-  options: [yesOption],
+  options: [permanentOption, yesOption],
   notes: "To delete only a tag: sampan tag delete",
   examples: ["sampan artifact delete team-a/app:1.0 --yes"],
   async run(call, name) {
     const artifact = await readArtifact(call.server, name);
     const tags = tagsOf(artifact);
-    if (tags !== "")
-      await confirm(call, `${artifact.digest} and its tags (${tags}) will be deleted.`);
     const named = parseArtifact(name, call.server.url);
-    await call.server.demand("DELETE", artifactPath(named));
+    const undo = await prepareUndo(call, named.project);
+    if (tags !== "" || call.options.permanent) {
+      const withTags = tags === "" ? "" : ` and its tags (${tags})`;
+      await confirm(call, `${artifact.digest}${withTags} will be deleted.${undo.notice}`);
+    }
+    const { body } = await call.server.demand("DELETE", deletionPath(call, artifactPath(named)));
     const others = tags.split(" ").filter((tag) => tag !== "" && tag !== named.reference);
     const noun = others.length === 1 ? "tag" : "tags";
     const text = `deleted ${name}${others.length === 0 ? "" : ` with the ${noun} ${others.join(" ")}`}`;
     printDone(call, { text, json: { digest: artifact.digest, tags: tags.split(" ") } });
+    warnOfHeld(call, body);
+    const { project, repository, reference } = named;
+    undo.print(`${project}/${repository}${reference.includes(":") ? "@" : ":"}${reference}`);
   },
 });
 

@@ -1,11 +1,12 @@
 // `sampan gc`: shows the garbage collection backlog, and runs and schedules garbage collection.
 
-import type { ApiGcStatus } from "@sampan/registry/schema";
+import type { ApiGcStatus, ApiTrashStatus } from "@sampan/registry/schema";
 import { printJson, printTable } from "../output.ts";
 import { api } from "./client/paths.ts";
 import { recurringVerbs } from "./client/recurring.ts";
 import { binarySize } from "./client/sizes.ts";
 import { type Noun, verb } from "./client/verb.ts";
+import { findPeriod, usageText } from "./trash/notices.ts";
 
 const status = verb({
   name: "status",
@@ -16,12 +17,15 @@ const status = verb({
   unreferenced   deleted after the grace period, unless a push references it
                  again
 In --json, they are to_look_at, young and condemned.
-The gcGrace setting (SAMPAN_GC_GRACE) sets the grace period.`,
+The gcGrace setting (SAMPAN_GC_GRACE) sets the grace period.
+Content in the recycle bin is not garbage yet; see: sampan trash status`,
   examples: ["sampan gc status", "sampan gc status --json | jq .condemned.bytes"],
-  async run({ server, terminal, options }) {
+  async run(call) {
+    const { server, terminal, options } = call;
     const body = (await server.demand("GET", api`/system/gc/status`)).body as ApiGcStatus;
+    const trash = await findPeriod<ApiTrashStatus>(call, api`/system/trash/status`);
     if (options.json === true) {
-      printJson(terminal, body);
+      printJson(terminal, { ...body, trash: trash ?? undefined });
       return;
     }
     printTable(
@@ -35,6 +39,7 @@ The gcGrace setting (SAMPAN_GC_GRACE) sets the grace period.`,
     );
     const seconds = body.grace_seconds;
     terminal.out(`grace period: ${seconds} s; a link is a repository's reference to a blob\n`);
+    if (trash !== null && trash.entries > 0) terminal.out(`recycle bin: ${usageText(trash)}\n`);
   },
 });
 

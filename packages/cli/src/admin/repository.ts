@@ -7,6 +7,7 @@ import { api, conditions, fuzzy, withQuery } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
+import { type DeleteOptions, deletionPath, permanentOption, prepareUndo, warnOfHeld } from "./trash/notices.ts";
 
 const repositoryWord = { "<REPOSITORY>": "PROJECT/REPOSITORY" } as const;
 
@@ -55,20 +56,26 @@ const show = verb({
   },
 });
 
-const remove = verb<{ yes?: boolean }>({
+const remove = verb<DeleteOptions>({
   name: "delete",
   words: repositoryWord,
   description: "Delete a repository and all its artifacts.",
-  options: [yesOption],
+  options: [permanentOption, yesOption],
   examples: ["sampan repository delete team-a/app --yes"],
   async run(call, name) {
-    const path = repositoryPath(parseRepository(name, call.server.url));
+    const named = parseRepository(name, call.server.url);
+    const path = repositoryPath(named);
     const { body } = await call.server.demand("GET", path);
     const { artifact_count: count = 0 } = body as Partial<ApiRepository>;
     const what = count === 1 ? "1 artifact" : `${count} artifacts`;
-    if (count > 0) await confirm(call, `${name} has ${what}, which will be deleted.`);
-    await call.server.demand("DELETE", path);
+    const undo = await prepareUndo(call, named.project);
+    if (call.options.permanent) {
+      await confirm(call, `${name}, its ${what} and its entries in the recycle bin will be deleted.${undo.notice}`);
+    } else if (count > 0) await confirm(call, `${name} has ${what}, which will be deleted.${undo.notice}`);
+    const deleted = await call.server.demand("DELETE", deletionPath(call, path));
     printDone(call, { text: `deleted ${name} with ${what}`, json: { name, artifacts: count } });
+    warnOfHeld(call, deleted.body);
+    if (count > 0) undo.print(`${named.project}/${named.repository}`);
   },
 });
 

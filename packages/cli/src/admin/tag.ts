@@ -18,6 +18,7 @@ import { countMatches, warnOfProjectPrefix } from "./client/rule-matches.ts";
 import { binarySize } from "./client/sizes.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
+import { prepareUndo } from "./trash/notices.ts";
 
 const list = verb({
   name: "list",
@@ -99,12 +100,14 @@ const remove = verb({
   examples: ["sampan tag delete team-a/app:old"],
   async run(call, name) {
     const artifact = parseArtifact(name, call.server.url);
-    const { reference } = artifact;
+    const { project, repository, reference } = artifact;
+    const undo = await prepareUndo(call, project);
     await call.server.demand(
       "DELETE",
       `${artifactPath(artifact)}/tags/${encodeURIComponent(reference)}`,
     );
     printDone(call, { text: `deleted tag ${name}`, json: { tag: name } });
+    undo.print(`${project}/${repository}:${reference}`);
   },
 });
 

@@ -16,20 +16,24 @@ import { confirm, printDone, printObject, yesOption } from "../client/results.ts
 import type { ServerClient } from "../client/server-client.ts";
 import { limitSize, parseLimit } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";
-import { type Noun, verb } from "../client/verb.ts";
+import { type Call, type Noun, verb } from "../client/verb.ts";
 import { findRegistry } from "../registry.ts";
+import { type DeleteOptions, deletionPath, findProjectPeriod, periodOption, periodText, permanentOption, prepareUndo, warnOfHeld } from "../trash/notices.ts";
 import { policyVerb } from "./policy.ts";
 import { type ProxyOptions, proxyFacts, proxyMetadata, proxyOptions } from "./proxy.ts";
 
 const projectWord = { "<PROJECT>": "the project name" } as const;
 
-const create = verb<{ public?: boolean; quota?: number; proxy?: string } & ProxyOptions>({
+type Settings = ProxyOptions & { readonly trashRetention?: string };
+
+const create = verb<{ public?: boolean; quota?: number; proxy?: string } & Settings>({
   name: "create",
   words: { "<NAME>": "the project name, as in NAME/app:1.0" },
   description: "Create a project. Only members can pull from it, unless it is public.",
   options: [
     { flags: "--public", means: "allow anonymous pulls" },
     { flags: "--quota <SIZE>", means: "storage quota, such as 10GiB", parse: parseLimit },
+    periodOption,
     { flags: "--proxy <REGISTRY>", means: "cache this registry endpoint" },
     ...proxyOptions,
   ],
@@ -49,7 +53,7 @@ const create = verb<{ public?: boolean; quota?: number; proxy?: string } & Proxy
     const upstream = options.proxy === undefined ? null : await findRegistry(server, options.proxy);
     const project: ApiProjectRequest = {
       project_name: name,
-      metadata: { public: String(isPublic), ...settings },
+      metadata: { public: String(isPublic), ...settings, ...trashMetadata(options) },
       ...(upstream?.id === undefined ? {} : { registry_id: upstream.id }),
       ...(options.quota === undefined ? {} : { storage_limit: options.quota }),
     };
@@ -96,6 +100,7 @@ const show = verb({
     const { body } = await call.server.demand("GET", api`/projects/${name}/summary`);
     const summary = body as ApiProjectSummary;
     const { used, hard } = summary.quota ?? {};
+    const period = await findProjectPeriod(call, name);
     printObject(call, {
       title: name,
       facts: {
@@ -105,6 +110,7 @@ const show = verb({
         repositories: summary.repo_count ?? project.repo_count,
         storage: used && `${limitSize(used.storage)}, limit: ${limitSize(hard?.storage)}`,
         members: membersOf(summary),
+        trash: period === null ? undefined : periodText(call, period),
         ...proxyFacts(project, summary),
       },
       json: { ...project, summary },
@@ -112,25 +118,28 @@ const show = verb({
   },
 });
 
-const update = verb<{ public?: boolean; private?: boolean } & ProxyOptions>({
+const update = verb<{ public?: boolean; private?: boolean } & Settings>({
   name: "update",
   words: projectWord,
-  description: "Make a project public or private, or change its proxy cache settings.",
+  description: "Make a project public or private, or change its recycle bin or proxy cache settings.",
   options: [
     { flags: "--public", means: "allow anonymous pulls" },
     { flags: "--private", means: "allow only members to pull" },
+    periodOption,
     ...proxyOptions,
   ],
-  notes: "To change the storage quota, use: sampan quota set",
+  notes: `A shorter period also applies to what is in the recycle bin; off empties it.
+To change the storage quota, use: sampan quota set`,
   examples: [
     "sampan project update team-a --public",
+    "sampan project update team-a --trash-retention 30d",
     "sampan project update hub --proxy-filter 'library/**'",
   ],
   async run(call, name) {
     const { server, options } = call;
-    const settings = proxyMetadata(options);
-    const hasSettings = Object.keys(settings).length > 0;
-    const keepsAccess = hasSettings && !options.public && !options.private;
+    const settings = { ...proxyMetadata(options), ...trashMetadata(options) };
+    const hasSettings = Object.keys(proxyMetadata(options)).length > 0;
+    const keepsAccess = Object.keys(settings).length > 0 && !options.public && !options.private;
     const isPublic = keepsAccess ? undefined : oneOf(options);
     // The server ignores these settings for other projects.
     if (hasSettings && !(await readProject(server, name)).registry_id) {
@@ -142,28 +151,38 @@ const update = verb<{ public?: boolean; private?: boolean } & ProxyOptions>({
       ...(isPublic === undefined ? [] : [`${name} is now ${isPublic ? "public" : "private"}`]),
       ...(hasSettings ? [`updated the proxy cache settings of ${name}`] : []),
     ];
+    if (options.trashRetention !== undefined) {
+      const period = await findProjectPeriod(call, name);
+      const text = period === null ? options.trashRetention : periodText(call, period);
+      lines.push(`the period of the recycle bin of ${name} is now ${text}`);
+    }
     printDone(call, { text: lines.join("\n"), json: { name, public: isPublic, ...settings } });
   },
 });
 
-const remove = verb<{ yes?: boolean }>({
+const remove = verb<DeleteOptions>({
   name: "delete",
   words: projectWord,
   description:
     "Delete a project and its repositories. Asks for confirmation unless the project is empty.",
-  options: [yesOption],
+  options: [permanentOption, yesOption],
   examples: ["sampan project delete team-a", "sampan project delete team-a --yes"],
   async run(call, name) {
     const { server } = call;
     const { repo_count: count = 0 } = await readProject(server, name);
+    const undo = await prepareUndo(call, name);
+    const what = count === 1 ? "1 repository" : `${count} repositories`;
+    if (call.options.permanent) {
+      await confirm(call, `${name}, its ${what} and its recycle bin will be deleted.${undo.notice}`);
+    } else if (count > 0) await confirm(call, `${name} has ${what}, whose images will be deleted.${undo.notice}`);
     if (count > 0) {
-      const what = count === 1 ? "1 repository" : `${count} repositories`;
-      await confirm(call, `${name} has ${what}, whose images will be deleted.`);
       await refuseImmutable(server, name);
-      await deleteRepositories(server, name);
+      await deleteRepositories(call, name);
     }
-    await server.demand("DELETE", api`/projects/${name}`);
+    const { body } = await server.demand("DELETE", deletionPath(call, api`/projects/${name}`));
     printDone(call, { text: `deleted project ${name}`, json: { name, repositories: count } });
+    warnOfHeld(call, body);
+    undo.print(name);
   },
 });
 
@@ -193,16 +212,19 @@ async function refuseImmutable(server: ServerClient, project: string): Promise<v
 }
 
 /** Harbor's API deletes only empty projects. */
-async function deleteRepositories(server: ServerClient, project: string): Promise<void> {
+async function deleteRepositories(call: Call<DeleteOptions>, project: string): Promise<void> {
+  const { server } = call;
   const names: string[] = [];
   // Collect all names first, because deleting shifts the pages.
   for await (const page of pagesOf<ApiRepository>(server, api`/projects/${project}/repositories`)) {
     names.push(...page.map(({ name = "" }) => name.slice(project.length + 1)));
   }
   for (const name of names) {
-    const answer = await server.ask("DELETE", repositoryPath({ project, repository: name }));
+    const path = deletionPath(call, repositoryPath({ project, repository: name }));
+    const answer = await server.ask("DELETE", path);
     // A 404 means that another client deleted the repository first.
     if (answer.status !== 200 && answer.status !== 404) throw server.refused(answer);
+    warnOfHeld(call, answer.body);
   }
 }
 
@@ -216,6 +238,11 @@ export const projectNoun: Noun = {
 
 async function readProject(server: ServerClient, name: string): Promise<Partial<ApiProject>> {
   return (await server.demand("GET", api`/projects/${name}`)).body as Partial<ApiProject>;
+}
+
+function trashMetadata({ trashRetention }: Settings): Record<string, string> {
+  if (trashRetention?.trim() === "") throw new CommandFailure("--trash-retention is empty", 2);
+  return trashRetention === undefined ? {} : { trash_retention: trashRetention };
 }
 
 function accessOf({ metadata }: Partial<ApiProject>): string {

@@ -15,6 +15,7 @@ import { binarySize } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Verb, verb } from "../client/verb.ts";
 import { noWaitOption, timeoutOption, type WaitOptions, waitFor } from "../scanning/wait.ts";
+import { prepareUndo } from "../trash/notices.ts";
 import { counted, policyPath, projectWord, requirePolicy, ruleText } from "./policy.ts";
 
 type Execution = Partial<ApiRetentionExecution>;
@@ -72,7 +73,8 @@ const run = verb<WaitOptions & { dryRun?: boolean; yes?: boolean; wait?: boolean
     timeoutOption("no limit"),
   ],
   quiet: "the execution ID",
-  notes: "Garbage collection frees the storage after its grace period.",
+  notes: `The storage is freed when the artifacts leave the recycle bin. Until then,
+undo a run with: sampan trash restore PROJECT --retention EXECUTION`,
   examples: ["sampan retention run team-a --dry-run", "sampan retention run team-a --yes"],
   async run(call, project) {
     const { dryRun = false, yes, wait, timeout } = call.options;
@@ -85,11 +87,12 @@ const run = verb<WaitOptions & { dryRun?: boolean; yes?: boolean; wait?: boolean
         `cannot run the retention policy of ${project}: it has no enabled rule; add or enable one`,
       );
     }
+    const undo = await prepareUndo(call, project);
     if (!dryRun) {
       const lines = [
         `The retention rules of ${project} are:`,
         ...rules.map((rule) => `  ${ruleText(rule)}`),
-        `All other ${policy.unit ?? "artifact"}s in these repositories will be deleted.`,
+        `All other ${policy.unit ?? "artifact"}s in these repositories will be deleted.${undo.notice}`,
       ];
       await confirm(call, lines.join("\n"));
     }
@@ -111,6 +114,7 @@ const run = verb<WaitOptions & { dryRun?: boolean; yes?: boolean; wait?: boolean
     const hasSucceeded = ended.status === "Success";
     const text = hasSucceeded ? `${summaryOf(ended)}\n${details}` : summaryOf(ended);
     printDone(call, { text, json: ended, name: id });
+    if (!dryRun && (ended.deleted_artifacts || ended.deleted_tags)) undo.print(`${project} --retention ${id}`);
     if (!hasSucceeded) throw new CommandFailure(`${name} ${stateOf(ended)}; ${details}`);
   },
 });
@@ -187,7 +191,7 @@ const logs = verb<{ repository?: string }>({
 const stop = verb({
   name: "stop",
   words: executionWords,
-  description: "Stop a running execution. What it has deleted stays deleted.",
+  description: "Stop a running execution. To undo its deletions, use sampan trash restore.",
   examples: ["sampan retention stop team-a"],
   async run(call, project, text?: string) {
     const policy = await requirePolicy(call, project);

@@ -1,0 +1,107 @@
+// What other commands print about the recycle bin, and `--permanent`.
+
+import type { ApiPurged, ApiTrashPeriod, ApiTrashStatus } from "@sampan/registry/schema";
+import { CommandFailure } from "../../failure.ts";
+import { warn } from "../../ignored-flags.ts";
+import { programName } from "../../program-name.ts";
+import { api, withQuery } from "../client/paths.ts";
+import { binarySize } from "../client/sizes.ts";
+import type { Call, VerbOption } from "../client/verb.ts";
+import { counted } from "../retention/policy.ts";
+
+export interface DeleteOptions {
+  readonly yes?: boolean;
+  readonly permanent?: boolean;
+}
+
+export const permanentOption: VerbOption = {
+  flags: "--permanent",
+  means: "skip the recycle bin; needs a project administrator",
+};
+
+export const periodOption: VerbOption = {
+  flags: "--trash-retention <PERIOD>",
+  means: "how long deletions stay in the recycle bin, such as 30d; off; or default",
+};
+
+export const deletionPath = ({ options }: Call<DeleteOptions>, path: string): string =>
+  withQuery(path, { permanent: options.permanent });
+
+/** Returns null on any failure, because Harbor and older releases have no recycle bin. */
+export async function findPeriod<Period extends ApiTrashPeriod>(
+  { server }: Call,
+  path: string,
+): Promise<Period | null> {
+  const answer = await server.ask("GET", path).catch((error: unknown) => {
+    if (error instanceof CommandFailure) return null;
+    throw error;
+  });
+  const period = answer?.body as Period | null | undefined;
+  return typeof period?.retention === "string" ? period : null;
+}
+
+export const findProjectPeriod = (call: Call, project: string) =>
+  findPeriod(call, api`/projects/${project}/trash/period`);
+
+export interface Undo {
+  /** A sentence with a leading space, for the confirmation. Empty if nothing is known. */
+  readonly notice: string;
+  /** Prints the arguments of the `trash restore` that undoes the deletion, if one does. */
+  print(words: string): void;
+}
+
+/** Call it before a deletion in the project. */
+export async function prepareUndo(call: Call<DeleteOptions>, project: string): Promise<Undo> {
+  const { terminal, options } = call;
+  const final = (notice: string) => ({ notice, print: () => undefined });
+  if (options.permanent) return final(" This cannot be undone.");
+  const period = await findProjectPeriod(call, project);
+  if (period === null) return final("");
+  if (period.retention_seconds === 0) return final(" The recycle bin is off.");
+  return {
+    notice: ` You can undo this for ${period.retention}.`,
+    print(words) {
+      if (options.json || options.quiet) return;
+      const url = options.url === undefined ? "" : ` --url ${call.server.url}`;
+      const command = `${programName(terminal)} trash restore ${words}${url}`;
+      terminal.err(`to undo this within ${period.retention}, run: ${command}\n`);
+    },
+  };
+}
+
+const heldShownMax = 10;
+
+/** Names the layers that outlive a purge, because one of them may have the leaked secret. */
+export function warnOfHeld({ terminal }: Call, body: unknown): void {
+  const { held = [], held_count: count = 0, complete } = (body ?? {}) as Partial<ApiPurged>;
+  if (complete === false) warn(terminal, "there were too many blobs to check which are still used");
+  if (count === 0) return;
+  warn(terminal, `the registry keeps ${counted(count, "blob")} that other content still uses:`);
+  for (const { digest, holder, repository, manifest } of held.slice(0, heldShownMax)) {
+    const name = [repository ?? "another project", manifest].filter(Boolean).join("@");
+    const how = { artifact: "", trash: " (in the recycle bin)", upload: " (a recent upload)" };
+    terminal.err(`  ${digest} in ${name}${how[holder]}\n`);
+  }
+}
+
+export const entryCount = (count: number): string => `${count} ${count === 1 ? "entry" : "entries"}`;
+
+export function usageText({ entries, size, reclaimable_size, complete }: ApiTrashStatus): string {
+  if (entries === 0 && complete) return "empty";
+  const freed = `a purge would free ${binarySize(reclaimable_size)}`;
+  return `${complete ? "" : "at least "}${entryCount(entries)}, ${binarySize(size)}; ${freed}`;
+}
+
+export function periodText({ terminal }: Call, period: ApiTrashPeriod): string {
+  const turnOn = `turn it on with: ${programName(terminal)} config set trash_retention 7d`;
+  const reason = {
+    proxy_cache: "a proxy cache has no recycle bin",
+    project: "set for the project",
+    system: "the system setting trash_retention",
+    server: "the server's setting trashRetention",
+    upgrade: `the installation was upgraded; ${turnOn}`,
+    gc_grace: `the server sets gcGrace; ${turnOn}`,
+    default: "the default",
+  }[period.retention_source];
+  return `${period.retention} (${reason})`;
+}

@@ -1,0 +1,144 @@
+// Parses what a `sampan trash` command selects, and finds those entries or that deleted project.
+
+import type { ApiDeletedProject, ApiProject, ApiTrashEntry } from "@sampan/registry/schema";
+import { CommandFailure } from "../../failure.ts";
+import { rejectUnused } from "../../input.ts";
+import { parseId } from "../client/executions.ts";
+import { findIn, pagesOf } from "../client/lists.ts";
+import { parseProject, parseRepositoryOrArtifact } from "../client/names.ts";
+import { api, withQuery } from "../client/paths.ts";
+import type { Call, VerbOption } from "../client/verb.ts";
+
+export interface SelectionOptions {
+  readonly retention?: number;
+  readonly replication?: number;
+  readonly deletedProject?: number;
+}
+
+export interface Target {
+  readonly project?: string;
+  /** Without the project. */
+  readonly repository?: string;
+  readonly tag?: string;
+  /** A digest or its start. */
+  readonly digest?: string;
+}
+
+export const targetWord = {
+  "[TARGET]": "PROJECT, PROJECT/REPOSITORY, either with @DIGEST, PROJECT/REPOSITORY:TAG, or a digest",
+} as const;
+
+export const executionOptions: VerbOption[] = ["retention", "replication"].map((kind) => ({
+  flags: `--${kind} <EXECUTION>`,
+  means: `select what this ${kind} execution deleted`,
+  parse: (text) => parseId(text, "execution ID"),
+}));
+
+export const deletedProjectOption: VerbOption = {
+  flags: "--deleted-project <ID>",
+  means: "select a deleted project by its ID, if its name is in use again",
+  parse: (text) => parseId(text, "project ID"),
+};
+
+export async function parseTarget(call: Call<SelectionOptions>, text?: string): Promise<Target> {
+  const { server, options } = call;
+  const { retention, replication, deletedProject } = options;
+  if (retention !== undefined) rejectUnused({ "--replication": replication }, "with --retention");
+  if (deletedProject !== undefined) {
+    const others = { TARGET: text, "--retention": retention, "--replication": replication };
+    rejectUnused(others, "with --deleted-project");
+  }
+  if (text === undefined) return {};
+  const name = parseProject(text, server.url);
+  if (name.includes("/")) {
+    const { reference, ...repository } = parseRepositoryOrArtifact(name, server.url);
+    if (reference === null) return repository;
+    return { ...repository, [name.includes("@") ? "digest" : "tag"]: reference };
+  }
+  if (/^@?sha\d+:./i.test(name)) return { digest: name.replace("@", "") };
+  const [, project, digest] = /^([^:@\s]+)(?:@(.+))?$/.exec(name) ?? [];
+  if (project === undefined) {
+    const expected = targetWord["[TARGET]"];
+    throw new CommandFailure(`invalid target ${JSON.stringify(text)}: expected ${expected}`, 2);
+  }
+  if (digest !== undefined) return { project, digest };
+  const isDigest = /^[0-9a-f]{7,}$/i.test(name) && !(await isVisible(call, name));
+  return isDigest ? { digest: name } : { project };
+}
+
+async function isVisible({ server }: Call, project: string): Promise<boolean> {
+  return (await server.ask("GET", api`/projects/${project}`)).status === 200;
+}
+
+/** Returns the path that lists or purges the selected entries of a project. */
+export function entriesPath({ options }: Call<SelectionOptions>, target: Target): string {
+  const { project = "", ...filter } = target;
+  const cause = (["retention", "replication"] as const).find((kind) => options[kind] !== undefined);
+  const query = { ...filter, cause, execution_id: cause && options[cause] };
+  return withQuery(api`/projects/${project}/trash`, query);
+}
+
+/** Without a project, it searches every bin that the user may read. */
+export async function* entryPages(
+  call: Call<SelectionOptions>,
+  target: Target,
+): AsyncGenerator<readonly Partial<ApiTrashEntry>[]> {
+  const { server } = call;
+  if (target.project !== undefined) return yield* pagesOf(server, entriesPath(call, target));
+  for await (const projects of pagesOf<ApiProject>(server, api`/projects`)) {
+    for (const { name: project = "" } of projects) {
+      const path = entriesPath(call, { ...target, project });
+      const { status, text } = await server.ask("GET", withQuery(path, { page_size: 1 }));
+      if (status !== 403 && text !== "[]") yield* pagesOf(server, path);
+    }
+  }
+}
+
+/** Returns the newest entry. Throws if there is none, or if several repositories have one. */
+export async function requireEntry(call: Call, target: Target, text = ""): Promise<ApiTrashEntry> {
+  let newest: ApiTrashEntry | undefined;
+  for await (const page of entryPages(call, target)) {
+    for (const entry of page as ApiTrashEntry[]) {
+      newest ??= entry;
+      if (entry.repository === newest.repository) continue;
+      throw new CommandFailure(
+        `${text} was deleted from ${newest.repository} and from ${entry.repository}; ` +
+          `name one, as in ${entry.repository}@${target.digest}`,
+        2,
+      );
+    }
+  }
+  if (newest !== undefined) return newest;
+  throw new CommandFailure(`${text} is not in the recycle bin; see \`sampan trash list\``);
+}
+
+/** Returns the deleted project that the command selects. A project that exists takes precedence. */
+export async function findDeletedProject(
+  call: Call<SelectionOptions>,
+  { project, ...narrower }: Target,
+): Promise<ApiDeletedProject | null> {
+  const { deletedProject: id, retention, replication } = call.options;
+  const path = api`/trash/projects`;
+  if (id !== undefined) {
+    const found = await findIn<ApiDeletedProject>(call.server, path, (it) => it.project_id === id);
+    if (found !== null) return found as ApiDeletedProject;
+    throw new CommandFailure(`no deleted project has the ID ${id}; see \`sampan trash list --projects\``);
+  }
+  if (project === undefined || (await isVisible(call, project))) return null;
+  let newest: ApiDeletedProject | null = null;
+  for await (const page of pagesOf<ApiDeletedProject>(call.server, path)) {
+    for (const each of page as ApiDeletedProject[]) {
+      if (each.name !== project || each.name_taken) continue;
+      if (newest === null || each.deletion_time > newest.deletion_time) newest = each;
+    }
+  }
+  const isWhole = Object.keys(narrower).length === 0 && (retention ?? replication) === undefined;
+  if (newest === null || isWhole) return newest;
+  throw isDeleted(project);
+}
+
+export function isDeleted(project: string): CommandFailure {
+  return new CommandFailure(
+    `the project ${project} is deleted; restore it first with \`sampan trash restore ${project}\``,
+  );
+}

@@ -1,0 +1,59 @@
+// The routes that report the period and the size of a recycle bin.
+
+import { formatTrashPeriod } from "../../../core/trash-period.ts";
+import type { ApiRequest, Context, Route } from "../../../management/route.ts";
+import { projectParams, read, reply } from "../../../management/route.ts";
+import type { ApiTrashPeriod, ApiTrashStatus } from "../../../schema/index.ts";
+import { readTrashPeriod } from "../period/period.store.ts";
+import type { ReadUsage } from "./usage-cache.ts";
+
+export const statusRoutes: readonly Route<ReadUsage>[] = [
+  {
+    operation: "sampanGetSystemTrashStatus",
+    method: "GET",
+    path: "/api/v2.0/system/trash/status",
+    access: { system: "garbage-collection:read" },
+    schema: {},
+    handle: getStatus,
+  },
+  {
+    operation: "sampanGetTrashStatus",
+    method: "GET",
+    path: "/api/v2.0/projects/:project/trash/status",
+    access: { project: "repository:push" },
+    schema: { params: projectParams },
+    handle: getStatus,
+  },
+  {
+    operation: "sampanGetTrashPeriod",
+    method: "GET",
+    path: "/api/v2.0/projects/:project/trash/period",
+    access: { project: "artifact:list" },
+    schema: { params: projectParams },
+    handle: async (context, request) => reply(200, await periodOf(context, request)),
+  },
+];
+
+function periodOf(context: Context, { project }: ApiRequest): Promise<ApiTrashPeriod> {
+  return read(context, async (reader) => {
+    const { periodMs, source } = await readTrashPeriod(reader, project);
+    return {
+      retention: formatTrashPeriod(periodMs),
+      retention_seconds: periodMs / 1000,
+      retention_source: source,
+      system_retention: formatTrashPeriod((await readTrashPeriod(reader, null)).periodMs),
+    };
+  });
+}
+
+async function getStatus(context: Context, request: ApiRequest, readUsage: ReadUsage) {
+  const usage = await readUsage(request.project?.id ?? null);
+  const status: ApiTrashStatus = {
+    ...(await periodOf(context, request)),
+    entries: usage.entries,
+    size: usage.bytes,
+    reclaimable_size: usage.reclaimableBytes,
+    complete: usage.isComplete,
+  };
+  return reply(200, status);
+}

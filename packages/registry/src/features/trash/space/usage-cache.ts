@@ -1,0 +1,67 @@
+// Caches the sizes of large recycle bins, because measuring takes time proportional to the entries.
+// A small bin is measured for each request, so its size is always current.
+
+import { type Env, errorMessage } from "@sampan/env";
+import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
+import type { Store } from "@sampan/kv/txn";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { entriesRange } from "../entries/keys.store.ts";
+import { measure, noUsage, type Usage } from "./usage.store.ts";
+
+export type ReadUsage = (projectId: number | null) => Promise<Usage & { isComplete: boolean }>;
+
+interface Cached {
+  usage: Usage;
+  isComplete: boolean;
+  /** Monotonic. Infinity while the bin is being measured. */
+  freshUntilMs: number;
+}
+
+const smallEntriesMax = 200;
+/** A size is fresh for this many times the time that measuring took. */
+const freshTimes = 50;
+/** After this, a request gets the previous size, or what is counted so far. */
+const waitMsMax = 3_000;
+const binsMax = 1_000;
+
+export function createUsageCache(env: Env, store: Store, closed: AbortSignal): ReadUsage {
+  const bins = new Map<number | null, Cached>();
+  const measuring = new Mutex();
+
+  async function refresh(projectId: number | null, cached: Cached): Promise<void> {
+    const startMs = env.clock.monotonic();
+    try {
+      let usage = noUsage();
+      for await (usage of measure(store, projectId)) {
+        if (!cached.isComplete) cached.usage = usage;
+        if (!(await sleepUnlessAborted(env.clock, 0, closed))) return;
+      }
+      Object.assign(cached, { usage, isComplete: true });
+    } catch (error) {
+      if (closed.aborted) return;
+      env.log.warn("cannot measure the recycle bin", { error: errorMessage(error) });
+    }
+    cached.freshUntilMs = startMs + (env.clock.monotonic() - startMs) * freshTimes;
+  }
+
+  return async (projectId) => {
+    const page = { limit: smallEntriesMax + 1, keysOnly: true };
+    const keys = await withSnapshot(store, (reader) => reader.scan(entriesRange(projectId), page));
+    const cached = bins.get(projectId) ?? { usage: noUsage(), isComplete: false, freshUntilMs: 0 };
+    bins.delete(projectId);
+    if (keys.length <= smallEntriesMax) {
+      let total = noUsage();
+      for await (const usage of measure(store, projectId)) total = usage;
+      return { ...total, isComplete: true };
+    }
+    if (bins.size === binsMax) bins.delete(bins.keys().next().value ?? null);
+    bins.set(projectId, cached);
+    if (env.clock.monotonic() >= cached.freshUntilMs) {
+      cached.freshUntilMs = Number.POSITIVE_INFINITY;
+      const done = new AbortController();
+      void measuring.run(() => refresh(projectId, cached)).finally(() => done.abort());
+      await sleepUnlessAborted(env.clock, waitMsMax, done.signal);
+    }
+    return { ...cached.usage, isComplete: cached.isComplete };
+  };
+}

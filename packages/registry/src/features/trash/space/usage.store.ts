@@ -1,0 +1,84 @@
+// Measures what the recycle bin holds. Content counts for the first member in the order of its
+// references, so a shared layer counts once without a set of all digests in memory.
+
+import type { Range, Reader, Store } from "@sampan/kv/txn";
+import type { Digest } from "@sampan/oci/model";
+import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
+import { keyAfter, referencesRange, under } from "../../../meta/keys.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { type EntryOf, entriesRange, holdersPrefix, holdKeys } from "../entries/keys.store.ts";
+import { decodeRecord, membersOf, type TrashEntry } from "../entries/records.store.ts";
+
+export interface Usage {
+  entries: number;
+  bytes: number;
+  /** The part of `bytes` that nothing outside the measured bins uses. */
+  reclaimableBytes: number;
+}
+
+export const noUsage = (): Usage => ({ entries: 0, bytes: 0, reclaimableBytes: 0 });
+
+const entriesPage = 64;
+const first = { limit: 1, keysOnly: true };
+
+/** Measures one project's bin, or all bins if `projectId` is null. Yields the total after each page. */
+export async function* measure(store: Store, projectId: number | null): AsyncGenerator<Usage> {
+  const usage = noUsage();
+  for (let range = entriesRange(projectId); ; ) {
+    const last = await withSnapshot(store, async (reader) => {
+      const rows = await reader.scan(range, { limit: entriesPage });
+      for (const { value } of rows) {
+        await addEntry(reader, decodeRecord<TrashEntry>(value), projectId, usage);
+      }
+      return rows[entriesPage - 1];
+    });
+    yield { ...usage };
+    if (last === undefined) return;
+    range = { ...range, start: keyAfter(last.key) };
+  }
+}
+
+async function addEntry(reader: Reader, entry: EntryOf, projectId: number | null, usage: Usage) {
+  usage.entries += 1;
+  for await (const member of membersOf(reader, entry)) {
+    const keys = holdKeys(entry, member);
+    const stored = [member, ...(await locateBlobs(reader, member.blobs))];
+    const digests = [member.digest, ...member.blobs];
+    for (const [index, digest] of digests.entries()) {
+      const all = referencesRange(digest, index === 0 ? "content" : "blob", null);
+      const holds = holdsIn(all, projectId);
+      const [counted] = await reader.scan(holds, first);
+      const own = keys[index];
+      if (counted === undefined || own === undefined) continue;
+      if (Buffer.compare(counted.key, own) !== 0 || digests.indexOf(digest) < index) continue;
+      const bytes = stored[index]?.bytes ?? 0;
+      usage.bytes += bytes;
+      if (await hasKey(reader, { start: all.start, end: holds.start })) continue;
+      const later = projectId === null ? null : holds.end;
+      if (later !== null && (await hasKey(reader, { start: later, end: all.end }))) continue;
+      usage.reclaimableBytes += bytes;
+    }
+  }
+}
+
+/** Returns the entry's blobs that no live artifact uses. Other entries may hold them too. */
+export async function listDeletedBlobs(reader: Reader, entry: EntryOf): Promise<Digest[]> {
+  const deleted = new Set<Digest>();
+  for await (const member of membersOf(reader, entry)) {
+    for (const digest of member.blobs) {
+      const all = referencesRange(digest, "blob", null);
+      const live = { start: all.start, end: holdsIn(all, null).start };
+      if (!(await hasKey(reader, live))) deleted.add(digest);
+    }
+  }
+  return [...deleted];
+}
+
+/** Narrows a digest's references to those of entries, which sort after those of repositories. */
+function holdsIn(references: Range, projectId: number | null): Range {
+  return under(Buffer.from(references.start).toString("latin1") + holdersPrefix(projectId));
+}
+
+async function hasKey(reader: Reader, range: Range): Promise<boolean> {
+  return (await reader.scan(range, first)).length > 0;
+}
