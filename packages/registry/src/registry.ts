@@ -72,6 +72,7 @@ import { createStorageFeature } from "./features/storage/index.ts";
 import { createSystemFeature } from "./features/system/index.ts";
 import type { SystemDeps } from "./features/system/system.api.ts";
 import { createTrashFeature } from "./features/trash/index.ts";
+import { createDiskGuardFeature, createTrashSpaceFeature } from "./features/trash/space/index.ts";
 import { createUsersFeature } from "./features/users/index.ts";
 import { createVulnerabilityPolicyFeature } from "./features/vulnerability-policy/index.ts";
 import { createWebhooksFeature, type WebhookOptions } from "./features/webhooks/index.ts";
@@ -221,6 +222,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createUsersFeature(),
     createConfigurationFeature(),
     createGcFeature(env, deps, options),
+    createTrashSpaceFeature(env, deps, options),
     deps.backup,
     createAuditFeature(env, deps),
   ];
@@ -245,8 +247,9 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     flush: () => pulls.counter.flush(),
     version,
   });
-  // Everything else deletes bytes through this store, which keeps those that a backup needs.
-  const { blobs } = backup;
+  // Everything else uses this store, which keeps the bytes that a backup needs and makes room for uploads.
+  const diskGuard = createDiskGuardFeature(env, { store, blobs: backup.blobs });
+  const { blobs } = diskGuard;
   // The features supply the checks of /v2/, so they are created first. They hash only in jobs.
   const hash: StoreCheckDeps["hash"] = (body, algorithm) => services.hash(body, algorithm);
   const localRepository: OpenLocalRepository = (name, actor) =>
@@ -263,6 +266,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   const pullDeps = { flushPulls, awaitReports: pulls.counter.awaitReports };
   const features = [
     pulls,
+    diskGuard,
     ...createApiFeatures(env, { ...featureDeps, ...pullDeps, rootCertificate, backup }, options),
   ];
   auth.external.register(features.flatMap((feature) => feature.loginProvider ?? []));

@@ -1,12 +1,12 @@
 // `sampan gc`: shows the garbage collection backlog, and runs and schedules garbage collection.
 
-import type { ApiGcStatus, ApiTrashStatus } from "@sampan/registry/schema";
+import type { ApiGcStatus } from "@sampan/registry/schema";
 import { printJson, printTable } from "../output.ts";
 import { api } from "./client/paths.ts";
 import { recurringVerbs } from "./client/recurring.ts";
 import { binarySize } from "./client/sizes.ts";
 import { type Noun, verb } from "./client/verb.ts";
-import { findPeriod, usageText } from "./trash/notices.ts";
+import { findStatus, usageText } from "./trash/notices.ts";
 
 const status = verb({
   name: "status",
@@ -23,7 +23,7 @@ Content in the recycle bin is not garbage yet; see: sampan trash status`,
   async run(call) {
     const { server, terminal, options } = call;
     const body = (await server.demand("GET", api`/system/gc/status`)).body as ApiGcStatus;
-    const trash = await findPeriod<ApiTrashStatus>(call, api`/system/trash/status`);
+    const trash = await findStatus(call);
     if (options.json === true) {
       printJson(terminal, { ...body, trash: trash ?? undefined });
       return;

@@ -7,7 +7,7 @@ export { normalizeDn } from "../core/distinguished-name.ts";
 export { isInDoubt, type PatternScope, patternProblem } from "../core/pattern-check.ts";
 export { parseProjectName } from "../core/project-name.ts";
 export { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
-export { normalizeTrashSetting } from "../core/trash-period.ts";
+export { normalizeTrashSetting, parseTrashPeriod } from "../core/trash-period.ts";
 export {
   absentItems,
   type Configuration,

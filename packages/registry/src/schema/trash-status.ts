@@ -4,6 +4,9 @@
 //   GET /projects/{project}/trash/status   ApiTrashStatus
 //   GET /projects/{project}/trash/period   ApiTrashPeriod, without the cost of counting
 
+/** The response to `GET /projects/{project}` has the project's `retention` in this header. */
+export const trashRetentionHeader = "x-trash-retention";
+
 /** What decides the period. With `upgrade` and `gc_grace`, the bin is off until it is turned on. */
 export type TrashPeriodSource =
   | "proxy_cache"

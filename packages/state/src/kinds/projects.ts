@@ -8,7 +8,7 @@ import { bytesOf, sizeText } from "../document/scalars.ts";
 import { metadataFields } from "../document/settings.ts";
 import { byName, errorOf, type Kind, projectPath, type Scope } from "./kind.ts";
 import { registry } from "./registries.ts";
-import { readSetting } from "./settings.ts";
+import { readSetting, warnOfTrashPeriod } from "./settings.ts";
 
 export async function readMetadata(scope: Scope): Promise<Record<string, string>> {
   return { ...(await scope.cached<ApiProject>(projectPath(scope))).metadata };
@@ -74,6 +74,7 @@ export const projectMetadata: Kind<Metadata> = {
   at: ["metadata"],
   hasSeparateFields: true,
   implied: () => ({}),
+  warn: warnOfTrashPeriod,
   check(value, planning) {
     const names = Object.keys(value);
     const stray = planning.project?.proxy_cache === undefined ? names.find(isProxyKey) : undefined;

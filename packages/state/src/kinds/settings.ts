@@ -1,6 +1,6 @@
 // The system settings, and read-only mode, which a plan must order around its other changes.
 
-import { absentItems, combinationFault, defaultConfiguration } from "@sampan/registry/checks";
+import { absentItems, combinationFault, defaultConfiguration, parseTrashPeriod } from "@sampan/registry/checks";
 import { call } from "../api.ts";
 import type { Settings } from "../document/document.ts";
 import { bytesOf, sizeText } from "../document/scalars.ts";
@@ -32,6 +32,16 @@ function write({ api }: Scope, after: Settings, fields: readonly string[]) {
   return call(api, "PUT", path, body);
 }
 
+type WithPeriod = Pick<Settings, "trash_retention">;
+
+/** An inherited period is unknown here, so a change from or to one may shorten it too. */
+export function warnOfTrashPeriod(before: WithPeriod, after?: WithPeriod): string | null {
+  const from = parseTrashPeriod(before.trash_retention ?? "");
+  const to = parseTrashPeriod(after?.trash_retention ?? "");
+  const mayShorten = from.ok ? from.value > (to.ok ? to.value : 0) : to.ok;
+  return mayShorten ? "entries that are older than the new period leave the recycle bin" : null;
+}
+
 export const settings: Kind<Settings> = {
   name: "settings",
   at: ["settings"],
@@ -40,6 +50,7 @@ export const settings: Kind<Settings> = {
     secrets.map(({ name, account, url }) => [name, [account, url]]),
   ),
   implied: () => ({}),
+  warn: warnOfTrashPeriod,
   merge(wanted, { before }) {
     const after = { ...wanted };
     for (const { name, account, url } of secrets) {

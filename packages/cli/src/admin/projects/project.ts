@@ -18,7 +18,7 @@ import { limitSize, parseLimit } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
 import { findRegistry } from "../registry.ts";
-import { type DeleteOptions, deletionPath, findProjectPeriod, periodOption, periodText, permanentOption, prepareUndo, warnOfHeld } from "../trash/notices.ts";
+import { type DeleteOptions, deletionPath, periodIn, periodOption, permanentOption, undoWithin, warnOfHeld } from "../trash/notices.ts";
 import { policyVerb } from "./policy.ts";
 import { type ProxyOptions, proxyFacts, proxyMetadata, proxyOptions } from "./proxy.ts";
 
@@ -96,11 +96,10 @@ const show = verb({
   description: "Show a project.",
   examples: ["sampan project show team-a"],
   async run(call, name) {
-    const project = await readProject(call.server, name);
+    const { period, ...project } = await readProject(call.server, name);
     const { body } = await call.server.demand("GET", api`/projects/${name}/summary`);
     const summary = body as ApiProjectSummary;
     const { used, hard } = summary.quota ?? {};
-    const period = await findProjectPeriod(call, name);
     printObject(call, {
       title: name,
       facts: {
@@ -110,7 +109,7 @@ const show = verb({
         repositories: summary.repo_count ?? project.repo_count,
         storage: used && `${limitSize(used.storage)}, limit: ${limitSize(hard?.storage)}`,
         members: membersOf(summary),
-        trash: period === null ? undefined : periodText(call, period),
+        trash: period,
         ...proxyFacts(project, summary),
       },
       json: { ...project, summary },
@@ -152,9 +151,9 @@ To change the storage quota, use: sampan quota set`,
       ...(hasSettings ? [`updated the proxy cache settings of ${name}`] : []),
     ];
     if (options.trashRetention !== undefined) {
-      const period = await findProjectPeriod(call, name);
-      const text = period === null ? options.trashRetention : periodText(call, period);
-      lines.push(`the period of the recycle bin of ${name} is now ${text}`);
+      const { period } = await readProject(server, name);
+      if (period === undefined) throw new CommandFailure(`${server.url} has no recycle bin`);
+      lines.push(`the period of the recycle bin of ${name} is now ${period}`);
     }
     printDone(call, { text: lines.join("\n"), json: { name, public: isPublic, ...settings } });
   },
@@ -169,8 +168,8 @@ const remove = verb<DeleteOptions>({
   examples: ["sampan project delete team-a", "sampan project delete team-a --yes"],
   async run(call, name) {
     const { server } = call;
-    const { repo_count: count = 0 } = await readProject(server, name);
-    const undo = await prepareUndo(call, name);
+    const { repo_count: count = 0, period } = await readProject(server, name);
+    const undo = undoWithin(call, period);
     const what = count === 1 ? "1 repository" : `${count} repositories`;
     if (call.options.permanent) {
       await confirm(call, `${name}, its ${what} and its recycle bin will be deleted.${undo.notice}`);
@@ -236,8 +235,9 @@ export const projectNoun: Noun = {
   verbs: [create, list, show, update, policyVerb, remove],
 };
 
-async function readProject(server: ServerClient, name: string): Promise<Partial<ApiProject>> {
-  return (await server.demand("GET", api`/projects/${name}`)).body as Partial<ApiProject>;
+async function readProject(server: ServerClient, name: string) {
+  const answer = await server.demand("GET", api`/projects/${name}`);
+  return { ...(answer.body as Partial<ApiProject>), period: periodIn(answer) };
 }
 
 function trashMetadata({ trashRetention }: Settings): Record<string, string> {

@@ -114,7 +114,7 @@ undo a run with: sampan trash restore PROJECT --retention EXECUTION`,
     const hasSucceeded = ended.status === "Success";
     const text = hasSucceeded ? `${summaryOf(ended)}\n${details}` : summaryOf(ended);
     printDone(call, { text, json: ended, name: id });
-    if (!dryRun && (ended.deleted_artifacts || ended.deleted_tags)) undo.print(`${project} --retention ${id}`);
+    if (!dryRun && (ended.deleted_artifacts || ended.deleted_tags)) undo.print(`${project} --retention ${id}`, "out");
     if (!hasSucceeded) throw new CommandFailure(`${name} ${stateOf(ended)}; ${details}`);
   },
 });

@@ -1,10 +1,10 @@
 // What other commands print about the recycle bin, and `--permanent`.
 
-import type { ApiPurged, ApiTrashPeriod, ApiTrashStatus } from "@sampan/registry/schema";
-import { CommandFailure } from "../../failure.ts";
+import { type ApiPurged, type ApiTrashPeriod, type ApiTrashStatus, trashRetentionHeader } from "@sampan/registry/schema";
 import { warn } from "../../ignored-flags.ts";
 import { programName } from "../../program-name.ts";
 import { api, withQuery } from "../client/paths.ts";
+import type { ApiResponse } from "../client/server-client.ts";
 import { binarySize } from "../client/sizes.ts";
 import type { Call, VerbOption } from "../client/verb.ts";
 import { counted } from "../retention/policy.ts";
@@ -27,44 +27,42 @@ export const periodOption: VerbOption = {
 export const deletionPath = ({ options }: Call<DeleteOptions>, path: string): string =>
   withQuery(path, { permanent: options.permanent });
 
-/** Returns null on any failure, because Harbor and older releases have no recycle bin. */
-export async function findPeriod<Period extends ApiTrashPeriod>(
-  { server }: Call,
-  path: string,
-): Promise<Period | null> {
-  const answer = await server.ask("GET", path).catch((error: unknown) => {
-    if (error instanceof CommandFailure) return null;
-    throw error;
-  });
-  const period = answer?.body as Period | null | undefined;
-  return typeof period?.retention === "string" ? period : null;
+/** Returns null if the user may not read it, or if the server has no recycle bin. */
+export async function findStatus({ server }: Call, project?: string) {
+  const status = (await server.ask("GET", statusPath(project))).body as ApiTrashStatus | null;
+  return typeof status?.retention === "string" ? status : null;
 }
 
-export const findProjectPeriod = (call: Call, project: string) =>
-  findPeriod(call, api`/projects/${project}/trash/period`);
+export const statusPath = (project?: string): string =>
+  project === undefined ? api`/system/trash/status` : api`/projects/${project}/trash/status`;
+
+/** Reads the period from the response with a project. Harbor and older releases send none. */
+export const periodIn = ({ headers }: ApiResponse) => headers.get(trashRetentionHeader) ?? undefined;
 
 export interface Undo {
   /** A sentence with a leading space, for the confirmation. Empty if nothing is known. */
   readonly notice: string;
-  /** Prints the arguments of the `trash restore` that undoes the deletion, if one does. */
-  print(words: string): void;
+  /** Prints the `trash restore` with these arguments, if it can undo the deletion. */
+  print(words: string, stream?: "out" | "err"): void;
 }
 
-/** Call it before a deletion in the project. */
 export async function prepareUndo(call: Call<DeleteOptions>, project: string): Promise<Undo> {
+  return undoWithin(call, periodIn(await call.server.ask("GET", api`/projects/${project}`)));
+}
+
+export function undoWithin(call: Call<DeleteOptions>, period: string | undefined): Undo {
   const { terminal, options } = call;
   const final = (notice: string) => ({ notice, print: () => undefined });
   if (options.permanent) return final(" This cannot be undone.");
-  const period = await findProjectPeriod(call, project);
-  if (period === null) return final("");
-  if (period.retention_seconds === 0) return final(" The recycle bin is off.");
+  if (period === undefined) return final("");
+  if (period === "off") return final(" The recycle bin is off.");
   return {
-    notice: ` You can undo this for ${period.retention}.`,
-    print(words) {
+    notice: ` You can undo this for ${period}.`,
+    print(words, stream = "err") {
       if (options.json || options.quiet) return;
       const url = options.url === undefined ? "" : ` --url ${call.server.url}`;
       const command = `${programName(terminal)} trash restore ${words}${url}`;
-      terminal.err(`to undo this within ${period.retention}, run: ${command}\n`);
+      terminal[stream](`to undo this within ${period}, run: ${command}\n`);
     },
   };
 }

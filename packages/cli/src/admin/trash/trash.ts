@@ -16,7 +16,7 @@ import { confirm, printDone, printObject, yesOption } from "../client/results.ts
 import { binarySize } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
-import { entryCount, findPeriod, periodText, usageText, warnOfHeld } from "./notices.ts";
+import { entryCount, findStatus, periodText, statusPath, usageText, warnOfHeld } from "./notices.ts";
 import { countsText, restoreVerb, tagsText } from "./restore.ts";
 import {
   deletedProjectOption,
@@ -58,9 +58,6 @@ const projectRows: Rows<ApiDeletedProject> = {
   },
 };
 
-const statusPath = (project?: string): string =>
-  project === undefined ? api`/system/trash/status` : api`/projects/${project}/trash/status`;
-
 const list = verb<SelectionOptions & { projects?: boolean }>({
   name: "list",
   words: targetWord,
@@ -84,7 +81,7 @@ const list = verb<SelectionOptions & { projects?: boolean }>({
     if (deleted !== null) return printRows(call, [[deleted]], projectRows);
     await printRows(call, entryPages(call, target), entryRows);
     if (json || quiet) return;
-    const bin = await findPeriod<ApiTrashStatus>(call, statusPath(target.project));
+    const bin = await findStatus(call, target.project);
     if (bin === null) return;
     const name = `the recycle bin of ${target.project ?? "all projects"}`;
     if (bin.entries > 0) call.terminal.err(`${name} has ${usageText(bin)}\n`);

@@ -6,6 +6,7 @@ import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { type BlobLocation, type BlobStore, deletedTogetherMax } from "../../blobs/blobs.ts";
+import { overriding } from "../../blobs/overriding.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
@@ -41,20 +42,12 @@ export function deferringBlobs(env: Env, { store, blobs }: DeletionDeps): BlobSt
     return false;
   }
 
-  const deferring: Pick<BlobStore, "delete" | "deleteAll"> = {
+  return overriding(blobs, {
     async delete(location) {
       if (await mayDeleteNow([location])) await blobs.delete(location);
     },
     async deleteAll(locations) {
       if (await mayDeleteNow(locations)) await blobs.deleteAll(locations);
-    },
-  };
-  // Every other member is passed through, including the optional ones that only some stores have.
-  return new Proxy(blobs, {
-    get(target, name) {
-      if (name === "delete" || name === "deleteAll") return deferring[name];
-      const member: unknown = Reflect.get(target, name);
-      return typeof member === "function" ? member.bind(target) : member;
     },
   });
 }

@@ -97,6 +97,10 @@ export const byDigest = (of: PathOf, digest: Digest): string =>
   byDigestStart(of.projectId, textSegment(digest)) + textSegment(of.path);
 export const indexKey = (prefix: string, id: string): Key => bytes(prefix + textSegment(id));
 
+/** The start of the repository names of one project's entries, or of all entries. */
+export const holdersPrefix = (projectId: number | null): string =>
+  projectId === null ? "~" : `~${projectId}/`;
+
 /** The references that keep a member's content and blobs from garbage collection. */
 export function holdKeys(
   { projectId, id }: EntryOf,

@@ -2,16 +2,15 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
+import { keyAfter } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
-import { entriesRange } from "../entries/keys.store.ts";
+import { entriesRange, entryKey } from "../entries/keys.store.ts";
 import { decodeRecord, type TrashEntry } from "../entries/records.store.ts";
 import { removeEntry } from "../entries/removal.store.ts";
 import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
 import { expireDeletedProjects, findDeletedProject } from "../projects/deleted.store.ts";
-import { keyAfter } from "../../../meta/keys.ts";
-import { entryKey } from "../entries/keys.store.ts";
 
 /** Returns the number of entries removed. It reads only the oldest entry of a project with none due. */
 export async function expireTrash(
