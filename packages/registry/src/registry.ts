@@ -71,8 +71,11 @@ import type { StoreCheckDeps } from "./features/storage/check.ts";
 import { createStorageFeature } from "./features/storage/index.ts";
 import { createSystemFeature } from "./features/system/index.ts";
 import type { SystemDeps } from "./features/system/system.api.ts";
-import { createTrashFeature } from "./features/trash/index.ts";
-import { createDiskGuardFeature, createTrashSpaceFeature } from "./features/trash/space/index.ts";
+import {
+  createTrashFeature,
+  createDiskGuardFeature,
+  createTrashSpaceFeature,
+} from "./features/trash/index.ts";
 import { createUsersFeature } from "./features/users/index.ts";
 import { createVulnerabilityPolicyFeature } from "./features/vulnerability-policy/index.ts";
 import { createWebhooksFeature, type WebhookOptions } from "./features/webhooks/index.ts";

@@ -4,35 +4,43 @@
 //   GET /projects/{project}/trash/status   ApiTrashStatus
 //   GET /projects/{project}/trash/period   ApiTrashPeriod, without the cost of counting
 
+import type { XStatic } from "typebox/schema";
+
 /** The response to `GET /projects/{project}` has the project's `retention` in this header. */
 export const trashRetentionHeader = "x-trash-retention";
 
-/** What decides the period. With `upgrade` and `gc_grace`, the bin is off until it is turned on. */
-export type TrashPeriodSource =
-  | "proxy_cache"
-  | "project"
-  | "system"
-  | "server"
-  | "upgrade"
-  | "gc_grace"
-  | "default";
+export const trashPeriodSchema = {
+  type: "object",
+  required: ["retention", "retention_seconds", "retention_source", "system_retention"],
+  properties: {
+    /** The period that applies to new deletions, such as `7d`, or `off`. */
+    retention: { type: "string" },
+    /** 0 if the bin is off. */
+    retention_seconds: { type: "number" },
+    /** With `upgrade` and `gc_grace`, the bin is off until an administrator turns it on. */
+    retention_source: {
+      type: "string",
+      enum: ["proxy_cache", "project", "system", "server", "upgrade", "gc_grace", "default"],
+    },
+    /** The period of a project that has none of its own. */
+    system_retention: { type: "string" },
+  },
+} as const;
+export type ApiTrashPeriod = XStatic<typeof trashPeriodSchema>;
+export type TrashPeriodSource = ApiTrashPeriod["retention_source"];
 
-export interface ApiTrashPeriod {
-  /** The period that applies to new deletions, such as `7d`, or `off`. */
-  readonly retention: string;
-  /** 0 if the bin is off. */
-  readonly retention_seconds: number;
-  readonly retention_source: TrashPeriodSource;
-  /** The period of a project that has none of its own. */
-  readonly system_retention: string;
-}
-
-export interface ApiTrashStatus extends ApiTrashPeriod {
-  readonly entries: number;
-  /** The bytes that the entries refer to. A shared layer counts once. */
-  readonly size: number;
-  /** The bytes that nothing else uses, which purging every entry would free. */
-  readonly reclaimable_size: number;
-  /** False while a large bin is counted for the first time. The numbers are then lower bounds. */
-  readonly complete: boolean;
-}
+export const trashStatusSchema = {
+  type: "object",
+  required: [...trashPeriodSchema.required, "entries", "size", "reclaimable_size", "complete"],
+  properties: {
+    ...trashPeriodSchema.properties,
+    entries: { type: "integer" },
+    /** The bytes that the entries refer to. A shared layer counts once. */
+    size: { type: "integer" },
+    /** The bytes that nothing else uses, which purging every entry would free. */
+    reclaimable_size: { type: "integer" },
+    /** False while a large bin is counted for the first time. The numbers are then lower bounds. */
+    complete: { type: "boolean" },
+  },
+} as const;
+export type ApiTrashStatus = XStatic<typeof trashStatusSchema>;

@@ -183,7 +183,7 @@ export async function readHeldBlob(
   throw new IoError(
     "not-found",
     `blob ${blob.digest} is missing from the blob store or has the wrong size; ` +
-      "run sampan store check, then push it again or delete its images",
+      "run sampan store check, then push it again or delete its images, also from the recycle bin",
   );
 }
 

@@ -97,8 +97,8 @@ export function createCollector(
 }
 
 interface SeenRow {
-  /** First seen, monotonic milliseconds. */
-  readonly sinceMs: number;
+  /** First seen, monotonic milliseconds; -Infinity once all earlier transactions have ended. */
+  sinceMs: number;
   /** When to read it, monotonic milliseconds. */
   dueMs: number;
 }
@@ -330,7 +330,22 @@ class QueueCollector implements Collector {
       after = keys.at(-1) ?? null;
       if (keys.length < keysPage) break;
     }
+    const added = [...seen.keys()].filter((name) => !this.#seen.has(name));
     this.#seen = seen;
+    if (added.length > 0) await this.#hastenUrgent(added.slice(-dueMax));
+  }
+
+  /** A push may be waiting for this space, and the embedded store needs far less than `seenMsMin`. */
+  async #hastenUrgent(names: readonly string[]): Promise<void> {
+    const keys = names.map((name) => Buffer.from(name, "latin1"));
+    const rows = await withSnapshot(this.#store, (reader) => readWork(reader, "condemned", keys));
+    const urgent = rows.flatMap((row) => (row.isUrgent && this.#seen.get(nameOf(row.key))) || []);
+    if (urgent.length === 0) return;
+    const hasten = () => {
+      for (const seen of urgent) seen.sinceMs = Number.NEGATIVE_INFINITY;
+    };
+    // After a failure, the rows wait for `seenMsMin` like all others.
+    this.#store.outlive().then(hasten, () => undefined);
   }
 
   /** Returns false if a group did not commit. Its rows are retried later with fewer items. */

@@ -8,6 +8,7 @@ import { isAdmin } from "../../auth/permissions.ts";
 import { visibleProjects } from "../../auth/visible-projects.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { mayInSystem } from "../../core/rbac.ts";
+import { formatTrashPeriod } from "../../core/trash-period.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { Condition } from "../../management/filter.ts";
 import { jsonList, jsonTexts } from "../../management/json-list.ts";
@@ -23,12 +24,14 @@ import {
   projectRequestSchema,
   projectSchema,
   projectUpdateSchema,
+  trashRetentionHeader,
 } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { storageLimitProblem } from "../quotas/quota.core.ts";
 import { setStorageLimit } from "../quotas/quotas.api.ts";
 import { type PermanentQuery, permanentQuery } from "../trash/entries/permanent.api.ts";
 import { purgeEntries } from "../trash/entries/purge.store.ts";
+import { readTrashPeriod } from "../trash/period/period.store.ts";
 import { apiProjects, hasRepositories } from "./project.api.ts";
 import { deleteProject } from "./project-removal.store.ts";
 import { readSettings } from "./project-settings.api.ts";
@@ -259,7 +262,9 @@ const nameRule =
 async function get(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
   const project = projectIn(request);
   const shown = await read(context, (reader) => apiProjects(reader, [project], request.identity));
-  return reply(200, shown[0] ?? null);
+  const { periodMs } = await read(context, (reader) => readTrashPeriod(reader, project));
+  const headers = { [trashRetentionHeader]: formatTrashPeriod(periodMs) };
+  return { ...reply(200, shown[0] ?? null), headers };
 }
 
 async function update(

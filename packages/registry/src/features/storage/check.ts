@@ -2,11 +2,14 @@
 // It marks what is damaged, so that the next push repairs it (damage.store.ts), and changes no content.
 
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import type { Store } from "@sampan/kv/txn";
+import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
 import { computeDigest, digestAlgorithm } from "@sampan/oci/model";
 import type { BlobBody, BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { findProjectById } from "../projects/projects.store.ts";
+import { findEntry, repositoryOf } from "../trash/entries/records.store.ts";
+import { findSoleHolder } from "../trash/space/usage.store.ts";
 import { markDamage } from "./damage.store.ts";
 import { findIncompleteIndexes } from "./missing-children.store.ts";
 import { listStored, type StoredRecord } from "./stored.store.ts";
@@ -113,7 +116,19 @@ async function checkRecord(deps: StoreCheckDeps, record: StoredRecord): Promise<
     const marked = await markDamage(deps.store, record, isDamaged);
     if (!marked.ok) throw new IoError("unavailable", `cannot record the result for ${digest}`);
   }
-  return found === null ? null : { kind, digest, damage: found.damage, detail: found.detail };
+  if (found === null) return null;
+  const note = await withSnapshot(deps.store, (reader) => trashNote(reader, record));
+  return { kind, digest, damage: found.damage, detail: found.detail + note };
+}
+
+/** The operator would otherwise look in vain for an image that has the damaged content. */
+async function trashNote(reader: Reader, { kind, digest }: StoredRecord): Promise<string> {
+  const holder = await findSoleHolder(reader, digest, kind === "blob" ? "blob" : "content");
+  const entry = holder && (await findEntry(reader, holder));
+  if (entry === null) return "";
+  const project = await findProjectById(reader, entry.projectId);
+  const name = project && `${repositoryOf(project, entry)}@${entry.digest}`;
+  return `; only the recycle bin uses it, for ${name ?? `the deleted project ${entry.projectId}`}`;
 }
 
 type Found =

@@ -40,7 +40,7 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
 
   /** Also returns if the bin has nothing more to free. The write then takes what space is left. */
   async function awaitRoom(bytes: number, aheadBytes: number): Promise<void> {
-    for (let mayEvict = true; ; ) {
+    for (let fruitless = 0; ; ) {
       const space = await blobs.space();
       if (space === null) {
         budget = { bytes: Number.POSITIVE_INFINITY, untilMs: Number.POSITIVE_INFINITY };
@@ -48,13 +48,13 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
       }
       const neededBytes = bytes + writingBytes;
       const spareBytes = space.freeBytes - floorOf(space) - neededBytes;
-      if (spareBytes >= 0 || !mayEvict) {
-        budget = { bytes: bytes + spareBytes / 2, untilMs: env.clock.monotonic() + measuredMsMax };
+      // The first eviction may have been running already, with a lower target.
+      if (spareBytes >= 0 || fruitless === 2) {
+        const leftBytes = spareBytes >= 0 ? spareBytes : space.freeBytes;
+        budget = { bytes: bytes + leftBytes / 2, untilMs: env.clock.monotonic() + measuredMsMax };
         return;
       }
-      // An eviction that is already running may have a lower target.
-      const isShared: boolean = evicting !== null;
-      mayEvict = (await evictOnce(reserveOf(space) + neededBytes + aheadBytes)) || isShared;
+      if (!(await evictOnce(reserveOf(space) + neededBytes + aheadBytes))) fruitless += 1;
     }
   }
 

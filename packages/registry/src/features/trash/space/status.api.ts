@@ -4,6 +4,7 @@ import { formatTrashPeriod } from "../../../core/trash-period.ts";
 import type { ApiRequest, Context, Route } from "../../../management/route.ts";
 import { projectParams, read, reply } from "../../../management/route.ts";
 import type { ApiTrashPeriod, ApiTrashStatus } from "../../../schema/index.ts";
+import { trashPeriodSchema, trashStatusSchema } from "../../../schema/index.ts";
 import { readTrashPeriod } from "../period/period.store.ts";
 import type { ReadUsage } from "./usage-cache.ts";
 
@@ -13,7 +14,7 @@ export const statusRoutes: readonly Route<ReadUsage>[] = [
     method: "GET",
     path: "/api/v2.0/system/trash/status",
     access: { system: "garbage-collection:read" },
-    schema: {},
+    schema: { reply: trashStatusSchema },
     handle: getStatus,
   },
   {
@@ -21,7 +22,7 @@ export const statusRoutes: readonly Route<ReadUsage>[] = [
     method: "GET",
     path: "/api/v2.0/projects/:project/trash/status",
     access: { project: "repository:push" },
-    schema: { params: projectParams },
+    schema: { params: projectParams, reply: trashStatusSchema },
     handle: getStatus,
   },
   {
@@ -29,7 +30,7 @@ export const statusRoutes: readonly Route<ReadUsage>[] = [
     method: "GET",
     path: "/api/v2.0/projects/:project/trash/period",
     access: { project: "artifact:list" },
-    schema: { params: projectParams },
+    schema: { params: projectParams, reply: trashPeriodSchema },
     handle: async (context, request) => reply(200, await periodOf(context, request)),
   },
 ];

@@ -4,9 +4,15 @@
 import type { Range, Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
-import { keyAfter, referencesRange, under } from "../../../meta/keys.ts";
+import { keyAfter, readKey, referencesRange, under } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { type EntryOf, entriesRange, holdersPrefix, holdKeys } from "../entries/keys.store.ts";
+import {
+  type EntryOf,
+  entriesRange,
+  holderOf,
+  holdersPrefix,
+  holdKeys,
+} from "../entries/keys.store.ts";
 import { decodeRecord, membersOf, type TrashEntry } from "../entries/records.store.ts";
 
 export interface Usage {
@@ -66,12 +72,20 @@ export async function listDeletedBlobs(reader: Reader, entry: EntryOf): Promise<
   const deleted = new Set<Digest>();
   for await (const member of membersOf(reader, entry)) {
     for (const digest of member.blobs) {
-      const all = referencesRange(digest, "blob", null);
-      const live = { start: all.start, end: holdsIn(all, null).start };
-      if (!(await hasKey(reader, live))) deleted.add(digest);
+      if ((await findSoleHolder(reader, digest, "blob")) !== null) deleted.add(digest);
     }
   }
   return [...deleted];
+}
+
+/** Returns an entry that holds the content, or null if none does or if a live artifact uses it. */
+export async function findSoleHolder(reader: Reader, digest: Digest, kind: "blob" | "content") {
+  const [row] = await reader.scan(referencesRange(digest, kind, null), first);
+  if (row === undefined) return null;
+  const segments = readKey(row.key);
+  segments.digest();
+  segments.u8();
+  return holderOf(segments.text());
 }
 
 /** Narrows a digest's references to those of entries, which sort after those of repositories. */

@@ -1,0 +1,91 @@
+// `sampan trash`, `--permanent` and the period's settings, against a real server.
+
+import { deepEqual, equal, match } from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import { pushImage, startAdminSession } from "../../testing/admin-session.ts";
+import { createDirectory, password, run, up } from "../../testing/running-server.ts";
+
+const [failure, usage] = [{ code: 1 }, { code: 2 }];
+
+test("each kind of deletion is undone by the command that it prints", async (context) => {
+  const { sampan, url } = await startAdminSession(context);
+  const environment = { SAMPAN_URL: url, SAMPAN_PASSWORD: password };
+  const tags = async () => (await sampan("tag list team/app -q")).trim().split("\n").sort();
+  await sampan("project create team --trash-retention 2w");
+  for (const tag of ["a", "b", "c"]) await pushImage(url, "team/app", tag);
+  await sampan("retention add team --last-pushed 1");
+  for (const line of [
+    "retention run team",
+    "tag delete team/app:a",
+    "artifact delete team/app:a",
+    "repository delete team/app",
+    "project delete team",
+  ]) {
+    const { out, err } = await run([...line.split(" "), "--yes"], { environment });
+    const undo = /to undo this within 14d, run: sampan (.*)/.exec(out + err)?.[1];
+    await sampan(`${undo} --dry-run`, /would restore/);
+    await sampan(`${undo} --yes`, /^restored /m);
+    deepEqual(await tags(), ["a", "b", "c"], line);
+  }
+
+  const before = new Date().toISOString();
+  await sampan("artifact delete team/app:a", /You can undo this for 14d/, usage);
+  await sampan("artifact delete team/app:a --yes");
+  await sampan("gc status", /^recycle bin: 1 entry, /m);
+  const listed = await sampan("trash list", /^team\/app +a .* admin +user /m);
+  await sampan(`trash restore ${/sha256:(\w{12})/.exec(listed)?.[1]}`, /with the tag a\n/);
+  await sampan("artifact delete team/app:b --yes");
+  await sampan(`trash restore team --at ${before}`, /restore 1 artifact .* Pass --yes/, usage);
+  equal(
+    JSON.parse(await sampan(`trash restore team --at ${before} --yes --json`)).status,
+    "Success",
+  );
+  deepEqual(await tags(), ["a", "b", "c"]);
+
+  await sampan("artifact delete team/app:a --permanent --yes");
+  await sampan("trash purge team/app:a --yes", /not in the recycle bin/, failure);
+  await sampan("artifact delete team/app:b --yes");
+  await sampan("trash purge --yes", /name what to purge/, usage);
+  await sampan("trash purge team/app: --yes", /invalid artifact/, usage);
+  await sampan("trash purge team/app:b", /1 entry .* cannot be undone/, usage);
+  await sampan("trash purge team/app:b --yes", /^purged 1 entry\n/);
+  await sampan("project delete team --yes");
+  await sampan("project create team");
+  await sampan("trash status team", /7d \(the default\)\n +content +empty/);
+  await sampan("trash restore --deleted-project 2 --yes", /pass --as NAME/, failure);
+  await sampan("trash restore --deleted-project 2 --as old --yes");
+  await sampan("tag list old/app -q", /^c\n$/);
+});
+
+test("a backup has the bin, the history and the periods", async (context) => {
+  const { sampan, url } = await startAdminSession(context, { SAMPAN_GC_GRACE: "2h" });
+  const directory = await createDirectory(context);
+  await sampan("trash status", /off \(the server sets gcGrace; turn it on with/);
+  await sampan("config set trash_retention 7", /has no unit/, failure);
+  await sampan("project update library --trash-retention 72h", /is now 3d/);
+  const file = join(directory, "sampan.yaml");
+  const exported = await sampan("export", /trash_retention: 3d/);
+  await writeFile(file, exported.replace(": 3d", ": 48 hours"));
+  await sampan(`apply -f ${file}`, /leave the recycle bin.*applied 1 change/s);
+  await sampan(`apply -f ${file}`, /^no changes/m);
+  await pushImage(url, "library/app", "a");
+  await sampan("artifact delete library/app:a --yes");
+
+  const environment = { SAMPAN_BACKUP_PASSPHRASE: password };
+  await sampan(`backup create ${directory}/backups`, /^/, { environment });
+  await sampan(`backup restore ${directory}/backups --data ${directory}/copy`, /^/, {
+    environment,
+  });
+  const copy = await up(context, join(directory, "copy"), { SAMPAN_TRASH_RETENTION: "12h" });
+  const there = (line: string) => sampan(`${line} --url ${copy.url}`);
+  match(await there("trash status"), /12h \(the server's setting/);
+  match(await there("trash status library"), /2d \(set for the project\)\n +content +1 entry/);
+  match(await there("store check"), /^no damage found: 3 blobs and manifests/);
+  match(await there("tag history library/app:a"), /deleted/);
+  match(await there("trash restore library/app:a"), /^restored/);
+  await there("config set trash_retention 1d");
+  match(await there("trash status"), /1d \(the system setting/);
+  await copy.stop();
+});

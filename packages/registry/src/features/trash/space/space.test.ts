@@ -1,0 +1,207 @@
+// The period, the size, expiry and eviction, in virtual time and beside a running collector.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { IoError } from "@sampan/env";
+import type { BlobLocation } from "../../../blobs/blobs.ts";
+import { createMemoryBlobs } from "../../../blobs/memory.ts";
+import { overriding } from "../../../blobs/overriding.ts";
+import { commitBlob } from "../../../content/blobs/blob-links.ts";
+import type { ProjectName } from "../../../core/project-name.ts";
+import { normalizeTrashSetting } from "../../../core/trash-period.ts";
+import {
+  isStored,
+  type MetaWorld,
+  pushManifest,
+  repository,
+  testImage,
+  value,
+  withMeta,
+} from "../../../meta/testing/meta-world.ts";
+import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
+import { createHold, deleteHold } from "../../backup/holds.store.ts";
+import { changeConfiguration } from "../../configuration/configuration.store.ts";
+import { createCollector } from "../../gc/collect.job.ts";
+import { createProject } from "../../projects/projects.store.ts";
+import { listOldestEntries } from "../entries/search.store.ts";
+import { readTrashPeriod, saveTrashSettings } from "../period/period.store.ts";
+import { createDiskGuard } from "./disk-guard.ts";
+import { expireTrash } from "./expiry.ts";
+import { createUsageCache } from "./usage-cache.ts";
+
+const graceMs = 7_200_000;
+const blob = Buffer.from("7 bytes");
+/** Room for 20 images of a config and a layer. */
+const totalBytes = 40 * blob.length;
+
+function createWorld({ env, store, read }: MetaWorld, signal: AbortSignal) {
+  const memory = createMemoryBlobs(env);
+  const sizeOf = async (location: BlobLocation) => (await memory.stat(location))?.bytes ?? 0;
+  async function space() {
+    const sizes = await Promise.all((await memory.list(null, 1_000)).map(sizeOf));
+    return { totalBytes, freeBytes: sizes.reduce((free, bytes) => free - bytes, totalBytes) };
+  }
+  const disk = overriding(memory, { space });
+  const guard = createDiskGuard(env, { store, blobs: disk }, signal);
+  const by = () => ({ actor: "ann", nowMs: env.clock.now() });
+  async function push(name: string, image = testImage(name)) {
+    const of = { repository: repository(name), digest: image.digest };
+    for (const digest of image.blobs) {
+      const file = await memory.create();
+      await file.append(blob);
+      await file.commit();
+      const stored = { location: file.location, bytes: blob.length, uploadId: null, isStored };
+      const { surplus } = value(await commitBlob(store, { ...of, digest, ...stored, ...by() }));
+      if (surplus !== null) await memory.delete(surplus);
+    }
+    value(await pushManifest(store, of.repository, image, ["v1"]));
+    return of;
+  }
+  return {
+    by,
+    push,
+    guard,
+    collecting: createCollector(env, { store, blobs: disk }, { graceMs }).run(signal),
+    usage: createUsageCache(env, store, signal),
+    expire: () => expireTrash(env, store, { graceMs, signal }),
+    async discard(name: string, image = testImage(name)) {
+      value(await deleteArtifact(store, { ...(await push(name, image)), ...by() }));
+      await env.clock.sleep(2);
+    },
+    async upload(chunks: number) {
+      const file = await guard.blobs.create();
+      for (let chunk = 0; chunk < chunks; chunk += 1) {
+        await file.append(blob);
+        if ((await space()).freeBytes < 0) throw new IoError("disk-full", "no space left");
+      }
+    },
+    listed: async () =>
+      (await read((reader) => listOldestEntries(reader, { limit: 100 }))).map(({ path }) => path),
+  };
+}
+
+/** The period is a minute in `library`, and ten seconds in `brief`. */
+function check(
+  name: string,
+  body: (world: MetaWorld & ReturnType<typeof createWorld>) => Promise<void>,
+) {
+  test(name, () =>
+    withMeta({}, async (meta) => {
+      const stop = new AbortController();
+      const world = createWorld(meta, stop.signal);
+      value(await saveTrashSettings(meta.store, { retentionMs: 60_000 }));
+      const brief = { name: "brief" as ProjectName, metadata: { trash_retention: "10s" } };
+      value(
+        await createProject(meta.store, { ...brief, public: false, ownerId: 1, ...world.by() }),
+      );
+      await body({ ...meta, ...world }).finally(() => stop.abort());
+      await world.collecting;
+    }),
+  );
+}
+
+test("a period is stored in one spelling, and a doubtful one is refused", () => {
+  const stored = {
+    "2 weeks": "14d",
+    "90m": "90m",
+    OFF: "off",
+    "0": "off",
+    on: "7d",
+    "": "default",
+  };
+  for (const [text, expected] of Object.entries(stored)) {
+    assert.deepEqual(normalizeTrashSetting(text), { ok: true, value: expected });
+  }
+  for (const text of ["1", "7", "-1d", "366d", "1ms", "1M", "never"]) {
+    assert.equal(normalizeTrashSetting(text).ok, false, text);
+  }
+});
+
+check("each project's entries expire after its period, except in read-only mode", async (world) => {
+  const { env, store, by, discard, expire, listed } = world;
+  for (const name of ["library/a", "brief/b", "brief/c"]) await discard(name);
+  assert.equal(await expire(), 0);
+  await env.clock.sleep(10_000);
+  await discard("brief/d");
+  await expire();
+  assert.deepEqual(await listed(), ["a", "d"]);
+  await env.clock.sleep(60_000);
+  for (const read_only of [true, false]) {
+    value(await changeConfiguration(store, { change: { read_only }, ...by() }));
+    assert.equal(await expire(), read_only ? 0 : 2);
+  }
+});
+
+check(
+  "an upgraded installation without the flag has the bin off, but keeps its entries",
+  async (world) => {
+    const { store, read, discard, expire } = world;
+    await discard("library/a");
+    value(await saveTrashSettings(store, { retentionMs: null }));
+    assert.deepEqual(await read((at) => readTrashPeriod(at, null)), {
+      periodMs: 0,
+      source: "upgrade",
+    });
+    assert.equal(await expire(), 0);
+    value(await saveTrashSettings(store, { retentionMs: 0 }));
+    assert.equal(await expire(), 1);
+    const proxy = { registryId: 1, metadata: { trash_retention: "7d" } };
+    assert.equal((await read((at) => readTrashPeriod(at, proxy))).periodMs, 0);
+  },
+);
+
+check(
+  "a shared layer counts once, and is reclaimable only if nothing else uses it",
+  async (world) => {
+    const a = testImage("a", { layers: ["base", "live", "both"] });
+    const b = testImage("b", { layers: ["base"] });
+    const c = testImage("c", { layers: ["both"] });
+    await world.push("library/live", testImage("live", { layers: ["live"] }));
+    await world.discard("library/a", a);
+    await world.discard("library/b", b);
+    await world.discard("brief/c", c);
+    const usage = (images: (typeof a)[], blobs: number, reclaimable: number) => {
+      const manifests = images.reduce((sum, { bytes }) => sum + bytes.length, 0);
+      const [bytes, reclaimableBytes] = [blobs, reclaimable].map(
+        (n) => manifests + n * blob.length,
+      );
+      return { entries: images.length, bytes, reclaimableBytes, isComplete: true };
+    };
+    assert.deepEqual(await world.usage(1), usage([a, b], 5, 3));
+    assert.deepEqual(await world.usage(2), usage([c], 2, 1));
+    assert.deepEqual(await world.usage(null), usage([a, b, c], 6, 5));
+  },
+);
+
+check(
+  "an upload that exceeds the free space evicts the oldest entries that free any",
+  async (world) => {
+    await world.push("library/live");
+    await world.discard("library/copy", testImage("library/live"));
+    const names = [..."abcdefghijklmno"];
+    for (const [at, name] of names.entries())
+      await world.discard(`${at % 2 ? "brief" : "library"}/${name}`);
+    await world.upload(16);
+    const [copy, ...left] = await world.listed();
+    assert.equal(copy, "copy");
+    assert.ok(left.length >= 5, `only ${left} are left`);
+    assert.deepEqual(left, names.slice(-left.length));
+    await assert.rejects(world.upload(40), { code: "disk-full" });
+    assert.deepEqual(await world.listed(), ["copy"]);
+  },
+);
+
+check(
+  "the reserve is kept without an upload, but not while a backup holds the bytes",
+  async (world) => {
+    const names = [..."abcdefghijklmnopqrs"];
+    for (const name of names) await world.discard(`library/${name}`);
+    value(await createHold(world.env, world.store, { id: "backup", actor: "ann" }));
+    await world.guard.keepReserve();
+    assert.deepEqual(await world.listed(), names);
+    await deleteHold(world.store, "backup");
+    await world.guard.keepReserve();
+    assert.deepEqual(await world.listed(), names.slice(1));
+    assert.equal((await world.guard.blobs.space())?.freeBytes, totalBytes / 10);
+  },
+);
