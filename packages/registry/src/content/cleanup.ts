@@ -16,6 +16,7 @@ import { removeVerdictOf } from "../features/signing/verdicts.store.ts";
 import { removeVexDocuments } from "../features/vulnerability-policy/vex.store.ts";
 import { removeProjectWebhooks } from "../features/webhooks/policies.store.ts";
 import type { ManifestOf } from "./manifests/manifest-records.ts";
+import { removeRestoredOf } from "../features/trash/restore/restored.store.ts";
 
 export type ManifestCleanup = (transaction: Transaction, manifest: ManifestOf) => Promise<void>;
 
@@ -35,6 +36,8 @@ export const manifestCleanups: readonly ManifestCleanup[] = [
   removeVerdictOf,
   // Import records
   removeImportOf,
+  // The time of a restore
+  removeRestoredOf,
 ];
 
 export const projectCleanups: readonly ProjectCleanup[] = [
@@ -44,10 +47,14 @@ export const projectCleanups: readonly ProjectCleanup[] = [
   (transaction, { name }) => removeProjectScanner(transaction, name),
   // Immutable tag rules
   (transaction, { name }) => removeImmutableRules(transaction, name),
+  // Webhook policies
+  removeProjectWebhooks,
+];
+
+/** These run once the project can no longer be restored, so their records must be keyed by its ID. */
+export const deferredProjectCleanups: readonly ProjectCleanup[] = [
   // VEX documents
   removeVexDocuments,
   // Trusted signers
   removeProjectSigners,
-  // Webhook policies
-  removeProjectWebhooks,
 ];

@@ -13,6 +13,8 @@ export type EventBody =
       readonly digest: Digest;
       readonly mediaType: string;
       readonly tags: readonly Tag[];
+      /** Set by a restore or a rollback. */
+      readonly restored?: { readonly wasScanned: boolean };
     }
   | {
       readonly type: "artifact.deleted";

@@ -68,6 +68,8 @@ export const restoreRequestSchema = {
     repository: name,
     retention_execution: execution,
     replication_execution: execution,
+    /** The ID is one of a registry that replicates to this one. By default a local one is preferred. */
+    remote: { type: "boolean" },
     at: time,
     /** Also moves the tags that now point at another artifact. `at` always does. */
     overwrite: { type: "boolean" },

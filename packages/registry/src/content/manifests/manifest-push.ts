@@ -103,6 +103,10 @@ export interface ManifestPush {
   readonly pushedMs?: number | undefined;
   /** If true, `pushedMs` may move a stored time back, which can make retention delete the artifact. */
   readonly mayBackdate?: boolean;
+  /** The push times that restored tags had, in the order of `tags`. */
+  readonly tagPushedMs?: readonly number[];
+  /** Marks the event as that of a restore. */
+  readonly restored?: { readonly wasScanned: boolean };
 }
 
 /** The maximum number of tags in one push (the `tag` parameters of a PUT by digest). */
@@ -141,6 +145,26 @@ export async function putManifest(
   store: Store,
   push: ManifestPush,
 ): Promise<Result<PushedManifest, ManifestPushFailure | CommitFailure>> {
+  const plan = planPush(push);
+  if (!plan.ok) return plan;
+  const pushed = await withReleasedQuota(store, push.repository, () => commitPush(store, plan.value));
+  if (!pushed.ok && pushed.error.code === "quota-exceeded") {
+    await noteRefusal(store, push);
+  }
+  return pushed;
+}
+
+/** Pushes content that is already stored, in the caller's transaction, which may push several. */
+export async function putManifestIn(
+  transaction: Transaction,
+  push: ManifestPush,
+): Promise<Result<PushedManifest, ManifestPushFailure | AttemptFailure>> {
+  const plan = planPush({ ...push, isCopy: true });
+  const attempt = { isRetry: false, mayBeDone: false, isOurs: () => false };
+  return plan.ok ? runPush(transaction, plan.value, attempt) : plan;
+}
+
+function planPush(push: ManifestPush): Result<Plan, ManifestPushFailure> {
   assert(push.tags.length <= pushTagsMax, "the caller bounds the tags of a push");
   assert(
     push.content.type === "location" || push.content.bytes.length <= manifestInlineBytesMax,
@@ -153,18 +177,13 @@ export async function putManifest(
   if (referrer !== null && referrer.length > referrerBytesMax) {
     return err({ code: "annotations-too-large" });
   }
-  const plan: Plan = {
+  return ok({
     push: { ...push, tags: [...new Set(push.tags)] },
     project,
     outline,
     referrer,
     met: { linked: false, limited: false },
-  };
-  const pushed = await withReleasedQuota(store, push.repository, () => commitPush(store, plan));
-  if (!pushed.ok && pushed.error.code === "quota-exceeded") {
-    await noteRefusal(store, push);
-  }
-  return pushed;
+  });
 }
 
 /** A deleted repository is emptied before a push revives it. */
@@ -445,7 +464,8 @@ function addEvents(
   const { mediaType } = manifest;
   for (const tag of raised) outbox.add({ type: "tag.version-raised", repository, tag });
   if (!isNew && moved.length === 0) return;
-  outbox.add({ type: "artifact.pushed", repository, digest, mediaType, tags: moved });
+  const restored = push.restored && { restored: push.restored };
+  outbox.add({ type: "artifact.pushed", repository, digest, mediaType, tags: moved, ...restored });
   if (charged?.warns !== true) return;
   const { usedBytes, hardBytes } = charged.quota;
   const pushed = { repository, digest, tag: moved[0] };

@@ -32,6 +32,7 @@ export interface TagsPush {
   readonly tagVersion?: number | undefined;
   readonly pushedMs?: number | undefined;
   readonly mayBackdate?: boolean;
+  readonly tagPushedMs?: readonly number[];
 }
 
 /** The stored values of the push's tags, in the order of `tags`. */
@@ -95,7 +96,7 @@ export async function moveTags(
     const value = stored.tags[index] ?? null;
     const before = value === null ? null : decodeTag(value);
     const tagVersion = push.tagVersion ?? nextTagVersion(stateAt(stored, index), push.nowMs);
-    const carriedMs = carriedTimeOf(push, before);
+    const carriedMs = push.tagPushedMs?.[index] ?? carriedTimeOf(push, before);
     const pushedMs = carriedMs ?? push.nowMs;
     const record = { digest, mediaType, bytes: push.bytes, pushedMs, isReplicated };
     if (before?.digest === digest) {

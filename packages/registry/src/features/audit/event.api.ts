@@ -13,7 +13,7 @@ export function apiEvent(event: LogEvent): ApiEvent {
     resource,
     resource_type: resourceType,
     operation,
-    operation_description: `${operation} ${resourceType}: ${resource}${failureDetails(event)}`,
+    operation_description: `${operation} ${resourceType}: ${resource}${detailsOf(event)}`,
     operation_result: event.type !== "user.login-failed",
     op_time: isoTime(event.occurredMs),
   };
@@ -27,7 +27,8 @@ const reasonTexts: Readonly<Record<LoginFailureReason, string>> = {
   unlisted: "too many failures to list separately",
 };
 
-function failureDetails(event: LogEvent): string {
+function detailsOf(event: LogEvent): string {
+  if (event.type === "artifact.pushed" && event.restored) return " (restored)";
   if (event.type !== "user.login-failed") return "";
   const attempts = `${event.attempts} failed attempt${event.attempts === 1 ? "" : "s"}`;
   const source = event.client === "" ? "" : ` from ${event.client}`;

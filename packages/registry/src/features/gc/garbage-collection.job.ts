@@ -48,6 +48,10 @@ export function createGarbageCollection(
         cause: { type: "gc", executionId: context.execution } as const,
         found: (manifest: Parameters<typeof manifestName>[0]) =>
           log.info(`${dryRun ? "would delete" : "deleted"} untagged ${manifestName(manifest)}`),
+        spared(manifest: Parameters<typeof manifestName>[0], untilMs: number) {
+          const until = new Date(untilMs).toISOString();
+          log.warn(`untagged ${manifestName(manifest)} was restored and is kept until ${until}`);
+        },
       };
       const oldest = await withSnapshot(deps.store, (at) => listOldestEntries(at, { limit: 1 }));
       if (oldest.length > 0)

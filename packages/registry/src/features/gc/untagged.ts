@@ -18,6 +18,7 @@ import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { hasTrash } from "../trash/entries/capture.store.ts";
 import { isManifestNeeded, type ManifestSet, manifestName, ownBlobs } from "./untagged.store.ts";
+import { readSparedUntil } from "../trash/restore/restored.store.ts";
 
 export interface UntaggedWalk {
   /** Manifests pushed since then stay. Wall clock, milliseconds since the epoch. */
@@ -25,6 +26,8 @@ export interface UntaggedWalk {
   readonly actor: string;
   readonly cause?: Cause;
   found(manifest: ManifestOf): void;
+  /** Called for an untagged manifest that stays because it was restored. */
+  spared?(manifest: ManifestOf, untilMs: number): void;
 }
 
 const repositoriesPage = 500;
@@ -46,6 +49,7 @@ export async function deleteUntagged(deps: UntaggedDeps, walk: UntaggedWalk): Pr
       if (await isReadOnly(store)) {
         throw new FinalJobError("cannot delete untagged images: the registry is read-only");
       }
+      if (await isSpared(deps, walk, manifest)) return;
       // A manifest that is needed after all, or whose deletion fails, is left to the next run.
       await deleteArtifact(store, {
         ...manifest,
@@ -57,6 +61,14 @@ export async function deleteUntagged(deps: UntaggedDeps, walk: UntaggedWalk): Pr
       });
     }),
   );
+}
+
+/** A restore after this check counts as a recent push, which the deleting transaction sees. */
+async function isSpared({ env, store }: UntaggedDeps, walk: Pick<UntaggedWalk, "spared">, of: ManifestOf): Promise<boolean> {
+  const [untilMs = 0] = await withSnapshot(store, (reader) => readSparedUntil(reader, of.repository, [of.digest]));
+  if (untilMs <= env.clock.now()) return false;
+  walk.spared?.(of, untilMs);
+  return true;
 }
 
 export interface UntaggedEstimate {
@@ -82,6 +94,7 @@ export async function estimateUntagged(
   await eachRepository(deps, (repository) =>
     eachUnneeded(deps, { repository, sinceMs: walk.sinceMs, gone }, async (root) => {
       if (gone.has(manifestName(root)) || gone.size >= estimatedMax) return;
+      if (await isSpared(deps, walk, root)) return;
       const manifests = await withSnapshot(deps.store, async (reader) => {
         const plan = await planDeletion(reader, root, { gone, keepSinceMs: walk.sinceMs });
         if (await hasTrash(reader, repository)) binned.add(repository);

@@ -160,6 +160,19 @@ export function createLabel(
   });
 }
 
+/** Recreates a label of a restored project with its old ID, by which the recycle bin refers to it. */
+export function restoreLabel(store: Store, label: Label, project: LabelProject): Promise<Result<null, LabelFailure | CommitFailure>> {
+  return runTransaction<null, LabelFailure>(store, async (transaction) => {
+    if ((await findRecord(transaction, label.id)) !== null) return ok(null);
+    if ((await findByName(transaction, project, label.name)) !== null) return err({ code: "label-exists" });
+    const found = await findProject(transaction, project.name);
+    if (found?.id !== project.id) return err({ code: "project-unknown" });
+    await transaction.lock([projectKey(project.name)]);
+    putLabel(transaction, { ...label, project, condemned: false, birthTs: String(transaction.startTs) });
+    return ok(null);
+  });
+}
+
 async function findByName(
   reader: Reader,
   project: LabelProject | null,
@@ -263,9 +276,12 @@ const removedTogetherMax = 200;
 export async function removeProjectLabels(
   transaction: Transaction,
   projectId: number,
+  onRemoved?: (label: Label) => void,
 ): Promise<boolean> {
   const range = labelNamesRange(projectId);
   const entries = await transaction.scan(range, { limit: removedTogetherMax });
+  const ids = entries.map(({ value }) => decodeNumber(value));
+  for (const label of await findLabels(transaction, ids)) if (label !== null) onRemoved?.(label);
   for (const { key, value } of entries) {
     transaction.delete(key);
     transaction.delete(labelKey(decodeNumber(value)));

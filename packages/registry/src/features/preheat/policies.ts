@@ -112,7 +112,7 @@ export function deletePolicy(store: Store, policy: Policy, by: Actor): Promise<O
       const message = `execution ${running.id} of preheat policy ${name} is running; stop it first`;
       return err({ code: "precondition", message });
     }
-    await remove(transaction, policy, by.nowMs);
+    await removePolicy(transaction, policy, by.nowMs);
     audit(transaction, by, { resource, operation: "delete", name, project });
     return ok(null);
   });
@@ -124,7 +124,7 @@ export function createProjectCleanup(env: Env): EventConsumer {
     for (const policy of (await listPolicies(transaction, null)).filter(isSuspect)) {
       // A new project may have taken the name since.
       const project = await findProjectById(transaction, policy.projectId);
-      if (project === null) await remove(transaction, policy, env.clock.now());
+      if (project === null) await removePolicy(transaction, policy, env.clock.now());
     }
   }
   return {
@@ -139,7 +139,7 @@ export function createProjectCleanup(env: Env): EventConsumer {
 }
 
 /** The history may be too large for one transaction, so a job deletes it. */
-async function remove(transaction: Transaction, policy: Policy, nowMs: number): Promise<void> {
+export async function removePolicy(transaction: Transaction, policy: Policy, nowMs: number): Promise<void> {
   transaction.delete(policyKey(policy));
   await armTrigger(transaction, { ...policy, enabled: false });
   await addExecution(transaction, {

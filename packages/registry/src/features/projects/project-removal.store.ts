@@ -12,7 +12,7 @@ import { err, ok } from "@sampan/env";
 import type { Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { condemnBlobLinks } from "../../content/blobs/blob-links.ts";
-import { projectCleanups } from "../../content/cleanup.ts";
+import { deferredProjectCleanups, projectCleanups } from "../../content/cleanup.ts";
 import {
   decodeRepository,
   encodeRepository,
@@ -49,7 +49,7 @@ import {
   type TagImmutable,
 } from "../immutability/immutable-tags.store.ts";
 import { importedRepositoryKey } from "../imported-content/import-keys.store.ts";
-import { removeProjectLabels } from "../labels/labels.store.ts";
+import { type Label, removeProjectLabels } from "../labels/labels.store.ts";
 import { removeProjectMembers } from "../members/members.store.ts";
 import { unlinkUpstream } from "../proxy-cache/upstream-links.store.ts";
 import { repositoryPullsKey } from "../pulls/pull-keys.store.ts";
@@ -58,6 +58,10 @@ import { keepDescription } from "../trash/entries/capture.store.ts";
 import { auditPurge } from "../trash/entries/purge.store.ts";
 import { projectIdKey, projectKey, publicProjectKey } from "./project-keys.store.ts";
 import { findProject } from "./projects.store.ts";
+import { deletePage } from "../replication/records.store.ts";
+import { readTrashPeriod } from "../trash/period/period.store.ts";
+import { keepProject, keepSetting } from "../trash/projects/deleted.store.ts";
+import { settingsRange, undoneDeletionsRange } from "../trash/restore/keys.store.ts";
 
 export type RepositoryDeletionFailure = { readonly code: "repository-unknown" } | TagImmutable;
 
@@ -268,9 +272,17 @@ async function removeProject(
   const range = repositoriesRange(name, null);
   const repositories = await transaction.scan(range, { limit: 1, keysOnly: true });
   if (repositories.length > 0) return err({ code: "project-not-empty" });
-  if (await removeProjectLabels(transaction, project.id)) return ok("more");
+  const isKept = !what.isPermanent && (await readTrashPeriod(transaction, project)).periodMs > 0;
+  const keepLabel = (value: Label) => {
+    if (isKept) keepSetting(transaction, project.id, { part: "label", value });
+  };
+  if (!isKept && (await deletePage(transaction, settingsRange(project.id)))) return ok("more");
+  if (await deletePage(transaction, undoneDeletionsRange(project.id))) return ok("more");
+  if (await removeProjectLabels(transaction, project.id, keepLabel)) return ok("more");
   if (await removeProjectRobots(transaction, project.id)) return ok("more");
   if (await removeProjectTombstones(transaction, name)) return ok("more");
+  if (isKept) await keepProject(transaction, project, what);
+  else for (const cleanup of deferredProjectCleanups) await cleanup(transaction, project);
   transaction.delete(projectKey(name));
   transaction.delete(projectIdKey(project.id));
   if (project.public) transaction.delete(publicProjectKey(name));

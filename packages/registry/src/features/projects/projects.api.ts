@@ -255,7 +255,7 @@ function administersProjects(identity: Identity): boolean {
   return mayInSystem({ type: "robot", grants: identity.grants }, "project:create");
 }
 
-const nameRule =
+export const nameRule =
   "a project name must consist of lower-case letters and digits, with single " +
   "separators (. _ __ -) between them";
 

@@ -234,18 +234,24 @@ export async function addProject(
     createdMs: nowMs,
     updatedMs: nowMs,
   };
-  putProject(transaction, { ...project, birthTs: String(transaction.startTs) });
-  transaction.put(projectIdKey(project.id), encodeJson(projectVersion, { name }));
-  // Skipped for a private project: a delete writes a tombstone that every list would scan.
-  if (project.public) putIsPublic(transaction, project);
+  insertProject(transaction, outbox, project);
   const { storageLimitBytes: hardBytes = unlimitedBytes } = creation;
   addQuota(transaction, name, { hardBytes, nowMs });
   if (ownerId !== 0) {
     const member = { project: name, userId: ownerId, role: "projectAdmin", actor, nowMs } as const;
     putMember(transaction, member, nowMs);
   }
-  outbox.add({ type: "project.created", project: name, public: project.public });
   return project;
+}
+
+/** Writes the records of a new or restored project. */
+export function insertProject(transaction: Transaction, outbox: Outbox, project: Project): void {
+  const { name } = project;
+  putProject(transaction, { ...project, birthTs: String(transaction.startTs) });
+  transaction.put(projectIdKey(project.id), encodeJson(projectVersion, { name }));
+  // Skipped for a private project: a delete writes a tombstone that every list would scan.
+  if (project.public) putIsPublic(transaction, project);
+  outbox.add({ type: "project.created", project: name, public: project.public });
 }
 
 /**

@@ -26,6 +26,7 @@ import {
 } from "../../meta/keys.ts";
 import type { Candidate } from "./evaluation.core.ts";
 import { type PushedManifest, readLastPulls } from "./pull-times.store.ts";
+import { readSparedUntil } from "../trash/restore/restored.store.ts";
 
 const manifestsPage = 250;
 const tagsPage = 2_000;
@@ -91,10 +92,11 @@ async function candidatesAmong(
   tags: ReadonlyMap<Digest, readonly TagTimes[]>,
 ): Promise<Candidate[]> {
   const digests = manifests.map(({ digest }) => digest);
-  const [listed, repushes, pulls] = await Promise.all([
+  const [listed, repushes, pulls, spared] = await Promise.all([
     reader.getMany(manifests.map((each) => pushTimeKey(repository, each.pushedMs, each.digest))),
     reader.getMany(digests.map((digest) => repushKey(repository, digest))),
     readLastPulls(reader, repository, manifests),
+    readSparedUntil(reader, repository, digests),
   ]);
   const candidates: Candidate[] = [];
   for (const [index, { digest, pushedMs }] of manifests.entries()) {
@@ -106,6 +108,7 @@ async function candidatesAmong(
       createdMs: pushedMs,
       repushedMs: repush === null ? pushedMs : decodeRepush(repush),
       pulledMs: own.reduce((latest, each) => Math.max(latest, each.pulledMs), pulls[index] ?? 0),
+      sparedUntilMs: spared[index] ?? 0,
       tags: own,
     };
     if (!(await isAttached(reader, repository, candidate))) candidates.push(candidate);
@@ -178,6 +181,7 @@ export async function hasChanged(
   const tags = await readTags(reader, repository, [digest]);
   const [now] = await candidatesAmong(reader, repository, manifests, tags);
   if (now === undefined || now.repushedMs !== before.repushedMs) return true;
+  if ((now.sparedUntilMs ?? 0) > (before.sparedUntilMs ?? 0)) return true;
   if (pullsCount && now.pulledMs > before.pulledMs) return true;
   // The deletion of an artifact with many tags first removes some of them itself.
   if (now.tags.length < before.tags.length && before.tags.length <= tagsTogetherMax) return true;

@@ -13,6 +13,8 @@ export interface Candidate {
   readonly repushedMs: number;
   /** Its last pull, by any tag, by digest or of a child; 0 if it was never pulled. */
   readonly pulledMs: number;
+  /** It was restored, and stays until then whatever the rules retain. */
+  readonly sparedUntilMs?: number;
   readonly tags: readonly { readonly tag: Tag; readonly pushedMs: number }[];
 }
 

@@ -101,7 +101,7 @@ export function deletePolicy(store: Store, id: number, by: Actor): Outcome<null>
     if ((await findProjectById(transaction, policy.projectId)) !== null) {
       await putProjectMetadata(transaction, policy.project, { retention_id: null });
     }
-    await remove(transaction, id, by.nowMs);
+    await removePolicy(transaction, id, by.nowMs);
     audit(transaction, policy, by, "delete");
     return ok(null);
   });
@@ -158,7 +158,7 @@ function audit(
 }
 
 /** The history may be too large for one transaction, so a job deletes it. */
-async function remove(transaction: Transaction, policy: number, nowMs: number): Promise<void> {
+export async function removePolicy(transaction: Transaction, policy: number, nowMs: number): Promise<void> {
   transaction.delete(policyKey(policy));
   await deleteSchedule(transaction, vendorOf(policy));
   const tasks = [{ kind: sweepJob, parameters: { policy } }];
@@ -172,7 +172,7 @@ export function createProjectCleanup(env: Env): EventConsumer {
     for await (const { id, project, projectId } of scanPolicies(transaction)) {
       if (names?.has(project) === false) continue;
       if ((await findProjectById(transaction, projectId)) !== null) continue;
-      await remove(transaction, id, env.clock.now());
+      await removePolicy(transaction, id, env.clock.now());
     }
   }
   return {

@@ -28,6 +28,7 @@ import { addBlobSizes } from "./freed-bytes.store.ts";
 import { lockPulls, readLastPulls } from "./pull-times.store.ts";
 import { findPolicy, type RunParameters } from "./records.store.ts";
 import type { Verdict } from "./task-log.core.ts";
+import { readSparedUntil } from "../trash/restore/restored.store.ts";
 
 export interface RetentionDeps {
   readonly store: Store;
@@ -172,6 +173,8 @@ export async function removeTag(removal: Removal, item: Item): Promise<Verdict> 
     if ((await whyToEnd(transaction, removal)) !== null) return true;
     const record = await transaction.get(tagKey(repository, tag));
     if (record === null || decodeTag(record).pushedMs !== item.pushedMs) return true;
+    const [sparedMs = 0] = await readSparedUntil(transaction, repository, [digest]);
+    if (sparedMs > env.clock.now()) return true;
     if (!pullsCount) return false;
     if (await hasLostPulls(transaction, removal)) return true;
     await lockPulls(transaction, { repository, digest });

@@ -85,14 +85,17 @@ export async function applyRules(
 
     const retained = new Set<Digest>();
     const unretained = new Map<Candidate, Item[]>();
+    let dueMs = Number.POSITIVE_INFINITY;
     for (const item of part.items) {
       const verdict = kept.get(item) ?? protection(run, item, { ...part, nowMs });
+      if (verdict === "RESTORED") dueMs = Math.min(dueMs, item.candidate.sparedUntilMs ?? 0);
       if (verdict !== null) {
         retained.add(item.candidate.digest);
         await progress.decided([item], verdict, false);
       } else if (unretained.has(item.candidate)) unretained.get(item.candidate)?.push(item);
       else unretained.set(item.candidate, [item]);
     }
+    if (Number.isFinite(dueMs)) progress.warn(restoredWarning(repository, dueMs));
     const { immutable, related } = part;
     const evaluated = new Set(part.items.map(({ candidate }) => candidate.digest));
     const removal = {
@@ -113,6 +116,13 @@ export async function applyRules(
     }
     after = part.next;
   } while (after !== null);
+}
+
+function restoredWarning(repository: RepositoryName, dueMs: number): string {
+  return (
+    `No rule retains the RESTORED artifacts of ${repository}. Unless the rules change, ` +
+    `runs after ${new Date(dueMs).toISOString()} will delete them again.`
+  );
 }
 
 function lossWarning(rules: readonly Rule[], loss: PullLoss): string {
@@ -185,6 +195,7 @@ function protection(
   { immutable, nowMs }: Pick<Part, "immutable"> & { readonly nowMs: number },
 ): Verdict | null {
   if (tags.some((tag) => immutable.has(tag))) return "IMMUTABLE";
+  if ((candidate.sparedUntilMs ?? 0) > nowMs) return "RESTORED";
   return tags.length === 0 && candidate.repushedMs > nowMs - graceMs ? "RECENT" : null;
 }
 

@@ -12,6 +12,8 @@ export type Verdict =
   | "REFERENCED"
   /** It is untagged and new, so its index or tag may be about to arrive. */
   | "RECENT"
+  /** It was recently restored. */
+  | "RESTORED"
   /** Its last pull may have been lost. */
   | "UNCERTAIN"
   /** It was pushed, tagged or pulled during the run. */

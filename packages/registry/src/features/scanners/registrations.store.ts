@@ -23,7 +23,7 @@ export const registrationsMax = 100;
 const registrationKey = (uuid: string): Key =>
   bytes(featurePrefix("scanners", 1) + textSegment(uuid));
 const defaultKey = (): Key => bytes(featurePrefix("scanners", 2));
-const choiceKey = (project: ProjectName): Key =>
+export const choiceKey = (project: ProjectName): Key =>
   bytes(featurePrefix("scanners", 3) + textSegment(project));
 
 /** `uuid` may be any text. */

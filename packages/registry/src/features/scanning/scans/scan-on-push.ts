@@ -1,6 +1,6 @@
 // Scans what is pushed or copied into a project that has `auto_scan`. An image that already has a
 // result is not scanned again when it gets another tag. In any project, an index of scanned images
-// gets an overview.
+// gets an overview, and a restored image is scanned again if it had a result.
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
@@ -29,7 +29,7 @@ export function createScanOnPush(deps: QueueDeps): EventConsumer {
         const { repository, digest } = event;
         const isEnabled = enabled.get(repository) ?? (await scansOnPush(transaction, repository));
         enabled.set(repository, isEnabled);
-        if (!isEnabled) {
+        if (!isEnabled && event.restored?.wasScanned !== true) {
           const index = { repository, digest };
           if (await hasScannedChild(transaction, index))
             await summarizeIndex(deps, transaction, index);

@@ -87,6 +87,7 @@ export const descriptionKey = (of: PathOf): Key =>
 // The prefixes of the indexes. `indexKey` appends the ID.
 
 export const byPath = (of: PathOf): string => inProject(5, of.projectId) + textSegment(of.path);
+export const pathsRange = (projectId: number): Range => under(inProject(5, projectId));
 export const byExecution = (projectId: number, executionId: number): string =>
   inProject(6, projectId) + u64Segment(BigInt(executionId));
 export const byTag = (of: PathOf, tag: Tag): string =>

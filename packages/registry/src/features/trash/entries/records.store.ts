@@ -49,6 +49,7 @@ export interface TrashMember extends TrashManifest {
   readonly role: (typeof memberRoles)[number];
   /** The blobs that the manifest held in its repository. */
   readonly blobs: readonly Digest[];
+  readonly wasScanned?: boolean | undefined;
   readonly sbom?: SbomRecord | undefined;
   /** The manifest once had an accessory tag of this subject (`recordFormerAccessory`). */
   readonly formerSubject?: Digest | undefined;

@@ -1,0 +1,105 @@
+// Plans putting repositories back as they were at a time: first the tags, then the artifacts that were
+// deleted since, then the removal of those that were pushed since. Accessories follow their subject, so
+// an image that stays keeps its newer signatures.
+
+import type { Reader } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
+import { subjectOfTag } from "../../../content/tags/accessory-tags.ts";
+import { manifestName } from "../../gc/untagged.store.ts";
+import type { Project } from "../../projects/projects.store.ts";
+import { listCandidates } from "../../retention/candidates.store.ts";
+import type { Candidate } from "../../retention/evaluation.core.ts";
+import { listTagsAt, type TagAt } from "../../tag-history/plans.store.ts";
+import { pathOf } from "../entries/keys.store.ts";
+import { repositoryOf } from "../entries/records.store.ts";
+import { entriesOf } from "../entries/search.store.ts";
+import { readTrashPeriod } from "../period/period.store.ts";
+import { findRestored } from "../restore/restored.store.ts";
+import { allOf, conflictStep, immutability, isPresent, readTag, type Selection, type Step, stepOf, type Target, tagStep } from "./steps.store.ts";
+
+interface Scope extends Selection {
+  readonly project: Project;
+  readonly atMs: number;
+}
+
+/** Beyond this many artifacts a plan may list steps that turn out to have nothing to do. */
+const keptMax = 100_000;
+
+export async function* pointInTimeSteps(reader: Reader, scope: Scope): AsyncGenerator<Step> {
+  const { project, path, atMs, askedMs } = scope;
+  const only = path === undefined ? null : repositoryOf(project, { projectId: project.id, path });
+  const isUndoable = (await readTrashPeriod(reader, project)).periodMs > 0;
+  const removal = (step: Step): Step => (isUndoable ? step : { ...step, problem: { code: "bin-off" } });
+  // The artifacts that an earlier step restores or leaves tagged.
+  const kept = new Set<string>();
+  const keep = (repository: RepositoryName, digest: Digest | null) => {
+    if (digest !== null && kept.size < keptMax) kept.add(manifestName({ repository, digest }));
+  };
+
+  for await (const change of allOf((page) => listTagsAt(reader, { project, repository: only, atMs }, page))) {
+    let step = await changeStep(reader, scope, change);
+    if (step === null) continue;
+    if (step.action === "untag") step = removal(step);
+    if (step.action === "restore" && kept.has(manifestName(step))) step = { ...step, action: "tag" };
+    if (step.problem !== undefined || step.conflictCount > 0) keep(step.repository, change.current);
+    else if (step.action !== "untag") keep(step.repository, step.digest);
+    yield step;
+  }
+
+  for await (const entry of entriesOf(reader, { projectId: project.id, path })) {
+    if (entry.deletedMs <= atMs) break;
+    if (entry.pushedMs > atMs || entry.deletedMs > askedMs) continue;
+    const target = { project, repository: repositoryOf(project, entry), digest: entry.digest };
+    if (kept.has(manifestName(target)) || (await isPresent(reader, target))) continue;
+    keep(target.repository, target.digest);
+    yield { ...stepOf("restore", target), how: { tags: [] } };
+  }
+
+  const repositories = allOf(async (page) => {
+    const { names, more } = await listRepositoryNames(reader, { ...page, project: project.name });
+    return { items: names, next: more ? (names.at(-1) ?? null) : null };
+  });
+  for await (const repository of only === null ? repositories : [only]) {
+    const artifacts = allOf(async ({ after }) => {
+      const { candidates, next } = await listCandidates(reader, repository, after as Digest | null);
+      return { items: candidates, next };
+    });
+    for await (const artifact of artifacts) {
+      const target = { project, repository, digest: artifact.digest };
+      if (kept.has(manifestName(target)) || artifact.repushedMs > askedMs) continue;
+      if (!(await existedAt(reader, target, artifact, atMs))) yield removal(stepOf("delete", target));
+    }
+  }
+}
+
+async function changeStep(
+  reader: Reader,
+  { project, atMs, askedMs }: Scope,
+  { repository, tag, past, current, pushedMs }: TagAt,
+): Promise<Step | null> {
+  const digest = past === "unknown" ? current : (past ?? current);
+  if (digest === null) return null;
+  const subject = subjectOfTag(tag);
+  if (subject !== null && subject !== digest) {
+    if (current !== null || !(await isPresent(reader, { repository, digest: subject }))) return null;
+  }
+  const target = { project, repository, digest };
+  if (past === "unknown") return { ...stepOf("tag", target, [tag]), problem: { code: "history-expired" } };
+  const record = current === null ? null : await readTag(reader, repository, tag);
+  if (record !== null && record.pushedMs > askedMs) return conflictStep(target, tag, record.digest);
+  if (past !== null) return tagStep(reader, target, { tag, pushedMs: pushedMs ?? atMs, expected: current });
+  return { ...stepOf("untag", target, [tag]), problem: await immutability(reader, repository, tag) };
+}
+
+async function existedAt(reader: Reader, target: Target, artifact: Candidate, atMs: number): Promise<boolean> {
+  const absence = artifact.sparedUntilMs ? (await findRestored(reader, target))?.absence : undefined;
+  if (absence !== undefined && absence.fromMs <= atMs && atMs < absence.untilMs) return false;
+  if (artifact.createdMs <= atMs) return true;
+  // It may have been deleted and pushed again.
+  const filter = { projectId: target.project.id, path: pathOf(target.repository), digest: target.digest };
+  for await (const { pushedMs, deletedMs } of entriesOf(reader, filter)) {
+    if (pushedMs <= atMs && atMs < deletedMs) return true;
+  }
+  return false;
+}

@@ -1,0 +1,92 @@
+// The routes of restore plans and jobs.
+
+import type { XStatic } from "typebox/schema";
+import { listExecutions, startExecution, stopExecution } from "../../../jobs/executions.ts";
+import { type Execution, findExecution } from "../../../jobs/records.ts";
+import { readLog } from "../../../jobs/runs.ts";
+import { commitFailed, failed } from "../../../management/failure.ts";
+import { pagedReply, pageOf, pageQuery } from "../../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
+import { projectParams, read, reply } from "../../../management/route.ts";
+import { requestActor } from "../../../management/system-job.ts";
+import { isoTime } from "../../../management/time.ts";
+import { isSequenceNumber } from "../../../meta/settings.ts";
+import { type ApiRestoreJob, arrayOf, restoreJobSchema, restorePlanSchema, restoreRequestSchema } from "../../../schema/index.ts";
+import { executionFor, type RestoreAttributes, restoreJob } from "./queue.ts";
+import { access, authorizeRestore, type RestoreRequest, selectionOf } from "./selection.api.ts";
+
+const all = "/api/v2.0/restores";
+
+const params = { type: "object", required: ["restore"], properties: { restore: { type: "integer" } } } as const;
+type JobRequest = ApiRequest<XStatic<typeof params>>;
+
+const query = {
+  type: "object",
+  required: ["page", "page_size"],
+  properties: { page: pageQuery.page, page_size: pageQuery.page_size, ...projectParams.properties },
+} as const;
+
+export const restoreJobRoutes: readonly Route[] = [
+  { operation: "sampanPlanRestore", method: "POST", path: `${all}/plan`, access, schema: { body: restoreRequestSchema, reply: restorePlanSchema }, handle: plan },
+  { operation: "sampanStartRestore", method: "POST", path: all, access, schema: { body: restoreRequestSchema, reply: restoreJobSchema }, handle: start },
+  { operation: "sampanListRestores", method: "GET", path: all, access, schema: { query, reply: arrayOf(restoreJobSchema) }, handle: list },
+  { operation: "sampanGetRestore", method: "GET", path: `${all}/:restore`, access, schema: { params, reply: restoreJobSchema }, handle: withJob(async (_, job) => reply(200, apiJob(job))) },
+  { operation: "sampanGetRestoreLog", method: "GET", path: `${all}/:restore/log`, access, schema: { params }, handle: withJob(async (context, job) => reply(200, await read(context, (reader) => readLog(reader, job.firstTask)))) },
+  { operation: "sampanStopRestore", method: "POST", path: `${all}/:restore/stop`, access, schema: { params }, handle: withJob(stop) },
+];
+
+async function plan(context: Context, request: RestoreRequest): Promise<ApiReply> {
+  const selection = await selectionOf(context, request);
+  if (!selection.ok) return selection.error;
+  const { planRestore } = await import("./plan.ts");
+  return reply(200, await read(context, (reader) => planRestore(reader, selection.value)));
+}
+
+/** For each project. */
+const unfinishedMax = 100;
+
+async function start(context: Context, request: RestoreRequest): Promise<ApiReply> {
+  const selection = await selectionOf(context, request);
+  if (!selection.ok) return selection.error;
+  const { actor } = requestActor(context, request.identity);
+  const execution = executionFor(request.body, { selection: selection.value, actor });
+  const others = await read(context, (reader) => listExecutions(reader, execution.vendor));
+  if (others.filter(({ endMs }) => endMs === null).length >= unfinishedMax) {
+    return failed("too-many-requests", `${unfinishedMax} restores are waiting; try again later`);
+  }
+  const started = await startExecution(context.store, { ...execution, actor });
+  if (!started.ok) return commitFailed(started.error);
+  context.jobs.wake();
+  return { status: 201, headers: { Location: `${all}/${started.value.id}` }, body: apiJob(started.value) };
+}
+
+async function list(context: Context, request: ApiRequest<unknown, XStatic<typeof query>>) {
+  const allowed = await authorizeRestore(context, request.identity, request.query.project ?? null);
+  if (!allowed.ok) return allowed.error;
+  const vendor = { type: restoreJob, ...(allowed.value && { id: allowed.value.id }) };
+  const found = await read(context, (reader) => listExecutions(reader, vendor));
+  const body = pageOf(found, request.query).map(apiJob);
+  return pagedReply(request.url, request.query, { total: found.length, body });
+}
+
+function withJob(handle: (context: Context, job: Execution, request: JobRequest) => Promise<ApiReply>) {
+  return async (context: Context, request: JobRequest): Promise<ApiReply> => {
+    const id = request.params.restore;
+    const found = isSequenceNumber(id) ? await read(context, (at) => findExecution(at, id)) : null;
+    const job = found?.vendor.type === restoreJob ? found : null;
+    const allowed = await authorizeRestore(context, request.identity, job?.vendor.id || null);
+    if (!allowed.ok) return allowed.error;
+    return job === null ? failed("not-found", `restore ${id} not found`) : handle(context, job, request);
+  };
+}
+
+async function stop(context: Context, { id }: Execution, request: JobRequest): Promise<ApiReply> {
+  const stopped = await stopExecution(context.store, id, requestActor(context, request.identity));
+  if (!stopped.ok && stopped.error.code !== "execution-unknown") return commitFailed(stopped.error);
+  return reply(200, null);
+}
+
+export function apiJob({ id, status, message, attributes, startMs, endMs }: Execution): ApiRestoreJob {
+  const times = { start_time: isoTime(startMs), ...(endMs !== null && { end_time: isoTime(endMs) }) };
+  return { id, status, message, ...times, ...(attributes as RestoreAttributes) };
+}

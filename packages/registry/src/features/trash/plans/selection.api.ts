@@ -1,0 +1,107 @@
+// Checks and authorizes the request for a restore plan or job.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
+import type { Identity } from "../../../auth/auth.ts";
+import { finishProjectDeletions } from "../../../content/repositories/repository-removal.ts";
+import type { Cause } from "../../../core/cause.ts";
+import { findExecution } from "../../../jobs/records.ts";
+import { authorize } from "../../../management/authorization.ts";
+import { commitFailed, failed } from "../../../management/failure.ts";
+import { type ApiReply, type ApiRequest, type Context, read } from "../../../management/route.ts";
+import { isoTime } from "../../../management/time.ts";
+import { type ApiRestoreRequest, restoreRequestSchema } from "../../../schema/index.ts";
+import { findExecution as findReplication } from "../../replication/executions/executions.store.ts";
+import { findPolicy, retentionJob } from "../../retention/records.store.ts";
+import { completeSinceMs } from "../../tag-history/horizon.store.ts";
+import { pathOf } from "../entries/keys.store.ts";
+import { repositoryNamed } from "../restore/restore.api.ts";
+import type { Selection } from "./steps.store.ts";
+
+/** Only administrators have this system permission. */
+export const access = { ofSystem: "configuration:update", ofProject: "repository:push" } as const;
+
+/** `project` is a name or an ID, or null for all projects. */
+export function authorizeRestore(context: Context, identity: Identity, project: string | number | null) {
+  const needed = project === null ? { system: access.ofSystem } : { project: access.ofProject };
+  return authorize(context, needed, { identity, project: project ?? "", isName: true });
+}
+
+export type RestoreRequest = ApiRequest<unknown, unknown, ApiRestoreRequest>;
+
+export async function selectionOf(context: Context, { body, identity }: RestoreRequest): Promise<Result<Selection, ApiReply>> {
+  const problem = problemOf(body);
+  if (problem !== null) return err(failed("bad-request", problem));
+  const run = await read(context, (reader) => findRun(reader, body));
+  const asked = body.project ?? body.repository?.split("/")[0] ?? run?.projectId ?? null;
+  const allowed = await authorizeRestore(context, identity, asked);
+  if (!allowed.ok) return allowed;
+  const project = allowed.value;
+  const repository = repositoryNamed(body.repository, project);
+  if (!repository.ok) return repository;
+  if (project?.registryId !== undefined) {
+    return err(failed("method-not-allowed", "cannot restore into a proxy cache project"));
+  }
+  const atMs = body.at === undefined ? undefined : Date.parse(body.at);
+  if (project !== null && atMs !== undefined) {
+    for (const permission of ["artifact:delete", "tag:delete"] as const) {
+      const may = await authorize(context, { project: permission }, { identity, project: project.name, isName: true });
+      if (!may.ok) return may;
+    }
+    const sinceMs = await read(context, (reader) => completeSinceMs(reader, project.id));
+    if (!(atMs >= sinceMs && atMs <= context.env.clock.now())) {
+      const message = `cannot restore to ${body.at}: the tag history reaches from ${isoTime(sinceMs)} until now`;
+      return err(failed("bad-request", message));
+    }
+  }
+  // A repository that is being deleted has not written all its entries yet.
+  const emptied = project === null ? null : await finishProjectDeletions(context.store, project.name);
+  if (emptied?.ok === false) return err(commitFailed(emptied.error));
+  const selection: Selection = {
+    projectId: project?.id ?? null,
+    path: repository.value === null ? undefined : pathOf(repository.value),
+    atMs,
+    overwrite: body.overwrite === true,
+    askedMs: context.env.clock.now(),
+  };
+  const executionId = body.retention_execution ?? body.replication_execution;
+  if (executionId === undefined) return ok(selection);
+  const type = body.retention_execution === undefined ? "replication" : "retention";
+  if (run?.isRunning) {
+    return err(failed("conflict", `${type} execution ${executionId} is still running; stop it first`));
+  }
+  // The ID may be one of a registry that replicates to this one.
+  const sides = type === "retention" ? [false] : body.remote === undefined ? [false, true] : [body.remote];
+  for (const isRemote of sides) {
+    const execution: Cause = { type, executionId, isRemote };
+    const { hasChanges } = await import("./deletions.store.ts");
+    if (await read(context, (reader) => hasChanges(reader, selection, execution))) return ok({ ...selection, execution });
+  }
+  if (run !== null) return ok({ ...selection, execution: { type, executionId } });
+  return err(failed("not-found", `${type} execution ${executionId} not found`));
+}
+
+function problemOf(body: ApiRestoreRequest): string | null {
+  // A misspelled field must not select something else.
+  const unknown = Object.keys(body).find((name) => !Object.hasOwn(restoreRequestSchema.properties, name));
+  if (unknown !== undefined) return `unknown field ${JSON.stringify(unknown.slice(0, 100))}`;
+  const { retention_execution: retention, replication_execution: replication, at } = body;
+  if ([retention, replication, at].filter((each) => each !== undefined).length > 1) {
+    return "give only one of retention_execution, replication_execution and at";
+  }
+  if (body.remote === true && replication === undefined) return "remote needs replication_execution";
+  const isScoped = (retention ?? replication ?? body.project ?? body.repository) !== undefined;
+  return isScoped ? null : "give a project, a repository or an execution";
+}
+
+/** Returns null if this registry has no such execution. Its entries may outlive its record. */
+async function findRun(reader: Reader, body: ApiRestoreRequest) {
+  if (body.replication_execution !== undefined && body.remote !== true) {
+    const found = await findReplication(reader, body.replication_execution);
+    return found && { projectId: undefined, isRunning: found.endMs === null };
+  }
+  const found = body.retention_execution === undefined ? null : await findExecution(reader, body.retention_execution);
+  if (found?.vendor.type !== retentionJob) return null;
+  const policy = await findPolicy(reader, found.vendor.id);
+  return { projectId: policy?.projectId, isRunning: found.endMs === null };
+}

@@ -1,0 +1,96 @@
+// The steps of a restore plan. A plan is not stored: it is the difference between one snapshot and the
+// wanted state, so a job that starts again finds just what is left.
+
+import type { Reader } from "@sampan/kv/txn";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { decodeTag, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import type { Cause } from "../../../core/cause.ts";
+import { manifestKey, tagKey } from "../../../meta/keys.ts";
+import { type ApiRestoreStep, restoreItemsMax } from "../../../schema/restore.ts";
+import { readImmutableTags } from "../../immutability/immutable-tags.store.ts";
+import type { Project } from "../../projects/projects.store.ts";
+import { entryTagsOf, repositoryOf, type TrashEntry } from "../entries/records.store.ts";
+import { findSource } from "../restore/entry-writes.store.ts";
+import type { Restoration, Restored, RestoreFailure, TagRestore } from "../restore/restoration.store.ts";
+
+/** A checked request. Without `execution` and `atMs`, it selects deleted repositories. */
+export interface Selection {
+  /** Null selects all projects, for an execution. */
+  readonly projectId: number | null;
+  /** One repository, without its project. */
+  readonly path?: string | undefined;
+  readonly execution?: Cause | undefined;
+  readonly atMs?: number | undefined;
+  readonly overwrite: boolean;
+  /** The time of the request. What is pushed or deleted later stays so. */
+  readonly askedMs: number;
+}
+
+export interface Step extends ManifestOf, Omit<Restored, "isRevived"> {
+  readonly action: ApiRestoreStep["action"];
+  readonly project: Project;
+  readonly problem?: RestoreFailure | undefined;
+  /** How a `restore` or `tag` step is done. One without it only reports a conflict. */
+  readonly how?: Pick<Restoration, "entryId" | "tags" | "overwrite">;
+}
+
+export type Target = Pick<Step, "project" | "repository" | "digest">;
+
+export function stepOf(action: Step["action"], target: Target, tags: Tag[] = []): Step {
+  return { ...target, action, tags, tagCount: tags.length, conflicts: [], conflictCount: 0 };
+}
+
+export function conflictStep(target: Target, tag: Tag, digest: Digest): Step {
+  return { ...stepOf("tag", target), conflicts: [{ tag, digest }], conflictCount: 1 };
+}
+
+export async function isPresent(reader: Reader, { repository, digest }: ManifestOf): Promise<boolean> {
+  return (await reader.get(manifestKey(repository, digest))) !== null;
+}
+
+export async function readTag(reader: Reader, repository: RepositoryName, tag: Tag) {
+  const value = await reader.get(tagKey(repository, tag));
+  return value === null ? null : decodeTag(value);
+}
+
+export async function immutability(reader: Reader, repository: RepositoryName, tag: Tag): Promise<Step["problem"]> {
+  const isImmutable = (await readImmutableTags(reader, repository)).has(tag);
+  return isImmutable ? { code: "tag-immutable", tag } : undefined;
+}
+
+/** Restores an entry with all its tags. */
+export async function entryStep(reader: Reader, project: Project, entry: TrashEntry, overwrite: boolean): Promise<Step> {
+  const target = { project, repository: repositoryOf(project, entry), digest: entry.digest };
+  const step = stepOf((await isPresent(reader, target)) ? "tag" : "restore", target);
+  let problem: Step["problem"];
+  for await (const { tag } of entry.tagCount === 0 ? [] : entryTagsOf(reader, entry, entry.digest)) {
+    const { digest } = (await readTag(reader, target.repository, tag)) ?? entry;
+    const isTaken = digest !== entry.digest;
+    if (isTaken && overwrite) problem ??= await immutability(reader, target.repository, tag);
+    if (isTaken && !overwrite) {
+      if (step.conflictCount++ < restoreItemsMax) step.conflicts.push({ tag, digest });
+    } else if (step.tagCount++ < restoreItemsMax) step.tags.push(tag);
+  }
+  return { ...step, problem, how: { entryId: entry.id, overwrite } };
+}
+
+/** Points one tag at an artifact of the repository or the recycle bin. */
+export async function tagStep(reader: Reader, target: Target, tag: TagRestore): Promise<Step> {
+  const isLive = await isPresent(reader, target);
+  const step = { ...stepOf(isLive ? "tag" : "restore", target, [tag.tag]), how: { tags: [tag] } };
+  if (!isLive && (await findSource(reader, target)) === null) return { ...step, problem: { code: "artifact-gone" } };
+  if (tag.expected === null) return step;
+  return { ...step, problem: await immutability(reader, target.repository, tag.tag) };
+}
+
+/** Yields the items of all pages. */
+export async function* allOf<Item>(
+  list: (page: { after: string | null; limit: number }) => Promise<{ items: readonly Item[]; next: string | null }>,
+): AsyncGenerator<Item> {
+  let after: string | null = null;
+  do {
+    const page = await list({ after, limit: 500 });
+    yield* page.items;
+    after = page.next;
+  } while (after !== null);
+}

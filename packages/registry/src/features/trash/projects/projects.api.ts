@@ -1,0 +1,91 @@
+// Lists, restores and purges deleted projects.
+
+import type { XStatic } from "typebox/schema";
+import { parseProjectName } from "../../../core/project-name.ts";
+import { commitFailed, failed } from "../../../management/failure.ts";
+import { type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
+import { read, reply } from "../../../management/route.ts";
+import { requestActor } from "../../../management/system-job.ts";
+import { isoTime } from "../../../management/time.ts";
+import { type ApiDeletedProject, type ApiProjectRestore, type ApiRestoredProject, arrayOf, deletedProjectSchema, projectRestoreSchema, restoredProjectSchema } from "../../../schema/index.ts";
+import { nameRule } from "../../projects/projects.api.ts";
+import { findProject } from "../../projects/projects.store.ts";
+import { purgeEntries } from "../entries/purge.store.ts";
+import { apiJob } from "../plans/restores.api.ts";
+import { deletedProjects, expiryMsOf, findDeletedProject, forgetProject } from "./deleted.store.ts";
+
+const all = "/api/v2.0/trash/projects";
+
+/** Only administrators have this permission. */
+const access = { system: "configuration:update" } as const;
+
+const params = { type: "object", required: ["id"], properties: { id: { type: "integer" } } } as const;
+type Params = XStatic<typeof params>;
+
+const query = {
+  type: "object",
+  required: ["page", "page_size"],
+  properties: { page: pageQuery.page, page_size: pageQuery.page_size },
+} as const;
+
+export const deletedProjectRoutes: readonly Route[] = [
+  { operation: "sampanListDeletedProjects", method: "GET", path: all, access, schema: { query, reply: arrayOf(deletedProjectSchema) }, handle: list },
+  { operation: "sampanRestoreProject", method: "POST", path: `${all}/:id/restore`, access, schema: { params, body: projectRestoreSchema, reply: restoredProjectSchema }, handle: restore },
+  { operation: "sampanPurgeProject", method: "DELETE", path: `${all}/:id`, access, schema: { params }, handle: purge },
+];
+
+function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
+  const { page, page_size: size } = request.query;
+  return read(context, async (reader) => {
+    const body: ApiDeletedProject[] = [];
+    let total = 0;
+    for await (const deleted of deletedProjects(reader)) {
+      if (deleted.isForgotten || total++ < (page - 1) * size || body.length === size) continue;
+      const { id, name } = deleted.project;
+      body.push({
+        project_id: id,
+        name,
+        deleted_by: deleted.actor,
+        deletion_time: isoTime(deleted.deletedMs),
+        expiry_time: isoTime(await expiryMsOf(reader, deleted)),
+        name_taken: (await findProject(reader, name)) !== null,
+      });
+    }
+    return pagedReply(request.url, request.query, { total, body });
+  });
+}
+
+const notFound = (id: number) => failed("not-found", `the recycle bin has no project ${id}`);
+
+async function restore(context: Context, request: ApiRequest<Params, unknown, ApiProjectRestore>): Promise<ApiReply> {
+  const { id } = request.params;
+  const deleted = await read(context, (reader) => findDeletedProject(reader, id));
+  if (deleted === null) return notFound(id);
+  const name = parseProjectName(request.body.name ?? deleted.project.name);
+  if (name === null) return failed("bad-request", nameRule);
+  const { reviveProject } = await import("./revival.ts");
+  const job = await reviveProject(context.store, { id, name }, requestActor(context, request.identity));
+  if (!job.ok) {
+    if (job.error.code === "project-unknown") return notFound(id);
+    if (job.error.code !== "project-exists") return commitFailed(job.error);
+    return failed("conflict", `a project named ${name} exists; restore project ${id} under another name`);
+  }
+  context.jobs.wake();
+  const warnings = ["A project's robot accounts are not restored; create them again."];
+  if (name !== deleted.project.name) {
+    warnings.push(`A client that checks the image name in a signature will find ${deleted.project.name} there.`);
+  }
+  return reply(200, { project_id: id, name, job: apiJob(job.value), warnings } satisfies ApiRestoredProject);
+}
+
+async function purge(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
+  const { id } = request.params;
+  const deleted = await read(context, (reader) => findDeletedProject(reader, id));
+  if (deleted === null) return notFound(id);
+  const by = requestActor(context, request.identity);
+  const purged = await purgeEntries(context.store, { projectId: id }, { project: deleted.project.name, ...by });
+  if (!purged.ok) return commitFailed(purged.error);
+  const forgotten = await forgetProject(context.store, id);
+  return forgotten.ok ? reply(200, null) : commitFailed(forgotten.error);
+}

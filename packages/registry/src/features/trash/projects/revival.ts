@@ -1,0 +1,102 @@
+// Brings a deleted project back with its old ID, and so with its recycle bin and tag history. One
+// transaction restores all that restricts pulls and pushes, and queues the job that restores the rest.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import type { ProjectName } from "../../../core/project-name.ts";
+import { createOutbox } from "../../../events/outbox.ts";
+import type { Actor } from "../../../jobs/actor.ts";
+import { addExecution, listExecutions, numbersSetting } from "../../../jobs/executions.ts";
+import { FinalJobError } from "../../../jobs/job-kind.ts";
+import type { JobLog } from "../../../jobs/job-log.ts";
+import type { Execution } from "../../../jobs/records.ts";
+import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
+import { lineUpForNumber } from "../../../meta/settings.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { isReadOnly } from "../../configuration/configuration.store.ts";
+import { restoreLabel } from "../../labels/labels.store.ts";
+import { addMember } from "../../members/members.store.ts";
+import * as preheat from "../../preheat/policies.ts";
+import { listPolicies as listPreheatPolicies } from "../../preheat/records.store.ts";
+import { findProject, findProjectById, insertProject, type Project } from "../../projects/projects.store.ts";
+import { addQuota } from "../../quotas/quotas.store.ts";
+import * as retention from "../../retention/policies.ts";
+import { findPolicy } from "../../retention/records.store.ts";
+import * as webhooks from "../../webhooks/policies.store.ts";
+import { decodeRecord, rowsIn } from "../entries/records.store.ts";
+import { executionFor } from "../plans/queue.ts";
+import { deletedProjectKey, settingsRange } from "../restore/keys.store.ts";
+import { findDeletedProject, keysByName, type Setting } from "./deleted.store.ts";
+
+type RevivalFailure = { readonly code: "project-unknown" } | { readonly code: "project-exists" };
+
+/** Returns the job. */
+export function reviveProject(
+  store: Store,
+  { id, name }: { readonly id: number; readonly name: ProjectName },
+  { actor, nowMs }: Actor,
+): Promise<Result<Execution, RevivalFailure | CommitFailure>> {
+  const selection = { projectId: id, overwrite: false, askedMs: nowMs };
+  const job = executionFor({ project: name }, { selection, actor });
+  return runTransaction<Execution, RevivalFailure>(store, async (transaction, attempt) => {
+    await lineUpForNumber(transaction, numbersSetting, attempt);
+    const deleted = await findDeletedProject(transaction, id);
+    if (deleted === null) {
+      const jobs = await listExecutions(transaction, job.vendor);
+      const own = jobs.find(({ birthTs }) => attempt.isOurs(BigInt(birthTs)));
+      return own === undefined ? err({ code: "project-unknown" }) : ok(own);
+    }
+    if ((await findProject(transaction, name)) !== null) return err({ code: "project-exists" });
+    const { retention_id: policyId, ...metadata } = deleted.project.metadata;
+    // These policies are deleted soon after their project, and have its old name until then.
+    const policy = await findPolicy(transaction, Number(policyId));
+    if (policy !== null) await retention.removePolicy(transaction, policy.id, nowMs);
+    for (const each of await listPreheatPolicies(transaction, id)) await preheat.removePolicy(transaction, each, nowMs);
+    const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
+    insertProject(transaction, outbox, { ...deleted.project, name, metadata, updatedMs: nowMs });
+    addQuota(transaction, name, { hardBytes: deleted.hardBytes, nowMs });
+    for (const [index, key] of keysByName(name).entries()) {
+      const value = deleted.values[index];
+      if (value) transaction.put(key, Buffer.from(value, "base64"));
+    }
+    transaction.delete(deletedProjectKey(id));
+    return ok(await addExecution(transaction, job));
+  });
+}
+
+/** Restores the settings that the project still lacks. One that is refused is logged and dropped. */
+export function restoreSettings(store: Store, id: number, by: Actor, log: JobLog): Promise<void> {
+  return withSnapshot(store, async (reader) => {
+    const project = await findProjectById(reader, id);
+    if (project === null) throw new FinalJobError("cannot restore: the project was deleted");
+    for await (const { key, value } of rowsIn(reader, settingsRange(id))) {
+      if (await isReadOnly(store)) throw new FinalJobError("cannot restore: the registry is in read-only mode");
+      const setting = decodeRecord<Setting>(value);
+      const check = (saved: Saved) => {
+        if (saved.ok) return;
+        const { code, message = code.replaceAll("-", " ") } = saved.error;
+        const text = `cannot restore a setting of ${project.name} (${setting.part}): ${message}`;
+        if (["contended", "undetermined", "project-unknown"].includes(code)) throw new Error(text);
+        log.warn(text);
+      };
+      for await (const saved of save(store, project, setting, by)) check(saved);
+      const removed = await runTransaction(store, async (transaction) => {
+        if ((await findProjectById(transaction, id)) === null) return err({ code: "project-unknown" });
+        transaction.delete(key);
+        return ok(null);
+      });
+      check(removed);
+    }
+  });
+}
+
+type Saved = Result<unknown, { readonly code: string; readonly message?: string }>;
+
+async function* save(store: Store, { id, name }: Project, { part, value }: Setting, by: Actor): AsyncGenerator<Saved> {
+  const created = { id: null, project: name, projectId: id };
+  if (part === "label") yield restoreLabel(store, value, { id, name });
+  else if (part === "retention") yield retention.savePolicy(store, { ...value, ...created }, by);
+  else if (part === "preheat") yield preheat.savePolicy(store, { ...created, fields: value }, by);
+  else if (part === "webhook") yield webhooks.savePolicy(store, { ...created, origin: value.origin, fields: value }, by);
+  else for (const member of value) yield addMember(store, { ...member, ...by, project: name });
+}

@@ -1,0 +1,135 @@
+// Restores artifacts. An entry of ordinary size takes one transaction, which pushes all its manifests and
+// unlists it. A larger one takes several and stays listed until the last, so repeating a restore finishes
+// it. Every transaction locks the entry, and so conflicts with its purge or expiry.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Store, Transaction } from "@sampan/kv/txn";
+import { finishDeletion, isBeingDeleted, withReleasedQuota } from "../../../content/repositories/repository-removal.ts";
+import { repositoryKey } from "../../../meta/keys.ts";
+import { runTransaction } from "../../../meta/outcome.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { readConfiguration } from "../../configuration/configuration.store.ts";
+import { findProject } from "../../projects/projects.store.ts";
+import { quotaKey } from "../../quotas/quota-keys.store.ts";
+import { noteRefusal } from "../../quotas/quotas.store.ts";
+import { entryKey } from "../entries/keys.store.ts";
+import type { TrashEntry } from "../entries/records.store.ts";
+import { entryWrites, findSource } from "./entry-writes.store.ts";
+import { sharedKeysMax, type Write } from "./member-writes.store.ts";
+import { type Restoration, type Restored, RestoreError, type RestoreFailure, type Restorer } from "./restoration.store.ts";
+import { findRestored } from "./restored.store.ts";
+
+export type RestoreOutcome = Result<Restored, RestoreFailure>;
+
+export async function restoreArtifact(by: Restorer, what: Restoration): Promise<RestoreOutcome> {
+  const { env, store, actor } = by;
+  const { repository, digest } = what;
+  if (await withSnapshot(store, (reader) => isBeingDeleted(reader, repository))) {
+    const emptied = await finishDeletion(store, repository);
+    if (!emptied.ok) return emptied;
+  }
+  const outcome = await withReleasedQuota(store, repository, async (): Promise<RestoreOutcome> => {
+    const { done, failure } = await restoreInOrder(by, [what]);
+    return failure === null ? ok(done[0] as Restored) : err(failure);
+  });
+  if (!outcome.ok && outcome.error.code === "quota-exceeded") {
+    await noteRefusal(store, { repository, digest, tags: [], actor, nowMs: env.clock.now() });
+  }
+  return outcome;
+}
+
+/** Restores artifacts of one project, several in each transaction. No two may have the same tag. */
+export async function restoreArtifacts(by: Restorer, all: readonly Restoration[]): Promise<RestoreOutcome[]> {
+  const outcomes: RestoreOutcome[] = (await restoreInOrder(by, all)).done.map(ok);
+  for (const what of all.slice(outcomes.length)) outcomes.push(await restoreArtifact(by, what));
+  return outcomes;
+}
+
+/** A restoration with the writes that it has in the next transaction. */
+interface Part {
+  readonly what: Restoration;
+  readonly entry: TrashEntry | null;
+  writes: Write[];
+  result: Restored;
+}
+
+/** Ends at the first transaction that fails. */
+async function restoreInOrder(by: Restorer, all: readonly Restoration[]) {
+  const done: Restored[] = [];
+  let waiting: Part[] = [];
+  const flush = async () => {
+    done.push(...(await commit(by.store, waiting)));
+    waiting = [];
+  };
+  try {
+    await withSnapshot(by.store, async (reader) => {
+      for (const what of all) {
+        const source = await findSource(reader, what);
+        if (source === null) throw new RestoreError({ code: what.entryId ? "entry-gone" : "artifact-gone" });
+        const result = { isRevived: false, tags: [], tagCount: 0, conflicts: [], conflictCount: 0 };
+        const part: Part = { what, entry: source.entry, writes: [], result };
+        for await (const write of entryWrites(reader, { ...by, ...what }, source)) {
+          if (keysOf([...waiting, part]) + write.keys > sharedKeysMax) await flush();
+          if (part.writes.length > 0 && keysOf([part]) + write.keys > sharedKeysMax) {
+            part.result = (await commit(by.store, [part]))[0] as Restored;
+            part.writes = [];
+          }
+          part.writes.push(write);
+        }
+        waiting.push(part);
+      }
+      await flush();
+    });
+    return { done, failure: null };
+  } catch (error) {
+    if (!(error instanceof RestoreError)) throw error;
+    return { done, failure: error.failure };
+  }
+}
+
+function keysOf(parts: readonly Part[]): number {
+  let sum = 0;
+  for (const { writes } of parts) for (const { keys } of writes) sum += keys;
+  return sum;
+}
+
+async function commit(store: Store, parts: readonly Part[]): Promise<Restored[]> {
+  const first = parts[0]?.what;
+  if (first === undefined) return [];
+  const attempts = new Map<string, Restored[]>();
+  const committed = await runTransaction<Restored[], never>(store, async (transaction, attempt) => {
+    if (attempt.isRetry) await transaction.lock([quotaKey(first.project.name)], { hot: true });
+    const last = attempt.mayBeDone ? await findRestored(transaction, first) : null;
+    const earlier = attempts.get(last?.changeTs ?? "");
+    if (earlier !== undefined) return ok(earlier);
+    const results: Restored[] = [];
+    try {
+      await checkParts(transaction, first.project, parts);
+      for (const { writes, result: before } of parts) {
+        const result = { ...before, tags: [...before.tags], conflicts: [...before.conflicts] };
+        for (const write of writes) await write.run(transaction, result);
+        results.push(result);
+      }
+    } catch (error) {
+      const isUnsure = attempt.mayBeDone && error instanceof RestoreError;
+      throw isUnsure ? new RestoreError({ code: "undetermined" }) : error;
+    }
+    attempts.set(String(transaction.startTs), results);
+    return ok(results);
+  });
+  if (!committed.ok) throw new RestoreError(committed.error);
+  return committed.value;
+}
+
+async function checkParts(transaction: Transaction, { id, name }: Restoration["project"], parts: readonly Part[]): Promise<void> {
+  if ((await readConfiguration(transaction)).read_only) throw new RestoreError({ code: "read-only" });
+  // A new project may have taken the name.
+  if ((await findProject(transaction, name))?.id !== id) throw new RestoreError({ code: "project-unknown" });
+  const entries = parts.flatMap(({ entry }) => (entry === null ? [] : [entryKey(entry)]));
+  if ((await transaction.getMany(entries)).includes(null)) throw new RestoreError({ code: "entry-gone" });
+  const repositories = [...new Set(parts.map(({ what }) => what.repository))];
+  for (const repository of repositories) {
+    if (await isBeingDeleted(transaction, repository)) throw new RestoreError({ code: "being-deleted" });
+  }
+  await transaction.lock([...entries, ...repositories.map(repositoryKey)]);
+}

@@ -1,0 +1,111 @@
+// Lists the writes of a restore in order: the children and accessories, the artifact with its tags, and
+// last the removal of the entry. A tag therefore never points at an image without its signatures.
+
+import { type Key, type Reader, readKeysMax, type Transaction } from "@sampan/kv/txn";
+import { findListedManifest } from "../../../content/manifests/manifests.ts";
+import { manifestKey, manifestTagKey, repositoryDescriptionKey } from "../../../meta/keys.ts";
+import { putDescription } from "../../artifacts/repositories/repository-descriptions.store.ts";
+import { descriptionKey, pathOf } from "../entries/keys.store.ts";
+import { entryTagsOf, findDeletedDescription, findEntry, findRecord, membersOf, putRecord, type TrashEntry, type TrashMember } from "../entries/records.store.ts";
+import { unlistEntry } from "../entries/removal.store.ts";
+import { findNewestEntry } from "../entries/search.store.ts";
+import { restoredKey, undoneDeletionKey } from "./keys.store.ts";
+import { memberWrites, type Write } from "./member-writes.store.ts";
+import { type Restoration, type Restored, RestoreError, type Restorer } from "./restoration.store.ts";
+import { findRestored, type RestoredRecord } from "./restored.store.ts";
+
+export interface Source {
+  readonly entry: TrashEntry | null;
+  /** The artifact, if only its tags are restored. A signature that it has lost since stays deleted. */
+  readonly live: TrashMember | null;
+}
+
+/** Returns null if there is nothing to restore from. */
+export async function findSource(reader: Reader, what: Restoration): Promise<Source | null> {
+  const { repository, digest, entryId: id } = what;
+  const projectId = what.project.id;
+  const listed = await findListedManifest(reader, repository, { type: "digest", digest });
+  const live: TrashMember | null = listed && { ...listed, role: "root", blobs: [], labelIds: [], pulledMs: null };
+  if (id !== undefined) {
+    const entry = await findEntry(reader, { projectId, id });
+    return entry && { entry, live: entry.kind === "tag" ? live : null };
+  }
+  const filter = { projectId, path: pathOf(repository), digest };
+  if (live !== null) {
+    const entry = await findNewestEntry(reader, { ...filter, tag: what.tags?.[0]?.tag });
+    // An artifact that was pushed again lacks the signatures and labels in its entry, which must stay.
+    const isSpent = entry?.kind === "tag" || entry?.deletedMs === (await findRestored(reader, what))?.absence?.fromMs;
+    return { entry: isSpent ? entry : null, live };
+  }
+  const entry = (await findNewestEntry(reader, filter)) ?? (await findNewestEntry(reader, { ...filter, orChild: true }));
+  return entry && { entry, live };
+}
+
+type Job = Restorer & Restoration;
+
+export async function* entryWrites(reader: Reader, job: Job, { entry, live }: Source): AsyncGenerator<Write> {
+  const tags = job.tags ?? (entry === null ? [] : entryTagsOf(reader, entry, job.digest));
+  const others: Key[] = [];
+  let artifact = live;
+  for await (const member of entry === null || live !== null ? [] : membersOf(reader, entry)) {
+    if (member.digest === job.digest) {
+      artifact = member;
+      continue;
+    }
+    // A child's own tags were not deleted with its index.
+    const own = entry !== null && member.role === "accessory" ? entryTagsOf(reader, entry, member.digest) : [];
+    yield* memberWrites(reader, job, { member, tags: own, isLive: false });
+    others.push(manifestKey(job.repository, member.digest));
+  }
+  if (artifact === null) throw new RestoreError({ code: "content-unknown" });
+  for await (const write of memberWrites(reader, job, { member: artifact, tags, isLive: live !== null })) {
+    yield afterCheck(write, others);
+  }
+  const run: Write["run"] = (transaction, result) => finish(transaction, job, entry, result);
+  yield afterCheck({ keys: 15, run }, [manifestKey(job.repository, job.digest)]);
+}
+
+/** The manifests may have been restored by an earlier transaction, and deleted since. */
+function afterCheck({ keys, run }: Write, manifests: readonly Key[]): Write {
+  return {
+    keys,
+    async run(transaction, result) {
+      for (let start = 0; start < manifests.length; start += readKeysMax) {
+        const links = await transaction.getMany(manifests.slice(start, start + readKeysMax));
+        if (links.includes(null)) throw new RestoreError({ code: "deleted" });
+      }
+      await run(transaction, result);
+    },
+  };
+}
+
+async function finish(transaction: Transaction, job: Job, entry: TrashEntry | null, result: Restored): Promise<void> {
+  const restoredMs = job.env.clock.now();
+  const absence =
+    result.isRevived && entry !== null
+      ? { fromMs: entry.deletedMs, untilMs: restoredMs }
+      : (await findRestored(transaction, job))?.absence;
+  const record: RestoredRecord = { restoredMs, absence, changeTs: String(transaction.startTs) };
+  await transaction.lock([manifestKey(job.repository, job.digest)]);
+  putRecord(transaction, restoredKey(job), record);
+  if (entry === null) return;
+  if (entry.cause.type === "repository-deletion") await undoRepositoryDeletion(transaction, job, entry);
+  // An entry stays until all its tags are back, so that the rest can still be restored.
+  if (result.conflictCount > 0) return;
+  for await (const { tag } of job.tags ? entryTagsOf(transaction, entry, entry.digest) : []) {
+    if ((await transaction.get(manifestTagKey(job.repository, entry.digest, tag))) === null) return;
+  }
+  unlistEntry(transaction, entry);
+}
+
+async function undoRepositoryDeletion(transaction: Transaction, { env, repository, actor }: Job, entry: TrashEntry): Promise<void> {
+  const { deletedMs } = entry;
+  const undone = await findRecord<{ deletedMs: number }>(transaction, undoneDeletionKey(entry));
+  if (undone !== null && undone.deletedMs >= deletedMs) return;
+  putRecord(transaction, undoneDeletionKey(entry), { deletedMs });
+  const text = await findDeletedDescription(transaction, entry);
+  if (text === "") return;
+  transaction.delete(descriptionKey(entry));
+  if ((await transaction.get(repositoryDescriptionKey(repository))) !== null) return;
+  putDescription(transaction, { repository, text, actor, nowMs: env.clock.now() });
+}

@@ -1,0 +1,183 @@
+// The writes that bring back one manifest of an entry. Each checks the current state in its transaction,
+// so it can be repeated.
+
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { putLink, rescueBlob } from "../../../content/blobs/blob-links.ts";
+import { decodeBlob, decodeBlobLink } from "../../../content/blobs/blob-records.ts";
+import { addWork } from "../../../content/gc/work-queue.ts";
+import { readContents } from "../../../content/manifests/batch-lookups.ts";
+import { outlineOf } from "../../../content/manifests/content-records.ts";
+import { pushTagsMax, putManifestIn } from "../../../content/manifests/manifest-push.ts";
+import { decodeTag } from "../../../content/manifests/manifest-records.ts";
+import { recordFormerAccessory, subjectOfTag } from "../../../content/tags/accessory-tags.ts";
+import { putTagPulls } from "../../../content/tags/tag-times.ts";
+import { getGroups } from "../../../meta/groups.ts";
+import { blobKey, blobLinkKey, manifestKey, tagKey } from "../../../meta/keys.ts";
+import { live } from "../../../meta/record-state.ts";
+import { restoreItemsMax } from "../../../schema/restore.ts";
+import { artifactLabelsMax, labelIdsOf, writeArtifactLabel } from "../../labels/artifact-labels.store.ts";
+import { findLabels } from "../../labels/labels.store.ts";
+import { manifestPullKey } from "../../pulls/pull-keys.store.ts";
+import { putNumber } from "../../pulls/pulls.store.ts";
+import { putSbomRecord } from "../../sbom/sbom-records.store.ts";
+import type { TrashMember } from "../entries/records.store.ts";
+import { type Restoration, type Restored, RestoreError, type Restorer, type TagRestore } from "./restoration.store.ts";
+
+export interface Write {
+  /** An estimate of the keys that it writes and locks. */
+  readonly keys: number;
+  run(transaction: Transaction, result: Restored): Promise<void>;
+}
+
+/** Writes share a transaction up to this many keys. A larger write gets its own. */
+export const sharedKeysMax = 3_000;
+
+/** A manifest with more blobs has them linked beforehand, like the uploads of a push. */
+const linksTogetherMax = 400;
+
+export interface MemberRestore {
+  readonly member: TrashMember;
+  readonly tags: AsyncIterable<TagRestore> | Iterable<TagRestore>;
+  /** If true, only the tags are restored, and the repository must have the manifest. */
+  readonly isLive: boolean;
+}
+
+export async function* memberWrites(
+  reader: Reader,
+  job: Restorer & Restoration,
+  { member, tags, isLive }: MemberRestore,
+): AsyncGenerator<Write> {
+  const { env, repository, actor, cause } = job;
+  const { digest, bytes, pushedMs, blobs } = member;
+  const of = { repository, digest };
+  const manifest = await job.artifactContent.manifest(reader, member, (parsed) => parsed);
+  const [content = null] = await readContents(reader, [digest]);
+  if (manifest === null || content === null) throw new RestoreError({ code: "content-unknown" });
+  // The index may have been sparse. The restore itself checks that all members are present.
+  const push = { ...of, manifest, content, bytes, pushedMs, actor, cause, sparse: true };
+  const isLarge = blobs.length > linksTogetherMax;
+  if (isLarge && !isLive) yield* linkWrites(job, blobs);
+
+  const pushWrite = (page: readonly TagRestore[], mustExist: boolean): Write => ({
+    keys: 25 + 12 * page.length + (mustExist ? 0 : 6 * (blobs.length + outlineOf(manifest).children.length)),
+    async run(transaction, result) {
+      const isMissing = (await transaction.get(manifestKey(repository, digest))) === null;
+      if (isMissing && mustExist) throw new RestoreError({ code: "deleted" });
+      if (!isMissing) await transaction.lock([manifestKey(repository, digest)]);
+      else if (!isLarge) await relink(transaction, { repository, blobs }, null);
+      const moved = await tagsToMove(transaction, job, { digest, page }, result);
+      if (!isMissing && moved.length === 0) return;
+      const pushed = await putManifestIn(transaction, {
+        ...push,
+        tags: moved.map(({ tag }) => tag),
+        tagPushedMs: moved.map((tag) => tag.pushedMs),
+        restored: { wasScanned: member.wasScanned === true },
+        nowMs: env.clock.now(),
+      });
+      if (!pushed.ok) throw new RestoreError(pushed.error);
+      const pulls = moved.flatMap(({ tag, pulledMs }) => (pulledMs ? [[tag, { digest, pulledMs }] as const] : []));
+      await putTagPulls(transaction, [{ repository, tags: new Map(pulls) }]);
+      if (!isMissing) return;
+      if (digest === job.digest) result.isRevived = true;
+      if (member.pulledMs) putNumber(transaction, manifestPullKey(repository, digest), member.pulledMs);
+      if (member.sbom) putSbomRecord(transaction, of, member.sbom);
+      if (member.formerSubject) recordFormerAccessory(transaction, of, member.formerSubject);
+    },
+  });
+
+  let page: TagRestore[] = [];
+  let mustExist = isLive;
+  for await (const tag of tags) {
+    if (page.push(tag) < pushTagsMax) continue;
+    yield pushWrite(page, mustExist);
+    page = [];
+    mustExist = true;
+  }
+  yield pushWrite(page, mustExist);
+  if (!isLive && member.labelIds.length > 0) yield labelWrite(job, member);
+}
+
+/** Adds the page's tags and conflicts to the result, and returns the tags that have to be written. */
+async function tagsToMove(
+  transaction: Transaction,
+  job: Restoration,
+  { digest, page }: { readonly digest: Digest; readonly page: readonly TagRestore[] },
+  result: Restored,
+): Promise<TagRestore[]> {
+  if (page.length === 0) return [];
+  const { repository, overwrite } = job;
+  const keys = page.map(({ tag }) => tagKey(repository, tag));
+  const values = await transaction.getMany(keys);
+  // An unfinished deletion of the artifact may be removing the tags of its signatures.
+  await transaction.lock(keys.filter((_, index) => values[index] !== null));
+  return page.filter(({ tag, expected }, index) => {
+    const value = values[index] ?? null;
+    const current = value === null ? null : decodeTag(value).digest;
+    const mayMove = current === digest || current === expected || overwrite === true || overwrite === tag;
+    if (!mayMove && expected !== undefined) throw new RestoreError({ code: "tag-changed", tag });
+    if (!mayMove && current !== null) {
+      if (result.conflictCount++ < restoreItemsMax) result.conflicts.push({ tag, digest: current });
+      const subject = digest === job.digest ? null : subjectOfTag(tag);
+      if (subject !== null) recordFormerAccessory(transaction, { repository, digest }, subject);
+      return false;
+    }
+    if (digest === job.digest && result.tagCount++ < restoreItemsMax) result.tags.push(tag);
+    return current !== digest;
+  });
+}
+
+/** Garbage collection removes these links again if no manifest follows. */
+function* linkWrites({ env, repository }: Restorer & Restoration, all: readonly Digest[]): Generator<Write> {
+  for (let start = 0; start < all.length; start += linksTogetherMax) {
+    const blobs = all.slice(start, start + linksTogetherMax);
+    const items = blobs.map((digest) => ({ kind: "link", repository, digest }) as const);
+    yield {
+      keys: sharedKeysMax,
+      async run(transaction) {
+        const atMs = env.clock.now();
+        await relink(transaction, { repository, blobs }, atMs);
+        addWork(transaction, "linked", { atMs, items });
+      },
+    };
+  }
+}
+
+/** Without `linkedMs` the links get no grace period, so the transaction must also reference them. */
+async function relink(
+  transaction: Transaction,
+  { repository, blobs }: { readonly repository: RepositoryName; readonly blobs: readonly Digest[] },
+  linkedMs: number | null,
+): Promise<void> {
+  if (blobs.length === 0) return;
+  const { links, records } = await getGroups(transaction, {
+    links: blobs.map((digest) => blobLinkKey(repository, digest)),
+    records: blobs.map(blobKey),
+  });
+  for (const [index, digest] of blobs.entries()) {
+    const [value, record] = [links[index], records[index]];
+    if (!record) throw new RestoreError({ code: "manifest-blob-unknown", digests: [digest] });
+    rescueBlob(transaction, digest, decodeBlob(record));
+    const link = value ? decodeBlobLink(value) : null;
+    if (link?.state.type === "live" && linkedMs === null) continue;
+    putLink(transaction, { repository, digest }, { state: live, linkedMs: linkedMs ?? link?.linkedMs ?? 0 });
+  }
+}
+
+/** Skips the labels that have been deleted since. */
+function labelWrite({ env, repository, actor }: Restorer & Restoration, { digest, labelIds }: TrashMember): Write {
+  return {
+    keys: 4 * labelIds.length,
+    async run(transaction) {
+      const link = await transaction.get(manifestKey(repository, digest));
+      if (link === null) throw new RestoreError({ code: "deleted" });
+      const present = await labelIdsOf(transaction, { repository, digest });
+      const missing = labelIds.filter((id) => !present.includes(id)).slice(0, artifactLabelsMax - present.length);
+      for (const label of await findLabels(transaction, missing)) {
+        if (label === null) continue;
+        const added = { repository, digest, labelId: label.id, actor, nowMs: env.clock.now() };
+        await writeArtifactLabel(transaction, added, { operation: "create", name: label.name });
+      }
+    },
+  };
+}

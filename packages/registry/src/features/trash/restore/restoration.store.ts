@@ -1,0 +1,64 @@
+// What one restore is asked to do, and how it ends.
+
+import type { Env } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import type { Digest, Tag } from "@sampan/oci/model";
+import type { ManifestPushFailure } from "../../../content/manifests/manifest-push.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import type { Cause } from "../../../core/cause.ts";
+import type { CommitFailure } from "../../../meta/outcome.ts";
+import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
+import type { Project } from "../../projects/projects.store.ts";
+
+export interface Restorer {
+  readonly env: Env;
+  readonly store: Store;
+  readonly artifactContent: ArtifactContent;
+  readonly actor: string;
+  readonly cause: Cause;
+}
+
+export interface TagRestore {
+  readonly tag: Tag;
+  readonly pushedMs: number;
+  readonly pulledMs?: number | null;
+  /** The tag moves if it points here; null means that it is absent. Otherwise the restore fails. */
+  readonly expected?: Digest | null;
+}
+
+export interface Restoration extends ManifestOf {
+  readonly project: Pick<Project, "id" | "name">;
+  /** The entry to restore. Without it, an artifact that is missing comes from its newest entry. */
+  readonly entryId?: string;
+  /** The default is the tags of the entry. */
+  readonly tags?: readonly TagRestore[];
+  /** Moves all tags, or this one, even if they point at another artifact. */
+  readonly overwrite?: boolean | Tag;
+}
+
+export interface Restored {
+  /** True if the repository lacked the artifact. */
+  isRevived: boolean;
+  /** The artifact's tags. Both lists end at `restoreItemsMax`. */
+  tags: Tag[];
+  tagCount: number;
+  conflicts: { tag: Tag; digest: Digest }[];
+  conflictCount: number;
+}
+
+export type RestoreFailure =
+  | ManifestPushFailure
+  | CommitFailure
+  | { readonly code: "artifact-gone" | "entry-gone" | "being-deleted" | "deleted" | "read-only" }
+  | { readonly code: "bin-off" | "history-expired" }
+  | { readonly code: "tag-changed"; readonly tag: Tag };
+
+/** Thrown to roll back a transaction that has already pushed some manifests. */
+export class RestoreError extends Error {
+  readonly failure: RestoreFailure;
+
+  constructor(failure: RestoreFailure) {
+    super(failure.code);
+    this.failure = failure;
+  }
+}

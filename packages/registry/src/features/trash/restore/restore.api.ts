@@ -1,0 +1,115 @@
+// Restores one entry of the recycle bin.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
+import { parseReference, parseRepositoryName, type RepositoryName, type Tag } from "@sampan/oci/model";
+import { actorOf } from "../../../auth/auth.ts";
+import { finishProjectDeletions } from "../../../content/repositories/repository-removal.ts";
+import { readTagState } from "../../../content/tags/tag-versions.ts";
+import { projectOf } from "../../../core/project-name.ts";
+import { commitFailed, failed } from "../../../management/failure.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
+import { projectIn, projectParams, read, reply } from "../../../management/route.ts";
+import { type ApiEntryRestore, type ApiRestored, entryRestoreSchema, restoredSchema } from "../../../schema/index.ts";
+import type { Project } from "../../projects/projects.store.ts";
+import { pathOf } from "../entries/keys.store.ts";
+import { findEntry, repositoryOf, type TrashEntry } from "../entries/records.store.ts";
+import { completeDigest, entriesOf, findNewestEntry } from "../entries/search.store.ts";
+import { describeFailure } from "./failure.ts";
+import type { Restorer } from "./restoration.store.ts";
+
+export type RestoreDeps = Pick<Restorer, "artifactContent">;
+
+export const restoreRoutes: readonly Route<RestoreDeps>[] = [
+  {
+    operation: "sampanRestoreTrashEntry",
+    method: "POST",
+    path: "/api/v2.0/projects/:project/trash/restore",
+    access: { project: "repository:push" },
+    schema: { params: projectParams, body: entryRestoreSchema, reply: restoredSchema },
+    handle: restore,
+  },
+];
+
+async function restore(context: Context, request: ApiRequest<unknown, unknown, ApiEntryRestore>, { artifactContent }: RestoreDeps): Promise<ApiReply> {
+  const { env, store } = context;
+  const project = projectIn(request);
+  // A repository that is being deleted has not written all its entries yet.
+  const emptied = await finishProjectDeletions(store, project.name);
+  if (!emptied.ok) return commitFailed(emptied.error);
+  const found = await read(context, (reader) => findAsked(reader, project, request.body));
+  if (!found.ok) return found.error;
+  const { entry, tag } = found.value;
+  const of = { repository: repositoryOf(project, entry), digest: entry.digest };
+  const overwrite = request.body.overwrite === true && (tag ?? true);
+  const { restoreArtifact } = await import("./artifact.ts");
+  const { restoreWarnings } = await import("./warnings.ts");
+  const restored = await restoreArtifact(
+    { env, store, artifactContent, actor: actorOf(request.identity), cause: { type: "restore" } },
+    { ...of, project, entryId: entry.id, overwrite },
+  );
+  if (!restored.ok) {
+    const { kind, message } = describeFailure(restored.error);
+    return failed(kind, `cannot restore ${of.repository}@${of.digest}: ${message}`);
+  }
+  const { tags, conflicts, isRevived } = restored.value;
+  const what = { ...of, nowMs: env.clock.now(), isRevived, hasUntagged: isRevived && tags.length === 0 };
+  const warnings = await read(context, (reader) => restoreWarnings(reader, project, what));
+  return reply(200, { ...of, tags, conflicts, warnings } satisfies ApiRestored);
+}
+
+/** `tag` is set if the request named the entry by a tag. */
+type Found = Result<{ readonly entry: TrashEntry; readonly tag?: Tag }, ApiReply>;
+
+async function findAsked(reader: Reader, project: Project, asked: ApiEntryRestore): Promise<Found> {
+  const { id, reference = "" } = asked;
+  if ((id === undefined) === (reference === "")) return err(failed("bad-request", "give either id or reference"));
+  const missing = (what: string) => err(failed("not-found", `the recycle bin of ${project.name} has no ${what}`));
+  if (id !== undefined) {
+    const entry = await findEntry(reader, { projectId: project.id, id });
+    return entry === null ? missing(`entry ${id}`) : ok({ entry });
+  }
+  const named = repositoryNamed(asked.repository, project);
+  if (!named.ok) return named;
+  const repository = named.value;
+  const scope = { projectId: project.id, path: repository === null ? undefined : pathOf(repository) };
+  const parsed = parseReference(reference);
+  const tag = repository !== null && parsed.ok && parsed.value.type === "tag" ? parsed.value.tag : null;
+  const tagged = tag === null ? null : await findNewestEntry(reader, { ...scope, tag });
+  if (tagged !== null && tag !== null && repository !== null) {
+    const current = (await readTagState(reader, { repository, tag }))?.digest ?? tagged.digest;
+    if (current === tagged.digest || asked.overwrite === true) return ok({ entry: tagged, tag });
+    const message =
+      `cannot restore ${repository}:${tag}: the tag now points at ${current}; ` +
+      `overwrite it, or restore ${tagged.digest} by its digest`;
+    return err(failed("conflict", message));
+  }
+
+  const [, algorithm = "sha256:", hex] = /^(sha256:|sha512:)?([0-9a-f]{7,128})$/.exec(reference.toLowerCase()) ?? [];
+  if (hex === undefined && tag === null) {
+    const message = "reference must be a tag of the repository, or at least 7 digits of a digest";
+    return err(failed("bad-request", message));
+  }
+  const [digest, other] = hex === undefined ? [] : await completeDigest(reader, scope, algorithm + hex);
+  if (other !== undefined) return err(failed("bad-request", `${reference} is the start of both ${digest} and ${other}`));
+  let newest: TrashEntry | null = null;
+  for await (const entry of digest === undefined ? [] : entriesOf(reader, { ...scope, digest, orChild: true })) {
+    if (newest !== null && entry.path !== newest.path) {
+      const both = [newest, entry].map((each) => repositoryOf(project, each)).join(" and ");
+      return err(failed("bad-request", `${digest} was deleted from ${both}; name the repository`));
+    }
+    // The artifact's own entry is preferred to that of an index that lists it.
+    if (newest === null || (newest.digest !== digest && entry.digest === digest)) newest = entry;
+  }
+  if (newest !== null) return ok({ entry: newest });
+  return missing(repository === null ? reference : `${repository}${tag === null ? "@" : ":"}${reference}`);
+}
+
+/** Parses a repository's full name, which must be in the project if one is given. */
+export function repositoryNamed(name: string | undefined, project: Pick<Project, "name"> | null): Result<RepositoryName | null, ApiReply> {
+  if (name === undefined) return ok(null);
+  const parsed = parseRepositoryName(name);
+  const own = parsed.ok ? projectOf(parsed.value) : null;
+  if (parsed.ok && own !== null && own === (project?.name ?? own)) return parsed;
+  return err(failed("bad-request", `repository must have the form ${project?.name ?? "PROJECT"}/NAME`));
+}
