@@ -9,7 +9,7 @@
 //   POST   /restores/{id}/stop
 //   GET    /trash/projects                     ApiDeletedProject[], paged
 //   POST   /trash/projects/{id}/restore        ApiProjectRestore → ApiRestoredProject
-//   DELETE /trash/projects/{id}                purges the project and its recycle bin
+//   DELETE /trash/projects/{id}                ApiPurged
 
 import type { XStatic } from "typebox/schema";
 import { time } from "./api.ts";

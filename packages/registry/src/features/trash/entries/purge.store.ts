@@ -17,6 +17,8 @@ import { type EntryFilter, listEntries } from "./search.store.ts";
 
 export interface Purge {
   readonly project: ProjectName;
+  /** The audit events belong to no project, because a new one may have taken the name. */
+  readonly isProjectDeleted?: boolean;
   readonly actor: string;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
@@ -87,10 +89,10 @@ function purgeEntry(store: Store, entry: TrashEntry, purge: Purge) {
 /** Logs a purge or a permanent deletion. The name starts with the project's. */
 export function auditPurge(
   transaction: Transaction,
-  { actor, nowMs }: Pick<Purge, "actor" | "nowMs">,
+  { actor, nowMs, isProjectDeleted }: Pick<Purge, "actor" | "nowMs" | "isProjectDeleted">,
   what: { readonly resource: "artifact" | "repository" | "project"; readonly name: string },
 ): void {
-  const project = what.name.split("/")[0] as ProjectName;
+  const project = isProjectDeleted ? null : (what.name.split("/")[0] as ProjectName);
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "managed", operation: "purge", ...what, project });
 }

@@ -42,6 +42,7 @@ import {
   type TrashMember,
   type TrashTag,
 } from "./records.store.ts";
+import { scanKey } from "../../scanning/records/scan-keys.store.ts";
 
 type ManifestTask = Pick<TrashMember, "digest" | "role" | "formerSubject"> & {
   readonly type: "manifest";
@@ -195,12 +196,13 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
     }
     return 0;
   }
-  const [manifest, blobs, sbom] = await Promise.all([
+  const [manifest, blobs, sbom, scan] = await Promise.all([
     readTrashManifest(transaction, of),
     heldBlobs(transaction, of, outline),
     findSbomRecord(transaction, of),
+    transaction.get(scanKey("record", of)),
   ]);
-  const member: TrashMember = { ...manifest, role, blobs, formerSubject, sbom: sbom ?? undefined };
+  const member: TrashMember = { ...manifest, role, blobs, formerSubject, sbom: sbom ?? undefined, wasScanned: scan !== null };
   putRecord(transaction, memberKey(entry, sizeOf(walk)), member);
   transaction.put(indexed, Uint8Array.of(memberRoles.indexOf(role)));
   // Like a push, this transaction saw the content in use, so the delete phase will see the references.

@@ -11,12 +11,13 @@ import type { Project } from "../../projects/projects.store.ts";
 import { listCandidates } from "../../retention/candidates.store.ts";
 import type { Candidate } from "../../retention/evaluation.core.ts";
 import { listTagsAt, type TagAt } from "../../tag-history/plans.store.ts";
-import { pathOf } from "../entries/keys.store.ts";
+import { entryTagKey, pathOf } from "../entries/keys.store.ts";
 import { repositoryOf } from "../entries/records.store.ts";
 import { entriesOf } from "../entries/search.store.ts";
 import { readTrashPeriod } from "../period/period.store.ts";
 import { findRestored } from "../restore/restored.store.ts";
 import { allOf, conflictStep, immutability, isPresent, readTag, type Selection, type Step, stepOf, type Target, tagStep } from "./steps.store.ts";
+import { findSource } from "../restore/entry-writes.store.ts";
 
 interface Scope extends Selection {
   readonly project: Project;
@@ -82,7 +83,11 @@ async function changeStep(
   if (digest === null) return null;
   const subject = subjectOfTag(tag);
   if (subject !== null && subject !== digest) {
-    if (current !== null || !(await isPresent(reader, { repository, digest: subject }))) return null;
+    const source = await findSource(reader, { project, repository, digest: subject });
+    if (current !== null || source === null) return null;
+    // A tag that was deleted with its subject comes back with it.
+    const entry = source.live === null ? source.entry : null;
+    if (entry !== null && (await reader.get(entryTagKey(entry, digest, tag))) !== null) return null;
   }
   const target = { project, repository, digest };
   if (past === "unknown") return { ...stepOf("tag", target, [tag]), problem: { code: "history-expired" } };

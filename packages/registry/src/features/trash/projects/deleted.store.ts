@@ -25,7 +25,7 @@ import { choiceKey } from "../../scanners/registrations.store.ts";
 import { listPolicies as listWebhooks } from "../../webhooks/policies.store.ts";
 import type { Policy as Webhook } from "../../webhooks/policy.core.ts";
 import { decodeRecord, findRecord, putRecord, rowsIn } from "../entries/records.store.ts";
-import { readTrashPeriod } from "../period/period.store.ts";
+import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
 import { deletedProjectKey, deletedProjectsRange, settingKey, settingsRange } from "../restore/keys.store.ts";
 
 export interface DeletedProject {
@@ -87,11 +87,11 @@ export async function* deletedProjects(reader: Reader): AsyncGenerator<DeletedPr
 }
 
 export async function expiryMsOf(reader: Reader, deleted: DeletedProject): Promise<number> {
-  return deleted.deletedMs + (await readTrashPeriod(reader, deleted.project)).periodMs;
+  return deleted.deletedMs + keptMsOf(await readTrashPeriod(reader, deleted.project));
 }
 
 /** Removes the project's settings for good. It does nothing if the project has been restored. */
-export async function forgetProject(store: Store, id: number): Promise<Result<null, CommitFailure>> {
+export async function forgetProject(store: Store, id: number, onDone?: (transaction: Transaction) => void): Promise<Result<null, CommitFailure>> {
   const key = deletedProjectKey(id);
   for (;;) {
     const step = await runTransaction<"more" | "done", never>(store, async (transaction) => {
@@ -103,6 +103,7 @@ export async function forgetProject(store: Store, id: number): Promise<Result<nu
       }
       for (const cleanup of deferredProjectCleanups) await cleanup(transaction, deleted.project);
       transaction.delete(key);
+      onDone?.(transaction);
       return ok("done");
     });
     if (!step.ok) return step;

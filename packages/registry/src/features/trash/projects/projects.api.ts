@@ -11,7 +11,7 @@ import { isoTime } from "../../../management/time.ts";
 import { type ApiDeletedProject, type ApiProjectRestore, type ApiRestoredProject, arrayOf, deletedProjectSchema, projectRestoreSchema, restoredProjectSchema } from "../../../schema/index.ts";
 import { nameRule } from "../../projects/projects.api.ts";
 import { findProject } from "../../projects/projects.store.ts";
-import { purgeEntries } from "../entries/purge.store.ts";
+import { auditPurge, purgeEntries } from "../entries/purge.store.ts";
 import { apiJob } from "../plans/restores.api.ts";
 import { deletedProjects, expiryMsOf, findDeletedProject, forgetProject } from "./deleted.store.ts";
 
@@ -83,9 +83,10 @@ async function purge(context: Context, request: ApiRequest<Params>): Promise<Api
   const { id } = request.params;
   const deleted = await read(context, (reader) => findDeletedProject(reader, id));
   if (deleted === null) return notFound(id);
-  const by = requestActor(context, request.identity);
-  const purged = await purgeEntries(context.store, { projectId: id }, { project: deleted.project.name, ...by });
+  const { name } = deleted.project;
+  const by = { ...requestActor(context, request.identity), project: name, isProjectDeleted: true };
+  const purged = await purgeEntries(context.store, { projectId: id }, by);
   if (!purged.ok) return commitFailed(purged.error);
-  const forgotten = await forgetProject(context.store, id);
-  return forgotten.ok ? reply(200, null) : commitFailed(forgotten.error);
+  const forgotten = await forgetProject(context.store, id, (transaction) => auditPurge(transaction, by, { resource: "project", name }));
+  return forgotten.ok ? reply(200, purged.value) : commitFailed(forgotten.error);
 }

@@ -23,7 +23,7 @@ export type RestoreOutcome = Result<Restored, RestoreFailure>;
 
 export async function restoreArtifact(by: Restorer, what: Restoration): Promise<RestoreOutcome> {
   const { env, store, actor } = by;
-  const { repository, digest } = what;
+  const { repository } = what;
   if (await withSnapshot(store, (reader) => isBeingDeleted(reader, repository))) {
     const emptied = await finishDeletion(store, repository);
     if (!emptied.ok) return emptied;
@@ -33,7 +33,7 @@ export async function restoreArtifact(by: Restorer, what: Restoration): Promise<
     return failure === null ? ok(done[0] as Restored) : err(failure);
   });
   if (!outcome.ok && outcome.error.code === "quota-exceeded") {
-    await noteRefusal(store, { repository, digest, tags: [], actor, nowMs: env.clock.now() });
+    await noteRefusal(store, { repository, actor, nowMs: env.clock.now() });
   }
   return outcome;
 }

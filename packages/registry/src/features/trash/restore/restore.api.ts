@@ -85,12 +85,13 @@ async function findAsked(reader: Reader, project: Project, asked: ApiEntryRestor
     return err(failed("conflict", message));
   }
 
-  const [, algorithm = "sha256:", hex] = /^(sha256:|sha512:)?([0-9a-f]{7,128})$/.exec(reference.toLowerCase()) ?? [];
+  const [, algorithm = "sha256:", hex] = /^(sha256:|sha512:)?([0-9a-f]{4,128})$/.exec(reference.toLowerCase()) ?? [];
   if (hex === undefined && tag === null) {
-    const message = "reference must be a tag of the repository, or at least 7 digits of a digest";
+    const message = "reference must be a tag of the repository, or at least 4 digits of a digest";
     return err(failed("bad-request", message));
   }
-  const [digest, other] = hex === undefined ? [] : await completeDigest(reader, scope, algorithm + hex);
+  // A short tag such as `2024` must not match a digest by chance.
+  const [digest, other] = hex === undefined || (tag !== null && hex.length < 12) ? [] : await completeDigest(reader, scope, algorithm + hex);
   if (other !== undefined) return err(failed("bad-request", `${reference} is the start of both ${digest} and ${other}`));
   let newest: TrashEntry | null = null;
   for await (const entry of digest === undefined ? [] : entriesOf(reader, { ...scope, digest, orChild: true })) {
