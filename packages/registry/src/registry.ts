@@ -72,8 +72,8 @@ import { createStorageFeature } from "./features/storage/index.ts";
 import { createSystemFeature } from "./features/system/index.ts";
 import type { SystemDeps } from "./features/system/system.api.ts";
 import {
-  createTrashFeature,
   createDiskGuardFeature,
+  createTrashFeature,
   createTrashSpaceFeature,
 } from "./features/trash/index.ts";
 import { createUsersFeature } from "./features/users/index.ts";
@@ -210,7 +210,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createScannersFeature(),
     createSecurityHubFeature(env, { store: deps.store, reports: scanning.reports }),
     createLabelsFeature(),
-    createTrashFeature(),
+    createTrashFeature(env, deps),
     createImportedContentFeature(),
     createLdapFeature(env, deps),
     createWebhooksFeature(env, deps, options),

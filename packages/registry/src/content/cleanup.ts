@@ -13,10 +13,10 @@ import { removeProjectScanner } from "../features/scanners/registrations.store.t
 import { removeScanOf } from "../features/scanning/records/scan-records.store.ts";
 import { removeProjectSigners } from "../features/signing/signers.store.ts";
 import { removeVerdictOf } from "../features/signing/verdicts.store.ts";
+import { removeRestoredOf } from "../features/trash/restore/restored.store.ts";
 import { removeVexDocuments } from "../features/vulnerability-policy/vex.store.ts";
 import { removeProjectWebhooks } from "../features/webhooks/policies.store.ts";
 import type { ManifestOf } from "./manifests/manifest-records.ts";
-import { removeRestoredOf } from "../features/trash/restore/restored.store.ts";
 
 export type ManifestCleanup = (transaction: Transaction, manifest: ManifestOf) => Promise<void>;
 

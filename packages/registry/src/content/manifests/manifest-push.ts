@@ -147,7 +147,9 @@ export async function putManifest(
 ): Promise<Result<PushedManifest, ManifestPushFailure | CommitFailure>> {
   const plan = planPush(push);
   if (!plan.ok) return plan;
-  const pushed = await withReleasedQuota(store, push.repository, () => commitPush(store, plan.value));
+  const pushed = await withReleasedQuota(store, push.repository, () =>
+    commitPush(store, plan.value),
+  );
   if (!pushed.ok && pushed.error.code === "quota-exceeded") {
     await noteRefusal(store, push);
   }

@@ -1,7 +1,6 @@
 // Scans all repositories for untagged manifests that can be deleted (untagged.store.ts). The
 // garbage collection job uses it to delete them or, in a dry run, to count them.
 
-import { isUnreadable } from "../../meta/record-bytes.ts";
 import { type Env, errorMessage } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
@@ -11,14 +10,15 @@ import type { RepositoryCursor } from "../../content/repositories/repositories.t
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
 import type { Cause } from "../../core/cause.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
+import { isUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact, immutableIn } from "../artifacts/deletion/artifact-removal.store.ts";
 import { planDeletion } from "../artifacts/deletion/dependants.store.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { hasTrash } from "../trash/entries/capture.store.ts";
-import { isManifestNeeded, type ManifestSet, manifestName, ownBlobs } from "./untagged.store.ts";
 import { readSparedUntil } from "../trash/restore/restored.store.ts";
+import { isManifestNeeded, type ManifestSet, manifestName, ownBlobs } from "./untagged.store.ts";
 
 export interface UntaggedWalk {
   /** Manifests pushed since then stay. Wall clock, milliseconds since the epoch. */
@@ -64,8 +64,14 @@ export async function deleteUntagged(deps: UntaggedDeps, walk: UntaggedWalk): Pr
 }
 
 /** A restore after this check counts as a recent push, which the deleting transaction sees. */
-async function isSpared({ env, store }: UntaggedDeps, walk: Pick<UntaggedWalk, "spared">, of: ManifestOf): Promise<boolean> {
-  const [untilMs = 0] = await withSnapshot(store, (reader) => readSparedUntil(reader, of.repository, [of.digest]));
+async function isSpared(
+  { env, store }: UntaggedDeps,
+  walk: Pick<UntaggedWalk, "spared">,
+  of: ManifestOf,
+): Promise<boolean> {
+  const [untilMs = 0] = await withSnapshot(store, (reader) =>
+    readSparedUntil(reader, of.repository, [of.digest]),
+  );
   if (untilMs <= env.clock.now()) return false;
   walk.spared?.(of, untilMs);
   return true;

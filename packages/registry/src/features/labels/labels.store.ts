@@ -161,14 +161,24 @@ export function createLabel(
 }
 
 /** Recreates a label of a restored project with its old ID, by which the recycle bin refers to it. */
-export function restoreLabel(store: Store, label: Label, project: LabelProject): Promise<Result<null, LabelFailure | CommitFailure>> {
+export function restoreLabel(
+  store: Store,
+  label: Label,
+  project: LabelProject,
+): Promise<Result<null, LabelFailure | CommitFailure>> {
   return runTransaction<null, LabelFailure>(store, async (transaction) => {
     if ((await findRecord(transaction, label.id)) !== null) return ok(null);
-    if ((await findByName(transaction, project, label.name)) !== null) return err({ code: "label-exists" });
+    if ((await findByName(transaction, project, label.name)) !== null)
+      return err({ code: "label-exists" });
     const found = await findProject(transaction, project.name);
     if (found?.id !== project.id) return err({ code: "project-unknown" });
     await transaction.lock([projectKey(project.name)]);
-    putLabel(transaction, { ...label, project, condemned: false, birthTs: String(transaction.startTs) });
+    putLabel(transaction, {
+      ...label,
+      project,
+      condemned: false,
+      birthTs: String(transaction.startTs),
+    });
     return ok(null);
   });
 }

@@ -139,7 +139,11 @@ export function createProjectCleanup(env: Env): EventConsumer {
 }
 
 /** The history may be too large for one transaction, so a job deletes it. */
-export async function removePolicy(transaction: Transaction, policy: Policy, nowMs: number): Promise<void> {
+export async function removePolicy(
+  transaction: Transaction,
+  policy: Policy,
+  nowMs: number,
+): Promise<void> {
   transaction.delete(policyKey(policy));
   await armTrigger(transaction, { ...policy, enabled: false });
   await addExecution(transaction, {

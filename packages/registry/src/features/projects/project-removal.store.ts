@@ -53,15 +53,15 @@ import { type Label, removeProjectLabels } from "../labels/labels.store.ts";
 import { removeProjectMembers } from "../members/members.store.ts";
 import { unlinkUpstream } from "../proxy-cache/upstream-links.store.ts";
 import { repositoryPullsKey } from "../pulls/pull-keys.store.ts";
+import { deletePage } from "../replication/records.store.ts";
 import { removeProjectRobots } from "../robots/robots.store.ts";
 import { keepDescription } from "../trash/entries/capture.store.ts";
 import { auditPurge } from "../trash/entries/purge.store.ts";
-import { projectIdKey, projectKey, publicProjectKey } from "./project-keys.store.ts";
-import { findProject } from "./projects.store.ts";
-import { deletePage } from "../replication/records.store.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
 import { keepProject, keepSetting } from "../trash/projects/deleted.store.ts";
 import { settingsRange, undoneDeletionsRange } from "../trash/restore/keys.store.ts";
+import { projectIdKey, projectKey, publicProjectKey } from "./project-keys.store.ts";
+import { findProject } from "./projects.store.ts";
 
 export type RepositoryDeletionFailure = { readonly code: "repository-unknown" } | TagImmutable;
 

@@ -1,6 +1,5 @@
 // Projects: /api/v2.0/projects.
 
-import { purgedSchema } from "../../schema/trash.ts";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../auth/auth.ts";
@@ -26,6 +25,7 @@ import {
   projectUpdateSchema,
   trashRetentionHeader,
 } from "../../schema/index.ts";
+import { purgedSchema } from "../../schema/trash.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { storageLimitProblem } from "../quotas/quota.core.ts";
 import { setStorageLimit } from "../quotas/quotas.api.ts";

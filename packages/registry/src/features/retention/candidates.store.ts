@@ -24,9 +24,9 @@ import {
   pushTimeKey,
   readFeatureKey,
 } from "../../meta/keys.ts";
+import { readSparedUntil } from "../trash/restore/restored.store.ts";
 import type { Candidate } from "./evaluation.core.ts";
 import { type PushedManifest, readLastPulls } from "./pull-times.store.ts";
-import { readSparedUntil } from "../trash/restore/restored.store.ts";
 
 const manifestsPage = 250;
 const tagsPage = 2_000;

@@ -158,7 +158,11 @@ function audit(
 }
 
 /** The history may be too large for one transaction, so a job deletes it. */
-export async function removePolicy(transaction: Transaction, policy: number, nowMs: number): Promise<void> {
+export async function removePolicy(
+  transaction: Transaction,
+  policy: number,
+  nowMs: number,
+): Promise<void> {
   transaction.delete(policyKey(policy));
   await deleteSchedule(transaction, vendorOf(policy));
   const tasks = [{ kind: sweepJob, parameters: { policy } }];

@@ -22,13 +22,13 @@ import { hasParent, manifestName } from "../gc/untagged.store.ts";
 import type { ImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
+import { readSparedUntil } from "../trash/restore/restored.store.ts";
 import { hasChanged } from "./candidates.store.ts";
 import type { Candidate, Item, PullLoss } from "./evaluation.core.ts";
 import { addBlobSizes } from "./freed-bytes.store.ts";
 import { lockPulls, readLastPulls } from "./pull-times.store.ts";
 import { findPolicy, type RunParameters } from "./records.store.ts";
 import type { Verdict } from "./task-log.core.ts";
-import { readSparedUntil } from "../trash/restore/restored.store.ts";
 
 export interface RetentionDeps {
   readonly store: Store;

@@ -3,43 +3,27 @@
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import { withDeps } from "../../management/route.ts";
-import { createDiskGuard } from "./space/disk-guard.ts";
-import type { SpaceDeps } from "./space/eviction.ts";
-import { statusRoutes } from "./space/status.api.ts";
-import { expiryLoop, metricsLoop, reserveLoop } from "./space/upkeep.job.ts";
-import { createUsageCache } from "./space/usage-cache.ts";
 import type { Feature } from "../../management/feature.ts";
+import { withDeps } from "../../management/route.ts";
+import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { entryRoutes } from "./entries/entries.api.ts";
+import { createRestoreJob } from "./plans/queue.ts";
+import { restoreJobRoutes } from "./plans/restores.api.ts";
+import { deletedProjectRoutes } from "./projects/projects.api.ts";
+import { restoreRoutes } from "./restore/restore.api.ts";
 
-export function createTrashFeature(): Feature {
-  return { routes: entryRoutes };
-}
-
-/** The bin's size and the expiry of its entries. */
-export function createTrashSpaceFeature(
+export function createTrashFeature(
   env: Env,
-  { store }: { readonly store: Store },
-  { graceMs }: { readonly graceMs: number },
+  deps: { readonly store: Store; readonly blobs: BlobStore },
 ): Feature {
-  const { stopped, watch } = createStop();
-  const readUsage = createUsageCache(env, store, stopped);
+  const restoring = { store: deps.store, artifactContent: createArtifactContent(env, deps) };
   return {
-    routes: withDeps(readUsage, statusRoutes),
-    loops: [watch, expiryLoop(env, store, graceMs), metricsLoop(env, readUsage)],
+    routes: [
+      ...entryRoutes,
+      ...withDeps(restoring, restoreRoutes),
+      ...restoreJobRoutes,
+      ...deletedProjectRoutes,
+    ],
+    jobKinds: [createRestoreJob(restoring)],
   };
-}
-
-/** Everything that stores blobs must use the returned `blobs`. */
-export function createDiskGuardFeature(env: Env, deps: SpaceDeps): Feature & { blobs: BlobStore } {
-  const { stopped, watch } = createStop();
-  const guard = createDiskGuard(env, deps, stopped);
-  return { blobs: guard.blobs, routes: [], loops: [watch, reserveLoop(env, guard)] };
-}
-
-/** Work that requests and loops share ends with the loops. */
-function createStop() {
-  const stop = new AbortController();
-  const run = async (signal: AbortSignal) => signal.addEventListener("abort", () => stop.abort());
-  return { stopped: stop.signal, watch: { run } };
 }

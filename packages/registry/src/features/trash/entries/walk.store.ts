@@ -31,6 +31,7 @@ import { labelIdsOf } from "../../labels/artifact-labels.store.ts";
 import { manifestPullKey } from "../../pulls/pull-keys.store.ts";
 import { decodeNumber } from "../../pulls/pulls.store.ts";
 import { findSbomRecord } from "../../sbom/sbom-records.store.ts";
+import { scanKey } from "../../scanning/records/scan-keys.store.ts";
 import { byDigest, byTag, entryTagKey, holdKeys, indexKey, memberKey } from "./keys.store.ts";
 import {
   findRecord,
@@ -42,7 +43,6 @@ import {
   type TrashMember,
   type TrashTag,
 } from "./records.store.ts";
-import { scanKey } from "../../scanning/records/scan-keys.store.ts";
 
 type ManifestTask = Pick<TrashMember, "digest" | "role" | "formerSubject"> & {
   readonly type: "manifest";
@@ -202,7 +202,14 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
     findSbomRecord(transaction, of),
     transaction.get(scanKey("record", of)),
   ]);
-  const member: TrashMember = { ...manifest, role, blobs, formerSubject, sbom: sbom ?? undefined, wasScanned: scan !== null };
+  const member: TrashMember = {
+    ...manifest,
+    role,
+    blobs,
+    formerSubject,
+    sbom: sbom ?? undefined,
+    wasScanned: scan !== null,
+  };
   putRecord(transaction, memberKey(entry, sizeOf(walk)), member);
   transaction.put(indexed, Uint8Array.of(memberRoles.indexOf(role)));
   // Like a push, this transaction saw the content in use, so the delete phase will see the references.

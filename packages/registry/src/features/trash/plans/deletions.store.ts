@@ -10,23 +10,42 @@ import { byPath, pathsRange } from "../entries/keys.store.ts";
 import { findRecord, repositoryOf } from "../entries/records.store.ts";
 import { entriesOf, findNewestEntry } from "../entries/search.store.ts";
 import { undoneDeletionKey } from "../restore/keys.store.ts";
-import { allOf, conflictStep, entryStep, readTag, type Selection, type Step, tagStep } from "./steps.store.ts";
+import {
+  allOf,
+  conflictStep,
+  entryStep,
+  readTag,
+  type Selection,
+  type Step,
+  tagStep,
+} from "./steps.store.ts";
 
-export async function* executionSteps(reader: Reader, selection: Selection, execution: Cause): AsyncGenerator<Step> {
+export async function* executionSteps(
+  reader: Reader,
+  selection: Selection,
+  execution: Cause,
+): AsyncGenerator<Step> {
   const { path, overwrite } = selection;
   const filter = { path, cause: execution.type, executionId: execution.executionId };
   for await (const project of projectsOf(reader, selection)) {
     // In either order, a tag that was deleted twice ends at its later artifact.
-    for await (const entry of entriesOf(reader, { ...filter, projectId: project.id }, { oldestFirst: overwrite })) {
-      if (!entry.cause.isRemote === !execution.isRemote) yield await entryStep(reader, project, entry, overwrite);
+    for await (const entry of entriesOf(
+      reader,
+      { ...filter, projectId: project.id },
+      { oldestFirst: overwrite },
+    )) {
+      if (!entry.cause.isRemote === !execution.isRemote)
+        yield await entryStep(reader, project, entry, overwrite);
     }
   }
   // The history also has the tags that the execution overwrote, and those whose entry is gone.
   for await (const change of allOf((page) => listExecutionTags(reader, execution, page))) {
     const { projectId, tag, previous: digest, pushedMs } = change;
-    if (projectId !== (selection.projectId ?? projectId) || change.path !== (path ?? change.path)) continue;
+    if (projectId !== (selection.projectId ?? projectId) || change.path !== (path ?? change.path))
+      continue;
     if (subjectOfTag(tag) !== null) continue;
-    if ((await findNewestEntry(reader, { ...filter, projectId, path: change.path, tag })) !== null) continue;
+    if ((await findNewestEntry(reader, { ...filter, projectId, path: change.path, tag })) !== null)
+      continue;
     const project = await findProjectById(reader, projectId);
     if (project === null || project.registryId !== undefined) continue;
     const target = { project, repository: repositoryOf(project, change), digest };
@@ -50,13 +69,26 @@ async function* projectsOf(reader: Reader, { projectId }: Selection): AsyncGener
 }
 
 /** Restores what the last deletion of each repository deleted. */
-export async function* repositorySteps(reader: Reader, selection: Selection, project: Project): AsyncGenerator<Step> {
+export async function* repositorySteps(
+  reader: Reader,
+  selection: Selection,
+  project: Project,
+): AsyncGenerator<Step> {
   const projectId = project.id;
-  for await (const path of selection.path === undefined ? pathsOf(reader, projectId) : [selection.path]) {
+  for await (const path of selection.path === undefined
+    ? pathsOf(reader, projectId)
+    : [selection.path]) {
     // Without this record, a repeated restore would go on to undo the deletion before the last.
-    const undone = await findRecord<{ deletedMs: number }>(reader, undoneDeletionKey({ projectId, path }));
+    const undone = await findRecord<{ deletedMs: number }>(
+      reader,
+      undoneDeletionKey({ projectId, path }),
+    );
     let lastMs = undone?.deletedMs ?? 0;
-    for await (const entry of entriesOf(reader, { projectId, path, cause: "repository-deletion" })) {
+    for await (const entry of entriesOf(reader, {
+      projectId,
+      path,
+      cause: "repository-deletion",
+    })) {
       if (entry.deletedMs < lastMs || entry.deletedMs > selection.askedMs) break;
       lastMs = entry.deletedMs;
       yield await entryStep(reader, project, entry, selection.overwrite);
@@ -78,7 +110,11 @@ async function* pathsOf(reader: Reader, projectId: number): AsyncGenerator<strin
 }
 
 /** Returns true if the execution changed anything in the selection, even if that is undone by now. */
-export async function hasChanges(reader: Reader, selection: Selection, execution: Cause): Promise<boolean> {
+export async function hasChanges(
+  reader: Reader,
+  selection: Selection,
+  execution: Cause,
+): Promise<boolean> {
   for await (const { projectId } of allOf((page) => listExecutionTags(reader, execution, page))) {
     if (projectId === (selection.projectId ?? projectId)) return true;
   }

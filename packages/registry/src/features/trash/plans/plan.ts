@@ -1,7 +1,12 @@
 // Lists the steps of a selection, and sums up steps that are planned or done.
 
 import type { Reader } from "@sampan/kv/txn";
-import { type ApiRestoreCounts, type ApiRestorePlan, type ApiRestoreStep, restoreItemsMax } from "../../../schema/restore.ts";
+import {
+  type ApiRestoreCounts,
+  type ApiRestorePlan,
+  type ApiRestoreStep,
+  restoreItemsMax,
+} from "../../../schema/restore.ts";
 import { findProjectById, type Project } from "../../projects/projects.store.ts";
 import { describeFailure } from "../restore/failure.ts";
 import { restoreWarnings } from "../restore/warnings.ts";
@@ -30,7 +35,14 @@ export async function planRestore(reader: Reader, selection: Selection): Promise
 const stepTagsMax = 10;
 const warnedProjectsMax = 10;
 
-export function apiStep({ action, repository, digest, tags, conflicts, problem }: Step): ApiRestoreStep {
+export function apiStep({
+  action,
+  repository,
+  digest,
+  tags,
+  conflicts,
+  problem,
+}: Step): ApiRestoreStep {
   return {
     action,
     repository,
@@ -67,13 +79,16 @@ export class Summary {
       counts.tags += step.tagCount;
       counts.conflicts += step.conflictCount;
       this.#hasUntagged ||= step.action === "restore" && step.tagCount === 0;
-      if (this.#projects.size < warnedProjectsMax) this.#projects.set(step.project.id, step.project);
+      if (this.#projects.size < warnedProjectsMax)
+        this.#projects.set(step.project.id, step.project);
     }
   }
 
   async warnings(reader: Reader, nowMs: number): Promise<string[]> {
     const what = { nowMs, hasUntagged: this.#hasUntagged, isRevived: this.counts.artifacts > 0 };
-    const all = [...this.#projects.values()].map((project) => restoreWarnings(reader, project, what));
+    const all = [...this.#projects.values()].map((project) =>
+      restoreWarnings(reader, project, what),
+    );
     return [...new Set((await Promise.all(all)).flat())];
   }
 }

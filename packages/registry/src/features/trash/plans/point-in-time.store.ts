@@ -15,9 +15,20 @@ import { entryTagKey, pathOf } from "../entries/keys.store.ts";
 import { repositoryOf } from "../entries/records.store.ts";
 import { entriesOf } from "../entries/search.store.ts";
 import { readTrashPeriod } from "../period/period.store.ts";
-import { findRestored } from "../restore/restored.store.ts";
-import { allOf, conflictStep, immutability, isPresent, readTag, type Selection, type Step, stepOf, type Target, tagStep } from "./steps.store.ts";
 import { findSource } from "../restore/entry-writes.store.ts";
+import { findRestored } from "../restore/restored.store.ts";
+import {
+  allOf,
+  conflictStep,
+  immutability,
+  isPresent,
+  readTag,
+  type Selection,
+  type Step,
+  stepOf,
+  type Target,
+  tagStep,
+} from "./steps.store.ts";
 
 interface Scope extends Selection {
   readonly project: Project;
@@ -31,18 +42,22 @@ export async function* pointInTimeSteps(reader: Reader, scope: Scope): AsyncGene
   const { project, path, atMs, askedMs } = scope;
   const only = path === undefined ? null : repositoryOf(project, { projectId: project.id, path });
   const isUndoable = (await readTrashPeriod(reader, project)).periodMs > 0;
-  const removal = (step: Step): Step => (isUndoable ? step : { ...step, problem: { code: "bin-off" } });
+  const removal = (step: Step): Step =>
+    isUndoable ? step : { ...step, problem: { code: "bin-off" } };
   // The artifacts that an earlier step restores or leaves tagged.
   const kept = new Set<string>();
   const keep = (repository: RepositoryName, digest: Digest | null) => {
     if (digest !== null && kept.size < keptMax) kept.add(manifestName({ repository, digest }));
   };
 
-  for await (const change of allOf((page) => listTagsAt(reader, { project, repository: only, atMs }, page))) {
+  for await (const change of allOf((page) =>
+    listTagsAt(reader, { project, repository: only, atMs }, page),
+  )) {
     let step = await changeStep(reader, scope, change);
     if (step === null) continue;
     if (step.action === "untag") step = removal(step);
-    if (step.action === "restore" && kept.has(manifestName(step))) step = { ...step, action: "tag" };
+    if (step.action === "restore" && kept.has(manifestName(step)))
+      step = { ...step, action: "tag" };
     if (step.problem !== undefined || step.conflictCount > 0) keep(step.repository, change.current);
     else if (step.action !== "untag") keep(step.repository, step.digest);
     yield step;
@@ -69,7 +84,8 @@ export async function* pointInTimeSteps(reader: Reader, scope: Scope): AsyncGene
     for await (const artifact of artifacts) {
       const target = { project, repository, digest: artifact.digest };
       if (kept.has(manifestName(target)) || artifact.repushedMs > askedMs) continue;
-      if (!(await existedAt(reader, target, artifact, atMs))) yield removal(stepOf("delete", target));
+      if (!(await existedAt(reader, target, artifact, atMs)))
+        yield removal(stepOf("delete", target));
     }
   }
 }
@@ -90,19 +106,35 @@ async function changeStep(
     if (entry !== null && (await reader.get(entryTagKey(entry, digest, tag))) !== null) return null;
   }
   const target = { project, repository, digest };
-  if (past === "unknown") return { ...stepOf("tag", target, [tag]), problem: { code: "history-expired" } };
+  if (past === "unknown")
+    return { ...stepOf("tag", target, [tag]), problem: { code: "history-expired" } };
   const record = current === null ? null : await readTag(reader, repository, tag);
   if (record !== null && record.pushedMs > askedMs) return conflictStep(target, tag, record.digest);
-  if (past !== null) return tagStep(reader, target, { tag, pushedMs: pushedMs ?? atMs, expected: current });
-  return { ...stepOf("untag", target, [tag]), problem: await immutability(reader, repository, tag) };
+  if (past !== null)
+    return tagStep(reader, target, { tag, pushedMs: pushedMs ?? atMs, expected: current });
+  return {
+    ...stepOf("untag", target, [tag]),
+    problem: await immutability(reader, repository, tag),
+  };
 }
 
-async function existedAt(reader: Reader, target: Target, artifact: Candidate, atMs: number): Promise<boolean> {
-  const absence = artifact.sparedUntilMs ? (await findRestored(reader, target))?.absence : undefined;
+async function existedAt(
+  reader: Reader,
+  target: Target,
+  artifact: Candidate,
+  atMs: number,
+): Promise<boolean> {
+  const absence = artifact.sparedUntilMs
+    ? (await findRestored(reader, target))?.absence
+    : undefined;
   if (absence !== undefined && absence.fromMs <= atMs && atMs < absence.untilMs) return false;
   if (artifact.createdMs <= atMs) return true;
   // It may have been deleted and pushed again.
-  const filter = { projectId: target.project.id, path: pathOf(target.repository), digest: target.digest };
+  const filter = {
+    projectId: target.project.id,
+    path: pathOf(target.repository),
+    digest: target.digest,
+  };
   for await (const { pushedMs, deletedMs } of entriesOf(reader, filter)) {
     if (pushedMs <= atMs && atMs < deletedMs) return true;
   }

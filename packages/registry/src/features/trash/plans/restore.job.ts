@@ -55,7 +55,8 @@ async function runPass(run: Run, reader: Reader, summary: Summary): Promise<bool
     if (batch.length === batchSteps || batch.some((other) => !mayShare(step, other))) {
       await runBatch(run, batch, summary);
       batch = [];
-      if (summary.others.length > 0 && clock.monotonic() - startMs > snapshotAgeMsMax / 2) return false;
+      if (summary.others.length > 0 && clock.monotonic() - startMs > snapshotAgeMsMax / 2)
+        return false;
       await clock.sleep(pauseMs, run.signal);
     }
     batch.push(step);
@@ -80,7 +81,8 @@ async function runBatch(run: Run, batch: readonly Step[], summary: Summary): Pro
   for (const step of batch) {
     const outcome = outcomes[pushes.indexOf(step)];
     const isRemoval = step.action === "untag" || step.action === "delete";
-    if (outcome?.ok) done.push({ ...step, ...outcome.value, action: outcome.value.isRevived ? "restore" : "tag" });
+    if (outcome?.ok)
+      done.push({ ...step, ...outcome.value, action: outcome.value.isRevived ? "restore" : "tag" });
     else if (outcome !== undefined) done.push({ ...step, problem: outcome.error });
     else done.push(...(isRemoval && step.problem === undefined ? await remove(run, step) : [step]));
   }
@@ -90,14 +92,16 @@ async function runBatch(run: Run, batch: readonly Step[], summary: Summary): Pro
     const what = `${action} ${repository}@${digest} ${tags.join(",")}`.trimEnd();
     if (problem === undefined) run.log.info(what);
     else run.log.error(`cannot ${what}: ${problem}`);
-    for (const each of conflicts) run.log.warn(`left the tag ${repository}:${each.tag} at ${each.digest}`);
+    for (const each of conflicts)
+      run.log.warn(`left the tag ${repository}:${each.tag} at ${each.digest}`);
   }
   await saveProgress(run, summary);
   for (const { problem } of done) {
     if (problem === undefined) continue;
     const message = `cannot finish the restore: ${describeFailure(problem).message}`;
     if (problem.code === "contended" || problem.code === "undetermined") throw new Error(message);
-    if (problem.code === "read-only" || problem.code === "project-unknown") throw new FinalJobError(message);
+    if (problem.code === "read-only" || problem.code === "project-unknown")
+      throw new FinalJobError(message);
   }
 }
 
@@ -111,7 +115,10 @@ async function remove(run: Run, step: Step): Promise<Step[]> {
     return problem !== undefined;
   };
   const isOld = async (reader: Reader, of: Pick<Step, "digest">) => {
-    const found = await findListedManifest(reader, repository, { type: "digest", digest: of.digest });
+    const found = await findListedManifest(reader, repository, {
+      type: "digest",
+      digest: of.digest,
+    });
     return found !== null && found.pushedMs <= (selection.atMs ?? 0);
   };
   const deletion = { repository, digest, actor, cause, nowMs: env.clock.now() };
@@ -120,11 +127,17 @@ async function remove(run: Run, step: Step): Promise<Step[]> {
   const isNew = tag === undefined && !(await withSnapshot(store, (reader) => isOld(reader, step)));
   const removed =
     tag === undefined
-      ? await deleteArtifact(store, { ...deletion, onlyUntagged: true, isKept, ...(isNew && { isChildKept: isOld }) })
+      ? await deleteArtifact(store, {
+          ...deletion,
+          onlyUntagged: true,
+          isKept,
+          ...(isNew && { isChildKept: isOld }),
+        })
       : await deleteTagUnless(store, { ...deletion, tag }, isKept);
   if (removed.ok || problem !== undefined) return [{ ...step, problem }];
   const { error } = removed;
-  const isFailure = error.code === "contended" || error.code === "undetermined" || error.code === "tag-immutable";
+  const isFailure =
+    error.code === "contended" || error.code === "undetermined" || error.code === "tag-immutable";
   return isFailure ? [{ ...step, problem: error }] : [];
 }
 
@@ -144,10 +157,15 @@ async function saveProgress(run: Run, summary: Summary): Promise<void> {
     const progress: RestoreProgress = {
       counts: { ...summary.counts },
       problems: summary.problems.slice(0, problemsMax),
-      warnings: [...new Set([...earlier, ...(await summary.warnings(transaction, run.selection.askedMs))])],
+      warnings: [
+        ...new Set([...earlier, ...(await summary.warnings(transaction, run.selection.askedMs))]),
+      ],
     };
     run.report(progress);
-    putExecution(transaction, { ...execution, attributes: { ...execution.attributes, ...progress } });
+    putExecution(transaction, {
+      ...execution,
+      attributes: { ...execution.attributes, ...progress },
+    });
     return ok(null);
   });
 }

@@ -11,13 +11,23 @@ import { projectParams, read, reply } from "../../../management/route.ts";
 import { requestActor } from "../../../management/system-job.ts";
 import { isoTime } from "../../../management/time.ts";
 import { isSequenceNumber } from "../../../meta/settings.ts";
-import { type ApiRestoreJob, arrayOf, restoreJobSchema, restorePlanSchema, restoreRequestSchema } from "../../../schema/index.ts";
+import {
+  type ApiRestoreJob,
+  arrayOf,
+  restoreJobSchema,
+  restorePlanSchema,
+  restoreRequestSchema,
+} from "../../../schema/index.ts";
 import { executionFor, type RestoreAttributes, restoreJob } from "./queue.ts";
 import { access, authorizeRestore, type RestoreRequest, selectionOf } from "./selection.api.ts";
 
 const all = "/api/v2.0/restores";
 
-const params = { type: "object", required: ["restore"], properties: { restore: { type: "integer" } } } as const;
+const params = {
+  type: "object",
+  required: ["restore"],
+  properties: { restore: { type: "integer" } },
+} as const;
 type JobRequest = ApiRequest<XStatic<typeof params>>;
 
 const query = {
@@ -27,12 +37,56 @@ const query = {
 } as const;
 
 export const restoreJobRoutes: readonly Route[] = [
-  { operation: "sampanPlanRestore", method: "POST", path: `${all}/plan`, access, schema: { body: restoreRequestSchema, reply: restorePlanSchema }, handle: plan },
-  { operation: "sampanStartRestore", method: "POST", path: all, access, schema: { body: restoreRequestSchema, reply: restoreJobSchema }, handle: start },
-  { operation: "sampanListRestores", method: "GET", path: all, access, schema: { query, reply: arrayOf(restoreJobSchema) }, handle: list },
-  { operation: "sampanGetRestore", method: "GET", path: `${all}/:restore`, access, schema: { params, reply: restoreJobSchema }, handle: withJob(async (_, job) => reply(200, apiJob(job))) },
-  { operation: "sampanGetRestoreLog", method: "GET", path: `${all}/:restore/log`, access, schema: { params }, handle: withJob(async (context, job) => reply(200, await read(context, (reader) => readLog(reader, job.firstTask)))) },
-  { operation: "sampanStopRestore", method: "POST", path: `${all}/:restore/stop`, access, schema: { params }, handle: withJob(stop) },
+  {
+    operation: "sampanPlanRestore",
+    method: "POST",
+    path: `${all}/plan`,
+    access,
+    schema: { body: restoreRequestSchema, reply: restorePlanSchema },
+    handle: plan,
+  },
+  {
+    operation: "sampanStartRestore",
+    method: "POST",
+    path: all,
+    access,
+    schema: { body: restoreRequestSchema, reply: restoreJobSchema },
+    handle: start,
+  },
+  {
+    operation: "sampanListRestores",
+    method: "GET",
+    path: all,
+    access,
+    schema: { query, reply: arrayOf(restoreJobSchema) },
+    handle: list,
+  },
+  {
+    operation: "sampanGetRestore",
+    method: "GET",
+    path: `${all}/:restore`,
+    access,
+    schema: { params, reply: restoreJobSchema },
+    handle: withJob(async (_, job) => reply(200, apiJob(job))),
+  },
+  {
+    operation: "sampanGetRestoreLog",
+    method: "GET",
+    path: `${all}/:restore/log`,
+    access,
+    schema: { params },
+    handle: withJob(async (context, job) =>
+      reply(200, await read(context, (reader) => readLog(reader, job.firstTask))),
+    ),
+  },
+  {
+    operation: "sampanStopRestore",
+    method: "POST",
+    path: `${all}/:restore/stop`,
+    access,
+    schema: { params },
+    handle: withJob(stop),
+  },
 ];
 
 async function plan(context: Context, request: RestoreRequest): Promise<ApiReply> {
@@ -57,7 +111,11 @@ async function start(context: Context, request: RestoreRequest): Promise<ApiRepl
   const started = await startExecution(context.store, { ...execution, actor });
   if (!started.ok) return commitFailed(started.error);
   context.jobs.wake();
-  return { status: 201, headers: { Location: `${all}/${started.value.id}` }, body: apiJob(started.value) };
+  return {
+    status: 201,
+    headers: { Location: `${all}/${started.value.id}` },
+    body: apiJob(started.value),
+  };
 }
 
 async function list(context: Context, request: ApiRequest<unknown, XStatic<typeof query>>) {
@@ -69,14 +127,18 @@ async function list(context: Context, request: ApiRequest<unknown, XStatic<typeo
   return pagedReply(request.url, request.query, { total: found.length, body });
 }
 
-function withJob(handle: (context: Context, job: Execution, request: JobRequest) => Promise<ApiReply>) {
+function withJob(
+  handle: (context: Context, job: Execution, request: JobRequest) => Promise<ApiReply>,
+) {
   return async (context: Context, request: JobRequest): Promise<ApiReply> => {
     const id = request.params.restore;
     const found = isSequenceNumber(id) ? await read(context, (at) => findExecution(at, id)) : null;
     const job = found?.vendor.type === restoreJob ? found : null;
     const allowed = await authorizeRestore(context, request.identity, job?.vendor.id || null);
     if (!allowed.ok) return allowed.error;
-    return job === null ? failed("not-found", `restore ${id} not found`) : handle(context, job, request);
+    return job === null
+      ? failed("not-found", `restore ${id} not found`)
+      : handle(context, job, request);
   };
 }
 
@@ -86,7 +148,17 @@ async function stop(context: Context, { id }: Execution, request: JobRequest): P
   return reply(200, null);
 }
 
-export function apiJob({ id, status, message, attributes, startMs, endMs }: Execution): ApiRestoreJob {
-  const times = { start_time: isoTime(startMs), ...(endMs !== null && { end_time: isoTime(endMs) }) };
+export function apiJob({
+  id,
+  status,
+  message,
+  attributes,
+  startMs,
+  endMs,
+}: Execution): ApiRestoreJob {
+  const times = {
+    start_time: isoTime(startMs),
+    ...(endMs !== null && { end_time: isoTime(endMs) }),
+  };
   return { id, status, message, ...times, ...(attributes as RestoreAttributes) };
 }

@@ -22,14 +22,21 @@ import type { Selection } from "./steps.store.ts";
 export const access = { ofSystem: "configuration:update", ofProject: "repository:push" } as const;
 
 /** `project` is a name or an ID, or null for all projects. */
-export function authorizeRestore(context: Context, identity: Identity, project: string | number | null) {
+export function authorizeRestore(
+  context: Context,
+  identity: Identity,
+  project: string | number | null,
+) {
   const needed = project === null ? { system: access.ofSystem } : { project: access.ofProject };
   return authorize(context, needed, { identity, project: project ?? "", isName: true });
 }
 
 export type RestoreRequest = ApiRequest<unknown, unknown, ApiRestoreRequest>;
 
-export async function selectionOf(context: Context, { body, identity }: RestoreRequest): Promise<Result<Selection, ApiReply>> {
+export async function selectionOf(
+  context: Context,
+  { body, identity }: RestoreRequest,
+): Promise<Result<Selection, ApiReply>> {
   const problem = problemOf(body);
   if (problem !== null) return err(failed("bad-request", problem));
   const run = await read(context, (reader) => findRun(reader, body));
@@ -45,7 +52,11 @@ export async function selectionOf(context: Context, { body, identity }: RestoreR
   const atMs = body.at === undefined ? undefined : Date.parse(body.at);
   if (project !== null && atMs !== undefined) {
     for (const permission of ["artifact:delete", "tag:delete"] as const) {
-      const may = await authorize(context, { project: permission }, { identity, project: project.name, isName: true });
+      const may = await authorize(
+        context,
+        { project: permission },
+        { identity, project: project.name, isName: true },
+      );
       if (!may.ok) return may;
     }
     const sinceMs = await read(context, (reader) => completeSinceMs(reader, project.id));
@@ -55,7 +66,8 @@ export async function selectionOf(context: Context, { body, identity }: RestoreR
     }
   }
   // A repository that is being deleted has not written all its entries yet.
-  const emptied = project === null ? null : await finishProjectDeletions(context.store, project.name);
+  const emptied =
+    project === null ? null : await finishProjectDeletions(context.store, project.name);
   if (emptied?.ok === false) return err(commitFailed(emptied.error));
   const selection: Selection = {
     projectId: project?.id ?? null,
@@ -68,14 +80,18 @@ export async function selectionOf(context: Context, { body, identity }: RestoreR
   if (executionId === undefined) return ok(selection);
   const type = body.retention_execution === undefined ? "replication" : "retention";
   if (run?.isRunning) {
-    return err(failed("conflict", `${type} execution ${executionId} is still running; stop it first`));
+    return err(
+      failed("conflict", `${type} execution ${executionId} is still running; stop it first`),
+    );
   }
   // The ID may be one of a registry that replicates to this one.
-  const sides = type === "retention" ? [false] : body.remote === undefined ? [false, true] : [body.remote];
+  const sides =
+    type === "retention" ? [false] : body.remote === undefined ? [false, true] : [body.remote];
   for (const isRemote of sides) {
     const execution: Cause = { type, executionId, isRemote };
     const { hasChanges } = await import("./deletions.store.ts");
-    if (await read(context, (reader) => hasChanges(reader, selection, execution))) return ok({ ...selection, execution });
+    if (await read(context, (reader) => hasChanges(reader, selection, execution)))
+      return ok({ ...selection, execution });
   }
   if (run !== null) return ok({ ...selection, execution: { type, executionId } });
   return err(failed("not-found", `${type} execution ${executionId} not found`));
@@ -83,13 +99,16 @@ export async function selectionOf(context: Context, { body, identity }: RestoreR
 
 function problemOf(body: ApiRestoreRequest): string | null {
   // A misspelled field must not select something else.
-  const unknown = Object.keys(body).find((name) => !Object.hasOwn(restoreRequestSchema.properties, name));
+  const unknown = Object.keys(body).find(
+    (name) => !Object.hasOwn(restoreRequestSchema.properties, name),
+  );
   if (unknown !== undefined) return `unknown field ${JSON.stringify(unknown.slice(0, 100))}`;
   const { retention_execution: retention, replication_execution: replication, at } = body;
   if ([retention, replication, at].filter((each) => each !== undefined).length > 1) {
     return "give only one of retention_execution, replication_execution and at";
   }
-  if (body.remote === true && replication === undefined) return "remote needs replication_execution";
+  if (body.remote === true && replication === undefined)
+    return "remote needs replication_execution";
   const isScoped = (retention ?? replication ?? body.project ?? body.repository) !== undefined;
   return isScoped ? null : "give a project, a repository or an execution";
 }
@@ -100,7 +119,10 @@ async function findRun(reader: Reader, body: ApiRestoreRequest) {
     const found = await findReplication(reader, body.replication_execution);
     return found && { projectId: undefined, isRunning: found.endMs === null };
   }
-  const found = body.retention_execution === undefined ? null : await findExecution(reader, body.retention_execution);
+  const found =
+    body.retention_execution === undefined
+      ? null
+      : await findExecution(reader, body.retention_execution);
   if (found?.vendor.type !== retentionJob) return null;
   const policy = await findPolicy(reader, found.vendor.id);
   return { projectId: policy?.projectId, isRunning: found.endMs === null };

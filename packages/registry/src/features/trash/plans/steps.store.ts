@@ -11,7 +11,12 @@ import { readImmutableTags } from "../../immutability/immutable-tags.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import { entryTagsOf, repositoryOf, type TrashEntry } from "../entries/records.store.ts";
 import { findSource } from "../restore/entry-writes.store.ts";
-import type { Restoration, Restored, RestoreFailure, TagRestore } from "../restore/restoration.store.ts";
+import type {
+  Restoration,
+  Restored,
+  RestoreFailure,
+  TagRestore,
+} from "../restore/restoration.store.ts";
 
 /** A checked request. Without `execution` and `atMs`, it selects deleted repositories. */
 export interface Selection {
@@ -44,7 +49,10 @@ export function conflictStep(target: Target, tag: Tag, digest: Digest): Step {
   return { ...stepOf("tag", target), conflicts: [{ tag, digest }], conflictCount: 1 };
 }
 
-export async function isPresent(reader: Reader, { repository, digest }: ManifestOf): Promise<boolean> {
+export async function isPresent(
+  reader: Reader,
+  { repository, digest }: ManifestOf,
+): Promise<boolean> {
   return (await reader.get(manifestKey(repository, digest))) !== null;
 }
 
@@ -53,17 +61,28 @@ export async function readTag(reader: Reader, repository: RepositoryName, tag: T
   return value === null ? null : decodeTag(value);
 }
 
-export async function immutability(reader: Reader, repository: RepositoryName, tag: Tag): Promise<Step["problem"]> {
+export async function immutability(
+  reader: Reader,
+  repository: RepositoryName,
+  tag: Tag,
+): Promise<Step["problem"]> {
   const isImmutable = (await readImmutableTags(reader, repository)).has(tag);
   return isImmutable ? { code: "tag-immutable", tag } : undefined;
 }
 
 /** Restores an entry with all its tags. */
-export async function entryStep(reader: Reader, project: Project, entry: TrashEntry, overwrite: boolean): Promise<Step> {
+export async function entryStep(
+  reader: Reader,
+  project: Project,
+  entry: TrashEntry,
+  overwrite: boolean,
+): Promise<Step> {
   const target = { project, repository: repositoryOf(project, entry), digest: entry.digest };
   const step = stepOf((await isPresent(reader, target)) ? "tag" : "restore", target);
   let problem: Step["problem"];
-  for await (const { tag } of entry.tagCount === 0 ? [] : entryTagsOf(reader, entry, entry.digest)) {
+  for await (const { tag } of entry.tagCount === 0
+    ? []
+    : entryTagsOf(reader, entry, entry.digest)) {
     const { digest } = (await readTag(reader, target.repository, tag)) ?? entry;
     const isTaken = digest !== entry.digest;
     if (isTaken && overwrite) problem ??= await immutability(reader, target.repository, tag);
@@ -78,14 +97,18 @@ export async function entryStep(reader: Reader, project: Project, entry: TrashEn
 export async function tagStep(reader: Reader, target: Target, tag: TagRestore): Promise<Step> {
   const isLive = await isPresent(reader, target);
   const step = { ...stepOf(isLive ? "tag" : "restore", target, [tag.tag]), how: { tags: [tag] } };
-  if (!isLive && (await findSource(reader, target)) === null) return { ...step, problem: { code: "artifact-gone" } };
+  if (!isLive && (await findSource(reader, target)) === null)
+    return { ...step, problem: { code: "artifact-gone" } };
   if (tag.expected === null) return step;
   return { ...step, problem: await immutability(reader, target.repository, tag.tag) };
 }
 
 /** Yields the items of all pages. */
 export async function* allOf<Item>(
-  list: (page: { after: string | null; limit: number }) => Promise<{ items: readonly Item[]; next: string | null }>,
+  list: (page: {
+    after: string | null;
+    limit: number;
+  }) => Promise<{ items: readonly Item[]; next: string | null }>,
 ): AsyncGenerator<Item> {
   let after: string | null = null;
   do {

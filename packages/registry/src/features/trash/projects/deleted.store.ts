@@ -11,7 +11,12 @@ import { isSequenceNumber } from "../../../meta/settings.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { immutableTagsKey } from "../../immutability/immutable-keys.store.ts";
 import type { Label } from "../../labels/labels.store.ts";
-import { type GroupMember, listGroupMembers, listMembers, type Member } from "../../members/members.store.ts";
+import {
+  type GroupMember,
+  listGroupMembers,
+  listMembers,
+  type Member,
+} from "../../members/members.store.ts";
 import type { Policy as PreheatPolicy } from "../../preheat/policy.core.ts";
 import { listPolicies as listPreheatPolicies } from "../../preheat/records.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
@@ -26,7 +31,12 @@ import { listPolicies as listWebhooks } from "../../webhooks/policies.store.ts";
 import type { Policy as Webhook } from "../../webhooks/policy.core.ts";
 import { decodeRecord, findRecord, putRecord, rowsIn } from "../entries/records.store.ts";
 import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
-import { deletedProjectKey, deletedProjectsRange, settingKey, settingsRange } from "../restore/keys.store.ts";
+import {
+  deletedProjectKey,
+  deletedProjectsRange,
+  settingKey,
+  settingsRange,
+} from "../restore/keys.store.ts";
 
 export interface DeletedProject {
   readonly project: Project;
@@ -68,7 +78,10 @@ export async function keepProject(
   const record: DeletedProject = { project, actor, deletedMs, hardBytes, values };
   putRecord(transaction, deletedProjectKey(id), record);
   const keep = (setting: Setting) => keepSetting(transaction, id, setting);
-  const members = [...(await listMembers(transaction, name)), ...(await listGroupMembers(transaction, name))];
+  const members = [
+    ...(await listMembers(transaction, name)),
+    ...(await listGroupMembers(transaction, name)),
+  ];
   if (members.length > 0) keep({ part: "members", value: members });
   for (const value of await listWebhooks(transaction, id)) keep({ part: "webhook", value });
   for (const value of await listPreheatPolicies(transaction, id)) keep({ part: "preheat", value });
@@ -76,14 +89,20 @@ export async function keepProject(
   if (retention !== null) keep({ part: "retention", value: retention });
 }
 
-export async function findDeletedProject(reader: Reader, id: number): Promise<DeletedProject | null> {
-  const found = isSequenceNumber(id) ? await findRecord<DeletedProject>(reader, deletedProjectKey(id)) : null;
+export async function findDeletedProject(
+  reader: Reader,
+  id: number,
+): Promise<DeletedProject | null> {
+  const found = isSequenceNumber(id)
+    ? await findRecord<DeletedProject>(reader, deletedProjectKey(id))
+    : null;
   return found?.isForgotten ? null : found;
 }
 
 /** Yields the highest ID first, and includes the forgotten projects. */
 export async function* deletedProjects(reader: Reader): AsyncGenerator<DeletedProject> {
-  for await (const { value } of rowsIn(reader, deletedProjectsRange(), true)) yield decodeRecord(value);
+  for await (const { value } of rowsIn(reader, deletedProjectsRange(), true))
+    yield decodeRecord(value);
 }
 
 export async function expiryMsOf(reader: Reader, deleted: DeletedProject): Promise<number> {
@@ -91,7 +110,11 @@ export async function expiryMsOf(reader: Reader, deleted: DeletedProject): Promi
 }
 
 /** Removes the project's settings for good. It does nothing if the project has been restored. */
-export async function forgetProject(store: Store, id: number, onDone?: (transaction: Transaction) => void): Promise<Result<null, CommitFailure>> {
+export async function forgetProject(
+  store: Store,
+  id: number,
+  onDone?: (transaction: Transaction) => void,
+): Promise<Result<null, CommitFailure>> {
   const key = deletedProjectKey(id);
   for (;;) {
     const step = await runTransaction<"more" | "done", never>(store, async (transaction) => {

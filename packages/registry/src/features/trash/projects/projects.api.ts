@@ -8,7 +8,15 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../../management/r
 import { read, reply } from "../../../management/route.ts";
 import { requestActor } from "../../../management/system-job.ts";
 import { isoTime } from "../../../management/time.ts";
-import { type ApiDeletedProject, type ApiProjectRestore, type ApiRestoredProject, arrayOf, deletedProjectSchema, projectRestoreSchema, restoredProjectSchema } from "../../../schema/index.ts";
+import {
+  type ApiDeletedProject,
+  type ApiProjectRestore,
+  type ApiRestoredProject,
+  arrayOf,
+  deletedProjectSchema,
+  projectRestoreSchema,
+  restoredProjectSchema,
+} from "../../../schema/index.ts";
 import { nameRule } from "../../projects/projects.api.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { auditPurge, purgeEntries } from "../entries/purge.store.ts";
@@ -20,7 +28,11 @@ const all = "/api/v2.0/trash/projects";
 /** Only administrators have this permission. */
 const access = { system: "configuration:update" } as const;
 
-const params = { type: "object", required: ["id"], properties: { id: { type: "integer" } } } as const;
+const params = {
+  type: "object",
+  required: ["id"],
+  properties: { id: { type: "integer" } },
+} as const;
 type Params = XStatic<typeof params>;
 
 const query = {
@@ -30,9 +42,30 @@ const query = {
 } as const;
 
 export const deletedProjectRoutes: readonly Route[] = [
-  { operation: "sampanListDeletedProjects", method: "GET", path: all, access, schema: { query, reply: arrayOf(deletedProjectSchema) }, handle: list },
-  { operation: "sampanRestoreProject", method: "POST", path: `${all}/:id/restore`, access, schema: { params, body: projectRestoreSchema, reply: restoredProjectSchema }, handle: restore },
-  { operation: "sampanPurgeProject", method: "DELETE", path: `${all}/:id`, access, schema: { params }, handle: purge },
+  {
+    operation: "sampanListDeletedProjects",
+    method: "GET",
+    path: all,
+    access,
+    schema: { query, reply: arrayOf(deletedProjectSchema) },
+    handle: list,
+  },
+  {
+    operation: "sampanRestoreProject",
+    method: "POST",
+    path: `${all}/:id/restore`,
+    access,
+    schema: { params, body: projectRestoreSchema, reply: restoredProjectSchema },
+    handle: restore,
+  },
+  {
+    operation: "sampanPurgeProject",
+    method: "DELETE",
+    path: `${all}/:id`,
+    access,
+    schema: { params },
+    handle: purge,
+  },
 ];
 
 function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
@@ -58,25 +91,42 @@ function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promis
 
 const notFound = (id: number) => failed("not-found", `the recycle bin has no project ${id}`);
 
-async function restore(context: Context, request: ApiRequest<Params, unknown, ApiProjectRestore>): Promise<ApiReply> {
+async function restore(
+  context: Context,
+  request: ApiRequest<Params, unknown, ApiProjectRestore>,
+): Promise<ApiReply> {
   const { id } = request.params;
   const deleted = await read(context, (reader) => findDeletedProject(reader, id));
   if (deleted === null) return notFound(id);
   const name = parseProjectName(request.body.name ?? deleted.project.name);
   if (name === null) return failed("bad-request", nameRule);
   const { reviveProject } = await import("./revival.ts");
-  const job = await reviveProject(context.store, { id, name }, requestActor(context, request.identity));
+  const job = await reviveProject(
+    context.store,
+    { id, name },
+    requestActor(context, request.identity),
+  );
   if (!job.ok) {
     if (job.error.code === "project-unknown") return notFound(id);
     if (job.error.code !== "project-exists") return commitFailed(job.error);
-    return failed("conflict", `a project named ${name} exists; restore project ${id} under another name`);
+    return failed(
+      "conflict",
+      `a project named ${name} exists; restore project ${id} under another name`,
+    );
   }
   context.jobs.wake();
   const warnings = ["A project's robot accounts are not restored; create them again."];
   if (name !== deleted.project.name) {
-    warnings.push(`A client that checks the image name in a signature will find ${deleted.project.name} there.`);
+    warnings.push(
+      `A client that checks the image name in a signature will find ${deleted.project.name} there.`,
+    );
   }
-  return reply(200, { project_id: id, name, job: apiJob(job.value), warnings } satisfies ApiRestoredProject);
+  return reply(200, {
+    project_id: id,
+    name,
+    job: apiJob(job.value),
+    warnings,
+  } satisfies ApiRestoredProject);
 }
 
 async function purge(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
@@ -87,6 +137,8 @@ async function purge(context: Context, request: ApiRequest<Params>): Promise<Api
   const by = { ...requestActor(context, request.identity), project: name, isProjectDeleted: true };
   const purged = await purgeEntries(context.store, { projectId: id }, by);
   if (!purged.ok) return commitFailed(purged.error);
-  const forgotten = await forgetProject(context.store, id, (transaction) => auditPurge(transaction, by, { resource: "project", name }));
+  const forgotten = await forgetProject(context.store, id, (transaction) =>
+    auditPurge(transaction, by, { resource: "project", name }),
+  );
   return forgotten.ok ? reply(200, purged.value) : commitFailed(forgotten.error);
 }

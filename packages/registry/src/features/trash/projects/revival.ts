@@ -18,7 +18,12 @@ import { restoreLabel } from "../../labels/labels.store.ts";
 import { addMember } from "../../members/members.store.ts";
 import * as preheat from "../../preheat/policies.ts";
 import { listPolicies as listPreheatPolicies } from "../../preheat/records.store.ts";
-import { findProject, findProjectById, insertProject, type Project } from "../../projects/projects.store.ts";
+import {
+  findProject,
+  findProjectById,
+  insertProject,
+  type Project,
+} from "../../projects/projects.store.ts";
 import { addQuota } from "../../quotas/quotas.store.ts";
 import * as retention from "../../retention/policies.ts";
 import { findPolicy } from "../../retention/records.store.ts";
@@ -51,7 +56,8 @@ export function reviveProject(
     // These policies are deleted soon after their project, and have its old name until then.
     const policy = await findPolicy(transaction, Number(policyId));
     if (policy !== null) await retention.removePolicy(transaction, policy.id, nowMs);
-    for (const each of await listPreheatPolicies(transaction, id)) await preheat.removePolicy(transaction, each, nowMs);
+    for (const each of await listPreheatPolicies(transaction, id))
+      await preheat.removePolicy(transaction, each, nowMs);
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     insertProject(transaction, outbox, { ...deleted.project, name, metadata, updatedMs: nowMs });
     addQuota(transaction, name, { hardBytes: deleted.hardBytes, nowMs });
@@ -70,7 +76,8 @@ export function restoreSettings(store: Store, id: number, by: Actor, log: JobLog
     const project = await findProjectById(reader, id);
     if (project === null) throw new FinalJobError("cannot restore: the project was deleted");
     for await (const { key, value } of rowsIn(reader, settingsRange(id))) {
-      if (await isReadOnly(store)) throw new FinalJobError("cannot restore: the registry is in read-only mode");
+      if (await isReadOnly(store))
+        throw new FinalJobError("cannot restore: the registry is in read-only mode");
       const setting = decodeRecord<Setting>(value);
       const check = (saved: Saved) => {
         if (saved.ok) return;
@@ -81,7 +88,8 @@ export function restoreSettings(store: Store, id: number, by: Actor, log: JobLog
       };
       for await (const saved of save(store, project, setting, by)) check(saved);
       const removed = await runTransaction(store, async (transaction) => {
-        if ((await findProjectById(transaction, id)) === null) return err({ code: "project-unknown" });
+        if ((await findProjectById(transaction, id)) === null)
+          return err({ code: "project-unknown" });
         transaction.delete(key);
         return ok(null);
       });
@@ -92,11 +100,17 @@ export function restoreSettings(store: Store, id: number, by: Actor, log: JobLog
 
 type Saved = Result<unknown, { readonly code: string; readonly message?: string }>;
 
-async function* save(store: Store, { id, name }: Project, { part, value }: Setting, by: Actor): AsyncGenerator<Saved> {
+async function* save(
+  store: Store,
+  { id, name }: Project,
+  { part, value }: Setting,
+  by: Actor,
+): AsyncGenerator<Saved> {
   const created = { id: null, project: name, projectId: id };
   if (part === "label") yield restoreLabel(store, value, { id, name });
   else if (part === "retention") yield retention.savePolicy(store, { ...value, ...created }, by);
   else if (part === "preheat") yield preheat.savePolicy(store, { ...created, fields: value }, by);
-  else if (part === "webhook") yield webhooks.savePolicy(store, { ...created, origin: value.origin, fields: value }, by);
+  else if (part === "webhook")
+    yield webhooks.savePolicy(store, { ...created, origin: value.origin, fields: value }, by);
   else for (const member of value) yield addMember(store, { ...member, ...by, project: name });
 }

@@ -4,7 +4,11 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import { finishDeletion, isBeingDeleted, withReleasedQuota } from "../../../content/repositories/repository-removal.ts";
+import {
+  finishDeletion,
+  isBeingDeleted,
+  withReleasedQuota,
+} from "../../../content/repositories/repository-removal.ts";
 import { repositoryKey } from "../../../meta/keys.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
@@ -16,7 +20,13 @@ import { entryKey } from "../entries/keys.store.ts";
 import type { TrashEntry } from "../entries/records.store.ts";
 import { entryWrites, findSource } from "./entry-writes.store.ts";
 import { sharedKeysMax, type Write } from "./member-writes.store.ts";
-import { type Restoration, type Restored, RestoreError, type RestoreFailure, type Restorer } from "./restoration.store.ts";
+import {
+  type Restoration,
+  type Restored,
+  RestoreError,
+  type RestoreFailure,
+  type Restorer,
+} from "./restoration.store.ts";
 import { findRestored } from "./restored.store.ts";
 
 export type RestoreOutcome = Result<Restored, RestoreFailure>;
@@ -39,7 +49,10 @@ export async function restoreArtifact(by: Restorer, what: Restoration): Promise<
 }
 
 /** Restores artifacts of one project, several in each transaction. No two may have the same tag. */
-export async function restoreArtifacts(by: Restorer, all: readonly Restoration[]): Promise<RestoreOutcome[]> {
+export async function restoreArtifacts(
+  by: Restorer,
+  all: readonly Restoration[],
+): Promise<RestoreOutcome[]> {
   const outcomes: RestoreOutcome[] = (await restoreInOrder(by, all)).done.map(ok);
   for (const what of all.slice(outcomes.length)) outcomes.push(await restoreArtifact(by, what));
   return outcomes;
@@ -65,7 +78,8 @@ async function restoreInOrder(by: Restorer, all: readonly Restoration[]) {
     await withSnapshot(by.store, async (reader) => {
       for (const what of all) {
         const source = await findSource(reader, what);
-        if (source === null) throw new RestoreError({ code: what.entryId ? "entry-gone" : "artifact-gone" });
+        if (source === null)
+          throw new RestoreError({ code: what.entryId ? "entry-gone" : "artifact-gone" });
         const result = { isRevived: false, tags: [], tagCount: 0, conflicts: [], conflictCount: 0 };
         const part: Part = { what, entry: source.entry, writes: [], result };
         for await (const write of entryWrites(reader, { ...by, ...what }, source)) {
@@ -121,15 +135,23 @@ async function commit(store: Store, parts: readonly Part[]): Promise<Restored[]>
   return committed.value;
 }
 
-async function checkParts(transaction: Transaction, { id, name }: Restoration["project"], parts: readonly Part[]): Promise<void> {
-  if ((await readConfiguration(transaction)).read_only) throw new RestoreError({ code: "read-only" });
+async function checkParts(
+  transaction: Transaction,
+  { id, name }: Restoration["project"],
+  parts: readonly Part[],
+): Promise<void> {
+  if ((await readConfiguration(transaction)).read_only)
+    throw new RestoreError({ code: "read-only" });
   // A new project may have taken the name.
-  if ((await findProject(transaction, name))?.id !== id) throw new RestoreError({ code: "project-unknown" });
+  if ((await findProject(transaction, name))?.id !== id)
+    throw new RestoreError({ code: "project-unknown" });
   const entries = parts.flatMap(({ entry }) => (entry === null ? [] : [entryKey(entry)]));
-  if ((await transaction.getMany(entries)).includes(null)) throw new RestoreError({ code: "entry-gone" });
+  if ((await transaction.getMany(entries)).includes(null))
+    throw new RestoreError({ code: "entry-gone" });
   const repositories = [...new Set(parts.map(({ what }) => what.repository))];
   for (const repository of repositories) {
-    if (await isBeingDeleted(transaction, repository)) throw new RestoreError({ code: "being-deleted" });
+    if (await isBeingDeleted(transaction, repository))
+      throw new RestoreError({ code: "being-deleted" });
   }
   await transaction.lock([...entries, ...repositories.map(repositoryKey)]);
 }

@@ -6,12 +6,26 @@ import { findListedManifest } from "../../../content/manifests/manifests.ts";
 import { manifestKey, manifestTagKey, repositoryDescriptionKey } from "../../../meta/keys.ts";
 import { putDescription } from "../../artifacts/repositories/repository-descriptions.store.ts";
 import { descriptionKey, pathOf } from "../entries/keys.store.ts";
-import { entryTagsOf, findDeletedDescription, findEntry, findRecord, membersOf, putRecord, type TrashEntry, type TrashMember } from "../entries/records.store.ts";
+import {
+  entryTagsOf,
+  findDeletedDescription,
+  findEntry,
+  findRecord,
+  membersOf,
+  putRecord,
+  type TrashEntry,
+  type TrashMember,
+} from "../entries/records.store.ts";
 import { unlistEntry } from "../entries/removal.store.ts";
 import { findNewestEntry } from "../entries/search.store.ts";
 import { restoredKey, undoneDeletionKey } from "./keys.store.ts";
 import { memberWrites, type Write } from "./member-writes.store.ts";
-import { type Restoration, type Restored, RestoreError, type Restorer } from "./restoration.store.ts";
+import {
+  type Restoration,
+  type Restored,
+  RestoreError,
+  type Restorer,
+} from "./restoration.store.ts";
 import { findRestored, type RestoredRecord } from "./restored.store.ts";
 
 export interface Source {
@@ -25,7 +39,13 @@ export async function findSource(reader: Reader, what: Restoration): Promise<Sou
   const { repository, digest, entryId: id } = what;
   const projectId = what.project.id;
   const listed = await findListedManifest(reader, repository, { type: "digest", digest });
-  const live: TrashMember | null = listed && { ...listed, role: "root", blobs: [], labelIds: [], pulledMs: null };
+  const live: TrashMember | null = listed && {
+    ...listed,
+    role: "root",
+    blobs: [],
+    labelIds: [],
+    pulledMs: null,
+  };
   if (id !== undefined) {
     const entry = await findEntry(reader, { projectId, id });
     return entry && { entry, live: entry.kind === "tag" ? live : null };
@@ -34,16 +54,24 @@ export async function findSource(reader: Reader, what: Restoration): Promise<Sou
   if (live !== null) {
     const entry = await findNewestEntry(reader, { ...filter, tag: what.tags?.[0]?.tag });
     // An artifact that was pushed again lacks the signatures and labels in its entry, which must stay.
-    const isSpent = entry?.kind === "tag" || entry?.deletedMs === (await findRestored(reader, what))?.absence?.fromMs;
+    const isSpent =
+      entry?.kind === "tag" ||
+      entry?.deletedMs === (await findRestored(reader, what))?.absence?.fromMs;
     return { entry: isSpent ? entry : null, live };
   }
-  const entry = (await findNewestEntry(reader, filter)) ?? (await findNewestEntry(reader, { ...filter, orChild: true }));
+  const entry =
+    (await findNewestEntry(reader, filter)) ??
+    (await findNewestEntry(reader, { ...filter, orChild: true }));
   return entry && { entry, live };
 }
 
 type Job = Restorer & Restoration;
 
-export async function* entryWrites(reader: Reader, job: Job, { entry, live }: Source): AsyncGenerator<Write> {
+export async function* entryWrites(
+  reader: Reader,
+  job: Job,
+  { entry, live }: Source,
+): AsyncGenerator<Write> {
   const tags = job.tags ?? (entry === null ? [] : entryTagsOf(reader, entry, job.digest));
   const others: Key[] = [];
   let artifact = live;
@@ -53,12 +81,19 @@ export async function* entryWrites(reader: Reader, job: Job, { entry, live }: So
       continue;
     }
     // A child's own tags were not deleted with its index.
-    const own = entry !== null && member.role === "accessory" ? entryTagsOf(reader, entry, member.digest) : [];
+    const own =
+      entry !== null && member.role === "accessory"
+        ? entryTagsOf(reader, entry, member.digest)
+        : [];
     yield* memberWrites(reader, job, { member, tags: own, isLive: false });
     others.push(manifestKey(job.repository, member.digest));
   }
   if (artifact === null) throw new RestoreError({ code: "content-unknown" });
-  for await (const write of memberWrites(reader, job, { member: artifact, tags, isLive: live !== null })) {
+  for await (const write of memberWrites(reader, job, {
+    member: artifact,
+    tags,
+    isLive: live !== null,
+  })) {
     yield afterCheck(write, others);
   }
   const run: Write["run"] = (transaction, result) => finish(transaction, job, entry, result);
@@ -79,7 +114,12 @@ function afterCheck({ keys, run }: Write, manifests: readonly Key[]): Write {
   };
 }
 
-async function finish(transaction: Transaction, job: Job, entry: TrashEntry | null, result: Restored): Promise<void> {
+async function finish(
+  transaction: Transaction,
+  job: Job,
+  entry: TrashEntry | null,
+  result: Restored,
+): Promise<void> {
   const restoredMs = job.env.clock.now();
   const absence =
     result.isRevived && entry !== null
@@ -89,7 +129,8 @@ async function finish(transaction: Transaction, job: Job, entry: TrashEntry | nu
   await transaction.lock([manifestKey(job.repository, job.digest)]);
   putRecord(transaction, restoredKey(job), record);
   if (entry === null) return;
-  if (entry.cause.type === "repository-deletion") await undoRepositoryDeletion(transaction, job, entry);
+  if (entry.cause.type === "repository-deletion")
+    await undoRepositoryDeletion(transaction, job, entry);
   // An entry stays until all its tags are back, so that the rest can still be restored.
   if (result.conflictCount > 0) return;
   for await (const { tag } of job.tags ? entryTagsOf(transaction, entry, entry.digest) : []) {
@@ -98,7 +139,11 @@ async function finish(transaction: Transaction, job: Job, entry: TrashEntry | nu
   unlistEntry(transaction, entry);
 }
 
-async function undoRepositoryDeletion(transaction: Transaction, { env, repository, actor }: Job, entry: TrashEntry): Promise<void> {
+async function undoRepositoryDeletion(
+  transaction: Transaction,
+  { env, repository, actor }: Job,
+  entry: TrashEntry,
+): Promise<void> {
   const { deletedMs } = entry;
   const undone = await findRecord<{ deletedMs: number }>(transaction, undoneDeletionKey(entry));
   if (undone !== null && undone.deletedMs >= deletedMs) return;

@@ -16,13 +16,23 @@ import { getGroups } from "../../../meta/groups.ts";
 import { blobKey, blobLinkKey, manifestKey, tagKey } from "../../../meta/keys.ts";
 import { live } from "../../../meta/record-state.ts";
 import { restoreItemsMax } from "../../../schema/restore.ts";
-import { artifactLabelsMax, labelIdsOf, writeArtifactLabel } from "../../labels/artifact-labels.store.ts";
+import {
+  artifactLabelsMax,
+  labelIdsOf,
+  writeArtifactLabel,
+} from "../../labels/artifact-labels.store.ts";
 import { findLabels } from "../../labels/labels.store.ts";
 import { manifestPullKey } from "../../pulls/pull-keys.store.ts";
 import { putNumber } from "../../pulls/pulls.store.ts";
 import { putSbomRecord } from "../../sbom/sbom-records.store.ts";
 import type { TrashMember } from "../entries/records.store.ts";
-import { type Restoration, type Restored, RestoreError, type Restorer, type TagRestore } from "./restoration.store.ts";
+import {
+  type Restoration,
+  type Restored,
+  RestoreError,
+  type Restorer,
+  type TagRestore,
+} from "./restoration.store.ts";
 
 export interface Write {
   /** An estimate of the keys that it writes and locks. */
@@ -60,7 +70,10 @@ export async function* memberWrites(
   if (isLarge && !isLive) yield* linkWrites(job, blobs);
 
   const pushWrite = (page: readonly TagRestore[], mustExist: boolean): Write => ({
-    keys: 25 + 12 * page.length + (mustExist ? 0 : 6 * (blobs.length + outlineOf(manifest).children.length)),
+    keys:
+      25 +
+      12 * page.length +
+      (mustExist ? 0 : 6 * (blobs.length + outlineOf(manifest).children.length)),
     async run(transaction, result) {
       const isMissing = (await transaction.get(manifestKey(repository, digest))) === null;
       if (isMissing && mustExist) throw new RestoreError({ code: "deleted" });
@@ -76,11 +89,14 @@ export async function* memberWrites(
         nowMs: env.clock.now(),
       });
       if (!pushed.ok) throw new RestoreError(pushed.error);
-      const pulls = moved.flatMap(({ tag, pulledMs }) => (pulledMs ? [[tag, { digest, pulledMs }] as const] : []));
+      const pulls = moved.flatMap(({ tag, pulledMs }) =>
+        pulledMs ? [[tag, { digest, pulledMs }] as const] : [],
+      );
       await putTagPulls(transaction, [{ repository, tags: new Map(pulls) }]);
       if (!isMissing) return;
       if (digest === job.digest) result.isRevived = true;
-      if (member.pulledMs) putNumber(transaction, manifestPullKey(repository, digest), member.pulledMs);
+      if (member.pulledMs)
+        putNumber(transaction, manifestPullKey(repository, digest), member.pulledMs);
       if (member.sbom) putSbomRecord(transaction, of, member.sbom);
       if (member.formerSubject) recordFormerAccessory(transaction, of, member.formerSubject);
     },
@@ -114,7 +130,8 @@ async function tagsToMove(
   return page.filter(({ tag, expected }, index) => {
     const value = values[index] ?? null;
     const current = value === null ? null : decodeTag(value).digest;
-    const mayMove = current === digest || current === expected || overwrite === true || overwrite === tag;
+    const mayMove =
+      current === digest || current === expected || overwrite === true || overwrite === tag;
     if (!mayMove && expected !== undefined) throw new RestoreError({ code: "tag-changed", tag });
     if (!mayMove && current !== null) {
       if (result.conflictCount++ < restoreItemsMax) result.conflicts.push({ tag, digest: current });
@@ -128,7 +145,10 @@ async function tagsToMove(
 }
 
 /** Garbage collection removes these links again if no manifest follows. */
-function* linkWrites({ env, repository }: Restorer & Restoration, all: readonly Digest[]): Generator<Write> {
+function* linkWrites(
+  { env, repository }: Restorer & Restoration,
+  all: readonly Digest[],
+): Generator<Write> {
   for (let start = 0; start < all.length; start += linksTogetherMax) {
     const blobs = all.slice(start, start + linksTogetherMax);
     const items = blobs.map((digest) => ({ kind: "link", repository, digest }) as const);
@@ -160,19 +180,28 @@ async function relink(
     rescueBlob(transaction, digest, decodeBlob(record));
     const link = value ? decodeBlobLink(value) : null;
     if (link?.state.type === "live" && linkedMs === null) continue;
-    putLink(transaction, { repository, digest }, { state: live, linkedMs: linkedMs ?? link?.linkedMs ?? 0 });
+    putLink(
+      transaction,
+      { repository, digest },
+      { state: live, linkedMs: linkedMs ?? link?.linkedMs ?? 0 },
+    );
   }
 }
 
 /** Skips the labels that have been deleted since. */
-function labelWrite({ env, repository, actor }: Restorer & Restoration, { digest, labelIds }: TrashMember): Write {
+function labelWrite(
+  { env, repository, actor }: Restorer & Restoration,
+  { digest, labelIds }: TrashMember,
+): Write {
   return {
     keys: 4 * labelIds.length,
     async run(transaction) {
       const link = await transaction.get(manifestKey(repository, digest));
       if (link === null) throw new RestoreError({ code: "deleted" });
       const present = await labelIdsOf(transaction, { repository, digest });
-      const missing = labelIds.filter((id) => !present.includes(id)).slice(0, artifactLabelsMax - present.length);
+      const missing = labelIds
+        .filter((id) => !present.includes(id))
+        .slice(0, artifactLabelsMax - present.length);
       for (const label of await findLabels(transaction, missing)) {
         if (label === null) continue;
         const added = { repository, digest, labelId: label.id, actor, nowMs: env.clock.now() };

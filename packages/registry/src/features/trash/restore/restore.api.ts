@@ -2,7 +2,12 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { parseReference, parseRepositoryName, type RepositoryName, type Tag } from "@sampan/oci/model";
+import {
+  parseReference,
+  parseRepositoryName,
+  type RepositoryName,
+  type Tag,
+} from "@sampan/oci/model";
 import { actorOf } from "../../../auth/auth.ts";
 import { finishProjectDeletions } from "../../../content/repositories/repository-removal.ts";
 import { readTagState } from "../../../content/tags/tag-versions.ts";
@@ -10,7 +15,12 @@ import { projectOf } from "../../../core/project-name.ts";
 import { commitFailed, failed } from "../../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
 import { projectIn, projectParams, read, reply } from "../../../management/route.ts";
-import { type ApiEntryRestore, type ApiRestored, entryRestoreSchema, restoredSchema } from "../../../schema/index.ts";
+import {
+  type ApiEntryRestore,
+  type ApiRestored,
+  entryRestoreSchema,
+  restoredSchema,
+} from "../../../schema/index.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import { pathOf } from "../entries/keys.store.ts";
 import { findEntry, repositoryOf, type TrashEntry } from "../entries/records.store.ts";
@@ -31,7 +41,11 @@ export const restoreRoutes: readonly Route<RestoreDeps>[] = [
   },
 ];
 
-async function restore(context: Context, request: ApiRequest<unknown, unknown, ApiEntryRestore>, { artifactContent }: RestoreDeps): Promise<ApiReply> {
+async function restore(
+  context: Context,
+  request: ApiRequest<unknown, unknown, ApiEntryRestore>,
+  { artifactContent }: RestoreDeps,
+): Promise<ApiReply> {
   const { env, store } = context;
   const project = projectIn(request);
   // A repository that is being deleted has not written all its entries yet.
@@ -53,7 +67,12 @@ async function restore(context: Context, request: ApiRequest<unknown, unknown, A
     return failed(kind, `cannot restore ${of.repository}@${of.digest}: ${message}`);
   }
   const { tags, conflicts, isRevived } = restored.value;
-  const what = { ...of, nowMs: env.clock.now(), isRevived, hasUntagged: isRevived && tags.length === 0 };
+  const what = {
+    ...of,
+    nowMs: env.clock.now(),
+    isRevived,
+    hasUntagged: isRevived && tags.length === 0,
+  };
   const warnings = await read(context, (reader) => restoreWarnings(reader, project, what));
   return reply(200, { ...of, tags, conflicts, warnings } satisfies ApiRestored);
 }
@@ -63,8 +82,10 @@ type Found = Result<{ readonly entry: TrashEntry; readonly tag?: Tag }, ApiReply
 
 async function findAsked(reader: Reader, project: Project, asked: ApiEntryRestore): Promise<Found> {
   const { id, reference = "" } = asked;
-  if ((id === undefined) === (reference === "")) return err(failed("bad-request", "give either id or reference"));
-  const missing = (what: string) => err(failed("not-found", `the recycle bin of ${project.name} has no ${what}`));
+  if ((id === undefined) === (reference === ""))
+    return err(failed("bad-request", "give either id or reference"));
+  const missing = (what: string) =>
+    err(failed("not-found", `the recycle bin of ${project.name} has no ${what}`));
   if (id !== undefined) {
     const entry = await findEntry(reader, { projectId: project.id, id });
     return entry === null ? missing(`entry ${id}`) : ok({ entry });
@@ -72,9 +93,13 @@ async function findAsked(reader: Reader, project: Project, asked: ApiEntryRestor
   const named = repositoryNamed(asked.repository, project);
   if (!named.ok) return named;
   const repository = named.value;
-  const scope = { projectId: project.id, path: repository === null ? undefined : pathOf(repository) };
+  const scope = {
+    projectId: project.id,
+    path: repository === null ? undefined : pathOf(repository),
+  };
   const parsed = parseReference(reference);
-  const tag = repository !== null && parsed.ok && parsed.value.type === "tag" ? parsed.value.tag : null;
+  const tag =
+    repository !== null && parsed.ok && parsed.value.type === "tag" ? parsed.value.tag : null;
   const tagged = tag === null ? null : await findNewestEntry(reader, { ...scope, tag });
   if (tagged !== null && tag !== null && repository !== null) {
     const current = (await readTagState(reader, { repository, tag }))?.digest ?? tagged.digest;
@@ -85,16 +110,23 @@ async function findAsked(reader: Reader, project: Project, asked: ApiEntryRestor
     return err(failed("conflict", message));
   }
 
-  const [, algorithm = "sha256:", hex] = /^(sha256:|sha512:)?([0-9a-f]{4,128})$/.exec(reference.toLowerCase()) ?? [];
+  const [, algorithm = "sha256:", hex] =
+    /^(sha256:|sha512:)?([0-9a-f]{4,128})$/.exec(reference.toLowerCase()) ?? [];
   if (hex === undefined && tag === null) {
     const message = "reference must be a tag of the repository, or at least 4 digits of a digest";
     return err(failed("bad-request", message));
   }
   // A short tag such as `2024` must not match a digest by chance.
-  const [digest, other] = hex === undefined || (tag !== null && hex.length < 12) ? [] : await completeDigest(reader, scope, algorithm + hex);
-  if (other !== undefined) return err(failed("bad-request", `${reference} is the start of both ${digest} and ${other}`));
+  const [digest, other] =
+    hex === undefined || (tag !== null && hex.length < 12)
+      ? []
+      : await completeDigest(reader, scope, algorithm + hex);
+  if (other !== undefined)
+    return err(failed("bad-request", `${reference} is the start of both ${digest} and ${other}`));
   let newest: TrashEntry | null = null;
-  for await (const entry of digest === undefined ? [] : entriesOf(reader, { ...scope, digest, orChild: true })) {
+  for await (const entry of digest === undefined
+    ? []
+    : entriesOf(reader, { ...scope, digest, orChild: true })) {
     if (newest !== null && entry.path !== newest.path) {
       const both = [newest, entry].map((each) => repositoryOf(project, each)).join(" and ");
       return err(failed("bad-request", `${digest} was deleted from ${both}; name the repository`));
@@ -103,14 +135,21 @@ async function findAsked(reader: Reader, project: Project, asked: ApiEntryRestor
     if (newest === null || (newest.digest !== digest && entry.digest === digest)) newest = entry;
   }
   if (newest !== null) return ok({ entry: newest });
-  return missing(repository === null ? reference : `${repository}${tag === null ? "@" : ":"}${reference}`);
+  return missing(
+    repository === null ? reference : `${repository}${tag === null ? "@" : ":"}${reference}`,
+  );
 }
 
 /** Parses a repository's full name, which must be in the project if one is given. */
-export function repositoryNamed(name: string | undefined, project: Pick<Project, "name"> | null): Result<RepositoryName | null, ApiReply> {
+export function repositoryNamed(
+  name: string | undefined,
+  project: Pick<Project, "name"> | null,
+): Result<RepositoryName | null, ApiReply> {
   if (name === undefined) return ok(null);
   const parsed = parseRepositoryName(name);
   const own = parsed.ok ? projectOf(parsed.value) : null;
   if (parsed.ok && own !== null && own === (project?.name ?? own)) return parsed;
-  return err(failed("bad-request", `repository must have the form ${project?.name ?? "PROJECT"}/NAME`));
+  return err(
+    failed("bad-request", `repository must have the form ${project?.name ?? "PROJECT"}/NAME`),
+  );
 }

@@ -2,10 +2,10 @@
 // rule that deleted it would then delete it again, so retention and garbage collection spare it for a time.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { decodeRecord, findRecord } from "../entries/records.store.ts";
 import { restoredKey } from "./keys.store.ts";
-import type { Digest, RepositoryName } from "@sampan/oci/model";
 
 export const sparedMs = 7 * 24 * 60 * 60_000;
 
@@ -22,9 +22,15 @@ export function findRestored(reader: Reader, of: ManifestOf): Promise<RestoredRe
 }
 
 /** Returns the times in the order of `digests`, with 0 for an artifact that was never restored. */
-export async function readSparedUntil(reader: Reader, repository: RepositoryName, digests: readonly Digest[]): Promise<number[]> {
+export async function readSparedUntil(
+  reader: Reader,
+  repository: RepositoryName,
+  digests: readonly Digest[],
+): Promise<number[]> {
   const values = await reader.getMany(digests.map((digest) => restoredKey({ repository, digest })));
-  return values.map((value) => (value === null ? 0 : decodeRecord<RestoredRecord>(value).restoredMs + sparedMs));
+  return values.map((value) =>
+    value === null ? 0 : decodeRecord<RestoredRecord>(value).restoredMs + sparedMs,
+  );
 }
 
 /** Runs in the transaction that deletes the manifest. */

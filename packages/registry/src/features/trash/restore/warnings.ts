@@ -11,7 +11,12 @@ import { sparedMs } from "./restored.store.ts";
 export async function restoreWarnings(
   reader: Reader,
   project: Project,
-  what: { readonly nowMs: number; readonly hasUntagged: boolean; readonly isRevived?: boolean; readonly repository?: RepositoryName },
+  what: {
+    readonly nowMs: number;
+    readonly hasUntagged: boolean;
+    readonly isRevived?: boolean;
+    readonly repository?: RepositoryName;
+  },
 ): Promise<string[]> {
   const until = `${new Date(what.nowMs + sparedMs).toISOString().slice(0, 19)}Z`;
   const { rules = [] } = (await findPolicy(reader, Number(project.metadata["retention_id"]))) ?? {};
@@ -24,10 +29,14 @@ export async function restoreWarnings(
     );
   }
   if (what.hasUntagged) {
-    warnings.push(`Garbage collection may delete a restored artifact without a tag after ${until}; tag it to keep it.`);
+    warnings.push(
+      `Garbage collection may delete a restored artifact without a tag after ${until}; tag it to keep it.`,
+    );
   }
   if (what.isRevived && policyOf(project.metadata).mode === "enforce") {
-    warnings.push(`The vulnerability policy of ${project.name} blocks a restored image until its new scan has ended.`);
+    warnings.push(
+      `The vulnerability policy of ${project.name} blocks a restored image until its new scan has ended.`,
+    );
   }
   return warnings;
 }
