@@ -79,22 +79,17 @@ export async function selectionOf(
   const executionId = body.retention_execution ?? body.replication_execution;
   if (executionId === undefined) return ok(selection);
   const type = body.retention_execution === undefined ? "replication" : "retention";
-  if (run?.isRunning) {
-    return err(
-      failed("conflict", `${type} execution ${executionId} is still running; stop it first`),
-    );
-  }
+  const { hasChanges } = await import("./deletions.store.ts");
+  const isKnown = (execution: Cause) => read(context, (reader) => hasChanges(reader, selection, execution));
+  const local: Cause = { type, executionId };
+  const remote: Cause = { ...local, isRemote: true };
+  const isLocal = body.remote !== true && (await isKnown(local));
   // The ID may be one of a registry that replicates to this one.
-  const sides =
-    type === "retention" ? [false] : body.remote === undefined ? [false, true] : [body.remote];
-  for (const isRemote of sides) {
-    const execution: Cause = { type, executionId, isRemote };
-    const { hasChanges } = await import("./deletions.store.ts");
-    if (await read(context, (reader) => hasChanges(reader, selection, execution)))
-      return ok({ ...selection, execution });
-  }
-  if (run !== null) return ok({ ...selection, execution: { type, executionId } });
-  return err(failed("not-found", `${type} execution ${executionId} not found`));
+  if (!isLocal && body.remote !== false && (await isKnown(remote))) return ok({ ...selection, execution: remote });
+  const name = `${type} execution ${executionId}`;
+  if (run?.isRunning) return err(failed("conflict", `${name} is still running; stop it first`));
+  if (isLocal || run !== null) return ok({ ...selection, execution: local });
+  return err(failed("not-found", `${name} not found`));
 }
 
 function problemOf(body: ApiRestoreRequest): string | null {
