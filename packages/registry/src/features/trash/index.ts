@@ -11,6 +11,11 @@ import { createRestoreJob } from "./plans/queue.ts";
 import { restoreJobRoutes } from "./plans/restores.api.ts";
 import { deletedProjectRoutes } from "./projects/projects.api.ts";
 import { restoreRoutes } from "./restore/restore.api.ts";
+import { createDiskGuard } from "./space/disk-guard.ts";
+import type { SpaceDeps } from "./space/eviction.ts";
+import { statusRoutes } from "./space/status.api.ts";
+import { expiryLoop, metricsLoop, reserveLoop } from "./space/upkeep.job.ts";
+import { createUsageCache } from "./space/usage-cache.ts";
 
 export function createTrashFeature(
   env: Env,
@@ -26,4 +31,32 @@ export function createTrashFeature(
     ],
     jobKinds: [createRestoreJob(restoring)],
   };
+}
+
+/** The bin's size and the expiry of its entries. */
+export function createTrashSpaceFeature(
+  env: Env,
+  { store }: { readonly store: Store },
+  { graceMs }: { readonly graceMs: number },
+): Feature {
+  const { stopped, watch } = createStop();
+  const readUsage = createUsageCache(env, store, stopped);
+  return {
+    routes: withDeps(readUsage, statusRoutes),
+    loops: [watch, expiryLoop(env, store, graceMs), metricsLoop(env, readUsage)],
+  };
+}
+
+/** Everything that stores blobs must use the returned `blobs`. */
+export function createDiskGuardFeature(env: Env, deps: SpaceDeps): Feature & { blobs: BlobStore } {
+  const { stopped, watch } = createStop();
+  const guard = createDiskGuard(env, deps, stopped);
+  return { blobs: guard.blobs, routes: [], loops: [watch, reserveLoop(env, guard)] };
+}
+
+/** Work that requests and loops share ends with the loops. */
+function createStop() {
+  const stop = new AbortController();
+  const run = async (signal: AbortSignal) => signal.addEventListener("abort", () => stop.abort());
+  return { stopped: stop.signal, watch: { run } };
 }

@@ -80,12 +80,14 @@ export async function selectionOf(
   if (executionId === undefined) return ok(selection);
   const type = body.retention_execution === undefined ? "replication" : "retention";
   const { hasChanges } = await import("./deletions.store.ts");
-  const isKnown = (execution: Cause) => read(context, (reader) => hasChanges(reader, selection, execution));
+  const isKnown = (execution: Cause) =>
+    read(context, (reader) => hasChanges(reader, selection, execution));
   const local: Cause = { type, executionId };
   const remote: Cause = { ...local, isRemote: true };
   const isLocal = body.remote !== true && (await isKnown(local));
   // The ID may be one of a registry that replicates to this one.
-  if (!isLocal && body.remote !== false && (await isKnown(remote))) return ok({ ...selection, execution: remote });
+  if (!isLocal && body.remote !== false && (await isKnown(remote)))
+    return ok({ ...selection, execution: remote });
   const name = `${type} execution ${executionId}`;
   if (run?.isRunning) return err(failed("conflict", `${name} is still running; stop it first`));
   if (isLocal || run !== null) return ok({ ...selection, execution: local });

@@ -13,7 +13,21 @@ import { type Api, check, codeOf } from "../../../management/testing/api-world.t
 import { app } from "../../../management/testing/content.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { brokenInvariants } from "../../../meta/testing/invariants.ts";
-import { failure, type MetaWorld, overlapped, persist, pushImage, repository, type TestManifest, tag, testImage, testIndex, undeterminedOnce, value, withMeta } from "../../../meta/testing/meta-world.ts";
+import {
+  failure,
+  type MetaWorld,
+  overlapped,
+  persist,
+  pushImage,
+  repository,
+  type TestManifest,
+  tag,
+  testImage,
+  testIndex,
+  undeterminedOnce,
+  value,
+  withMeta,
+} from "../../../meta/testing/meta-world.ts";
 import { createArtifactContent } from "../../artifacts/artifact-content.store.ts";
 import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
@@ -21,7 +35,15 @@ import { deleteUntagged } from "../../gc/untagged.ts";
 import { deleteRepository } from "../../projects/project-removal.store.ts";
 import { setQuota } from "../../quotas/quotas.store.ts";
 import { caughtUp, openSite, until } from "../../replication/testing/sites.ts";
-import { dayMs, exists, library, pushAt, ruleOf, runPolicy, setPolicy } from "../../retention/testing/retention-world.ts";
+import {
+  dayMs,
+  exists,
+  library,
+  pushAt,
+  ruleOf,
+  runPolicy,
+  setPolicy,
+} from "../../retention/testing/retention-world.ts";
 import { artifacts, check as checkScanning, hasEnded } from "../../scanning/testing/scan-world.ts";
 import { listSigners } from "../../signing/signers.store.ts";
 import { removeEntry } from "../entries/removal.store.ts";
@@ -34,19 +56,30 @@ import { sparedMs } from "./restored.store.ts";
 
 const project = { id: 1, name: library };
 const turnOn = (store: Store) => saveTrashSettings(store, { retentionMs: dayMs });
-const entriesIn = (store: Store) => withSnapshot(store, (reader) => listEntries(reader, { projectId: 1 }, { limit: 100 }));
-const digestAt = async (store: Store, name: string, of = app) => (await withSnapshot(store, (reader) => readTag(reader, of, tag(name))))?.digest;
-const presence = async (store: Store, all: readonly TestManifest[], of = app) => [...new Set(await Promise.all(all.map((each) => exists(store, of, each))))];
+const entriesIn = (store: Store) =>
+  withSnapshot(store, (reader) => listEntries(reader, { projectId: 1 }, { limit: 100 }));
+const digestAt = async (store: Store, name: string, of = app) =>
+  (await withSnapshot(store, (reader) => readTag(reader, of, tag(name))))?.digest;
+const presence = async (store: Store, all: readonly TestManifest[], of = app) => [
+  ...new Set(await Promise.all(all.map((each) => exists(store, of, each)))),
+];
 const attestationTag = ({ digest }: TestManifest) => `${digest.replace(":", "-")}.att`;
 
 /** Pushes an index with two platforms, a referrer and an attestation that is attached by a tag. */
-async function pushSigned(store: Store, name: string, { to = app, tags = [name], layers = 1, nowMs = 1_000 } = {}) {
-  const amd = testImage(`${name} amd`, { layers: Array.from({ length: layers }, (_, at) => `${at}`) });
+async function pushSigned(
+  store: Store,
+  name: string,
+  { to = app, tags = [name], layers = 1, nowMs = 1_000 } = {},
+) {
+  const amd = testImage(`${name} amd`, {
+    layers: Array.from({ length: layers }, (_, at) => `${at}`),
+  });
   const children = [amd, testImage(`${name} arm`)];
   const index = testIndex(children);
   const signature = testImage(`${name} signature`, { subject: index, artifactType: "text/x-sig" });
   const attestation = testImage(`${name} attestation`);
-  const push = (image: TestManifest, own: string[] = []) => pushAt(store, image, { repository: to, tags: own, nowMs });
+  const push = (image: TestManifest, own: string[] = []) =>
+    pushAt(store, image, { repository: to, tags: own, nowMs });
   for (const each of [...children, index, signature]) await push(each);
   for (let at = 0; at < tags.length; at += 64) await push(index, tags.slice(at, at + 64));
   await push(attestation, [attestationTag(index)]);
@@ -58,17 +91,28 @@ function binOf({ env, calm, store }: MetaWorld) {
   const artifactContent = createArtifactContent(env, { blobs: createMemoryBlobs(env) });
   return {
     by,
-    remove: async ({ digest }: TestManifest) => value(await deleteArtifact(calm, { ...by(), digest })),
+    remove: async ({ digest }: TestManifest) =>
+      value(await deleteArtifact(calm, { ...by(), digest })),
     /** Restores the oldest entry. */
     async restore(on = store) {
       const { id: entryId, digest } = (await entriesIn(calm)).at(-1) ?? assert.fail("no entry");
-      const restorer = { env, store: on, artifactContent, actor: "ann", cause: { type: "restore" } } as const;
+      const restorer = {
+        env,
+        store: on,
+        artifactContent,
+        actor: "ann",
+        cause: { type: "restore" },
+      } as const;
       return restoreArtifact(restorer, { project, repository: app, digest, entryId });
     },
   };
 }
 
-function checkBin(sentence: string, body: (world: MetaWorld & ReturnType<typeof binOf>) => Promise<void>, rates = strictCalm) {
+function checkBin(
+  sentence: string,
+  body: (world: MetaWorld & ReturnType<typeof binOf>) => Promise<void>,
+  rates = strictCalm,
+) {
   test(sentence, () =>
     withMeta({ rates }, async (meta) => {
       await turnOn(meta.calm);
@@ -78,73 +122,105 @@ function checkBin(sentence: string, body: (world: MetaWorld & ReturnType<typeof 
   );
 }
 
-checkBin("an image comes back whole despite conflicts and undetermined commits", async ({ calm, store, remove, restore }) => {
-  const { index, attestation, all } = await pushSigned(calm, "v1");
-  for (const on of [undeterminedOnce(calm, true, async () => {}), ...Array(10).fill(store)]) {
+checkBin(
+  "an image comes back whole despite conflicts and undetermined commits",
+  async ({ calm, store, remove, restore }) => {
+    const { index, attestation, all } = await pushSigned(calm, "v1");
+    for (const on of [undeterminedOnce(calm, true, async () => {}), ...Array(10).fill(store)]) {
+      await remove(index);
+      assert.deepEqual(await presence(calm, all), [false]);
+      const { isRevived, tags } = value(await persist(() => restore(on)));
+      assert.deepEqual(
+        [isRevived, tags, await presence(calm, all), await entriesIn(calm)],
+        [true, ["v1"], [true], []],
+      );
+      assert.equal(await digestAt(calm, attestationTag(index)), attestation.digest);
+    }
+  },
+  strictStorm,
+);
+
+checkBin(
+  "a restore that loses to a quota, read-only mode or a purge leaves nothing",
+  async ({ calm, read, by, remove, restore }) => {
+    const limit = (hardBytes: number) => setQuota(calm, { ...by(), project: library, hardBytes });
+    await limit(1_000_000);
+    const { index, all } = await pushSigned(calm, "v1");
     await remove(index);
+    await limit(1_000);
+    assert.equal(failure(await restore()), "quota-exceeded");
+    await limit(1_000_000);
+    await changeConfiguration(calm, { ...by(), change: { read_only: true } });
+    assert.equal(failure(await restore()), "read-only");
+    await changeConfiguration(calm, { ...by(), change: { read_only: false } });
+    const purge = async () => {
+      for (const entry of await entriesIn(calm)) await removeEntry(calm, entry, by());
+    };
+    assert.equal(failure(await restore(overlapped(calm, purge))), "entry-gone");
     assert.deepEqual(await presence(calm, all), [false]);
-    const { isRevived, tags } = value(await persist(() => restore(on)));
-    assert.deepEqual([isRevived, tags, await presence(calm, all), await entriesIn(calm)], [true, ["v1"], [true], []]);
-    assert.equal(await digestAt(calm, attestationTag(index)), attestation.digest);
-  }
-}, strictStorm);
+    for (const blob of all.flatMap(({ blobs }) => blobs))
+      assert.equal(await read((at) => findBlob(at, app, blob)), null);
+  },
+);
 
-checkBin("a restore that loses to a quota, read-only mode or a purge leaves nothing", async ({ calm, read, by, remove, restore }) => {
-  const limit = (hardBytes: number) => setQuota(calm, { ...by(), project: library, hardBytes });
-  await limit(1_000_000);
-  const { index, all } = await pushSigned(calm, "v1");
-  await remove(index);
-  await limit(1_000);
-  assert.equal(failure(await restore()), "quota-exceeded");
-  await limit(1_000_000);
-  await changeConfiguration(calm, { ...by(), change: { read_only: true } });
-  assert.equal(failure(await restore()), "read-only");
-  await changeConfiguration(calm, { ...by(), change: { read_only: false } });
-  const purge = async () => {
-    for (const entry of await entriesIn(calm)) await removeEntry(calm, entry, by());
-  };
-  assert.equal(failure(await restore(overlapped(calm, purge))), "entry-gone");
-  assert.deepEqual(await presence(calm, all), [false]);
-  for (const blob of all.flatMap(({ blobs }) => blobs)) assert.equal(await read((at) => findBlob(at, app, blob)), null);
-});
+checkBin(
+  "a restore races with a repository deletion and with pushes",
+  async ({ calm, by, remove, restore }) => {
+    const { index, all } = await pushSigned(calm, "v1");
+    const newer = testImage("newer");
+    const races = [
+      () => deleteRepository(calm, by()),
+      () => pushSigned(calm, "v1"),
+      () => pushImage(calm, app, newer, ["v1"]),
+    ];
+    const conflicts = [];
+    for (const race of races) {
+      await remove(index);
+      conflicts.push(
+        value(await restore(overlapped(calm, async () => void (await race())))).conflicts,
+      );
+      assert.deepEqual(await presence(calm, all), [true]);
+    }
+    assert.deepEqual(conflicts, [[], [], [{ tag: "v1", digest: newer.digest }]]);
+    assert.equal((await entriesIn(calm)).length, 1);
+  },
+);
 
-checkBin("a restore races with a repository deletion and with pushes", async ({ calm, by, remove, restore }) => {
-  const { index, all } = await pushSigned(calm, "v1");
-  const newer = testImage("newer");
-  const races = [() => deleteRepository(calm, by()), () => pushSigned(calm, "v1"), () => pushImage(calm, app, newer, ["v1"])];
-  const conflicts = [];
-  for (const race of races) {
+checkBin(
+  "a large restore that is cut off after any transaction is finished by the next",
+  async ({ calm, store, read, remove, restore }) => {
+    const tags = Array.from({ length: 300 }, (_, at) => `t${at}`);
+    const { index, all } = await pushSigned(calm, "v1", { tags, layers: 401 });
     await remove(index);
-    conflicts.push(value(await restore(overlapped(calm, async () => void (await race())))).conflicts);
-    assert.deepEqual(await presence(calm, all), [true]);
-  }
-  assert.deepEqual(conflicts, [[], [], [{ tag: "v1", digest: newer.digest }]]);
-  assert.equal((await entriesIn(calm)).length, 1);
-});
+    let runs = 0;
+    while ((await entriesIn(calm)).length > 0) {
+      let left = ++runs;
+      const transact: Store["transact"] = (body) =>
+        left-- > 0 ? store.transact(body) : Promise.reject("killed");
+      await restore({ ...overlapped(store, async () => {}), transact }).then(value, (error) =>
+        assert.equal(error, "killed"),
+      );
+      assert.deepEqual(await read(brokenInvariants), []);
+      if (await exists(calm, app, index)) assert.deepEqual(await presence(calm, all), [true]);
+    }
+    assert.ok(runs > 2);
+    for (const name of tags) assert.equal(await digestAt(calm, name), index.digest);
+  },
+);
 
-checkBin("a large restore that is cut off after any transaction is finished by the next", async ({ calm, store, read, remove, restore }) => {
-  const tags = Array.from({ length: 300 }, (_, at) => `t${at}`);
-  const { index, all } = await pushSigned(calm, "v1", { tags, layers: 401 });
-  await remove(index);
-  let runs = 0;
-  while ((await entriesIn(calm)).length > 0) {
-    let left = ++runs;
-    const transact: Store["transact"] = (body) => (left-- > 0 ? store.transact(body) : Promise.reject("killed"));
-    await restore({ ...overlapped(store, async () => {}), transact }).then(value, (error) => assert.equal(error, "killed"));
-    assert.deepEqual(await read(brokenInvariants), []);
-    if (await exists(calm, app, index)) assert.deepEqual(await presence(calm, all), [true]);
-  }
-  assert.ok(runs > 2);
-  for (const name of tags) assert.equal(await digestAt(calm, name), index.digest);
-});
-
-checkBin("a restored tag does not bring back a signature that was deleted since", async ({ calm, by, remove, restore }) => {
-  const { index, signature } = await pushSigned(calm, "v1");
-  value(await deleteTag(calm, { ...by(), tag: tag("v1") }));
-  await remove(signature);
-  value(await restore());
-  assert.deepEqual([await digestAt(calm, "v1"), await exists(calm, app, signature)], [index.digest, false]);
-});
+checkBin(
+  "a restored tag does not bring back a signature that was deleted since",
+  async ({ calm, by, remove, restore }) => {
+    const { index, signature } = await pushSigned(calm, "v1");
+    value(await deleteTag(calm, { ...by(), tag: tag("v1") }));
+    await remove(signature);
+    value(await restore());
+    assert.deepEqual(
+      [await digestAt(calm, "v1"), await exists(calm, app, signature)],
+      [index.digest, false],
+    );
+  },
+);
 
 checkBin("retention and garbage collection spare a restored image for a week", async (world) => {
   const { env, calm, restore } = world;
@@ -155,12 +231,21 @@ checkBin("retention and garbage collection spare a restored image for a week", a
   value(await restore());
   const spared: string[] = [];
   const cleanUp = async (afterMs: number) => {
-    const clock = Object.assign(Object.create(env.clock), { now: () => env.clock.now() + afterMs, sleep: async () => {}, monotonic: () => 0 });
+    const clock = Object.assign(Object.create(env.clock), {
+      now: () => env.clock.now() + afterMs,
+      sleep: async () => {},
+      monotonic: () => 0,
+    });
     const later = { ...env, clock };
     await runPolicy(later, { store: calm });
     await deleteUntagged(
       { env: later, store: calm, signal: new AbortController().signal },
-      { sinceMs: clock.now(), actor: "gc", found() {}, spared: ({ digest }) => spared.push(digest) },
+      {
+        sinceMs: clock.now(),
+        actor: "gc",
+        found() {},
+        spared: ({ digest }) => spared.push(digest),
+      },
     );
     return [await presence(calm, old.all), await presence(calm, newer.all)];
   };
@@ -172,7 +257,8 @@ checkBin("retention and garbage collection spare a restored image for a week", a
 const restorePath = "POST /projects/library/trash/restore";
 
 function clientOf({ env, call }: Api) {
-  const ask = (what: string, body?: object, authorization?: string) => call(what.replace(" ", " /api/v2.0"), { body, ...(authorization && { authorization }) });
+  const ask = (what: string, body?: object, authorization?: string) =>
+    call(what.replace(" ", " /api/v2.0"), { body, ...(authorization && { authorization }) });
   async function must(what: string, body?: object) {
     const { status, text, json } = await ask(what, body);
     assert.ok(status < 300, `${what}: ${text}`);
@@ -199,7 +285,10 @@ function clientOf({ env, call }: Api) {
   return { ask, must, ended, undo, mark };
 }
 
-function checkApi(sentence: string, body: (api: Api & ReturnType<typeof clientOf>) => Promise<void>) {
+function checkApi(
+  sentence: string,
+  body: (api: Api & ReturnType<typeof clientOf>) => Promise<void>,
+) {
   check(sentence, async (api) => {
     await turnOn(api.store);
     await body({ ...api, ...clientOf(api) });
@@ -209,144 +298,227 @@ function checkApi(sentence: string, body: (api: Api & ReturnType<typeof clientOf
 
 const immutableRule = { ...ruleOf("immutable_template", 0, { tags: "v1" }), action: "immutable" };
 
-checkApi("a newer tag is overwritten only on request, and never if it is immutable", async ({ store, ask, must }) => {
-  const { index } = await pushSigned(store, "v1", { tags: ["v1", "latest"] });
-  await must(`DELETE ${artifacts}/v1`);
-  const newer = testImage("newer");
-  await pushImage(store, app, newer, ["v1", "latest"]);
-  const latest = { repository: app, reference: "latest" };
-  for (const [body, code] of [
-    [latest, "409 CONFLICT"],
-    [{}, "400 BAD_REQUEST"],
-    [{ reference: "v1" }, "400 BAD_REQUEST"],
-    [{ ...latest, repository: "team/app" }, "400 BAD_REQUEST"],
-    [{ ...latest, reference: index.digest.slice(7, 11) }, "404 NOT_FOUND"],
-    [{ id: "\0" }, "404 NOT_FOUND"],
-  ] as const) {
-    assert.equal(codeOf(await ask(restorePath, body)), code, JSON.stringify(body));
-  }
-  const untagged = await must(restorePath, { reference: index.digest.slice(7, 19) });
-  assert.deepEqual([untagged.tags, untagged.conflicts.length], [[], 2]);
-  assert.match(untagged.warnings[0], /^Garbage collection/);
-  const moved = await must(restorePath, { ...latest, overwrite: true });
-  assert.deepEqual([moved.tags, moved.conflicts], [["latest"], [{ tag: "v1", digest: newer.digest }]]);
-  await must("POST /projects/library/immutabletagrules", immutableRule);
-  assert.equal(codeOf(await ask(restorePath, { reference: index.digest, overwrite: true })), "412 PRECONDITION");
-});
+checkApi(
+  "a newer tag is overwritten only on request, and never if it is immutable",
+  async ({ store, ask, must }) => {
+    const { index } = await pushSigned(store, "v1", { tags: ["v1", "latest"] });
+    await must(`DELETE ${artifacts}/v1`);
+    const newer = testImage("newer");
+    await pushImage(store, app, newer, ["v1", "latest"]);
+    const latest = { repository: app, reference: "latest" };
+    for (const [body, code] of [
+      [latest, "409 CONFLICT"],
+      [{}, "400 BAD_REQUEST"],
+      [{ reference: "v1" }, "400 BAD_REQUEST"],
+      [{ ...latest, repository: "team/app" }, "400 BAD_REQUEST"],
+      [{ ...latest, reference: index.digest.slice(7, 11) }, "404 NOT_FOUND"],
+      [{ id: "\0" }, "404 NOT_FOUND"],
+    ] as const) {
+      assert.equal(codeOf(await ask(restorePath, body)), code, JSON.stringify(body));
+    }
+    const untagged = await must(restorePath, { reference: index.digest.slice(7, 19) });
+    assert.deepEqual([untagged.tags, untagged.conflicts.length], [[], 2]);
+    assert.match(untagged.warnings[0], /^Garbage collection/);
+    const moved = await must(restorePath, { ...latest, overwrite: true });
+    assert.deepEqual(
+      [moved.tags, moved.conflicts],
+      [["latest"], [{ tag: "v1", digest: newer.digest }]],
+    );
+    await must("POST /projects/library/immutabletagrules", immutableRule);
+    assert.equal(
+      codeOf(await ask(restorePath, { reference: index.digest, overwrite: true })),
+      "412 PRECONDITION",
+    );
+  },
+);
 
-checkApi("a job undoes a retention execution, and the next one warns", async ({ env, store, ask, must, undo }) => {
-  await pushSigned(store, "v1", { tags: ["keep", "v1"] });
-  const { all } = await pushSigned(store, "v2");
-  for (let at = 0; at < 40; at += 1) await pushImage(store, app, testImage(`${at}`), [`b${at}`]);
-  await setPolicy({ env, calm: store }, [ruleOf("always", 0, { tags: "keep" })], { unit: "tag" });
-  const runs = "/retentions/1/executions";
-  async function retain(): Promise<number> {
-    await must(`POST ${runs}`, {});
-    return until(() => must(`GET ${runs}`).then(([run]) => run.end_time && run.id));
-  }
-  const request = { retention_execution: await retain() };
-  assert.deepEqual(await undo(request), { artifacts: 41, tags: 42 });
-  assert.match((await must("GET /restores?project=library"))[0].warnings[0], /^The retention policy/);
-  assert.deepEqual(await undo(request), {});
-  assert.match((await ask(`GET ${runs}/${await retain()}/tasks/1`)).text, /No rule retains the RESTORED/);
-  assert.deepEqual([await presence(store, all), await entriesIn(store)], [[true], []]);
-  assert.equal(codeOf(await ask("POST /restores", { retention_execution: 999 })), "404 NOT_FOUND");
-  assert.equal(codeOf(await ask("POST /restores", { project: library, retention: 1 })), "400 BAD_REQUEST");
-});
+checkApi(
+  "a job undoes a retention execution, and the next one warns",
+  async ({ env, store, ask, must, undo }) => {
+    await pushSigned(store, "v1", { tags: ["keep", "v1"] });
+    const { all } = await pushSigned(store, "v2");
+    for (let at = 0; at < 40; at += 1) await pushImage(store, app, testImage(`${at}`), [`b${at}`]);
+    await setPolicy({ env, calm: store }, [ruleOf("always", 0, { tags: "keep" })], { unit: "tag" });
+    const runs = "/retentions/1/executions";
+    async function retain(): Promise<number> {
+      await must(`POST ${runs}`, {});
+      return until(() => must(`GET ${runs}`).then(([run]) => run.end_time && run.id));
+    }
+    const request = { retention_execution: await retain() };
+    assert.deepEqual(await undo(request), { artifacts: 41, tags: 42 });
+    assert.match(
+      (await must("GET /restores?project=library"))[0].warnings[0],
+      /^The retention policy/,
+    );
+    assert.deepEqual(await undo(request), {});
+    assert.match(
+      (await ask(`GET ${runs}/${await retain()}/tasks/1`)).text,
+      /No rule retains the RESTORED/,
+    );
+    assert.deepEqual([await presence(store, all), await entriesIn(store)], [[true], []]);
+    assert.equal(
+      codeOf(await ask("POST /restores", { retention_execution: 999 })),
+      "404 NOT_FOUND",
+    );
+    assert.equal(
+      codeOf(await ask("POST /restores", { project: library, retention: 1 })),
+      "400 BAD_REQUEST",
+    );
+  },
+);
 
-checkApi("a job undoes only the last deletion of a repository", async ({ store, must, undo, mark }) => {
-  const path = "/projects/library/repositories/app";
-  const first = await pushSigned(store, "v1");
-  await must(`DELETE ${path}`);
-  await mark();
-  const second = await pushSigned(store, "v2");
-  await must(`PUT ${path}`, { description: "Shop" });
-  await must(`DELETE ${path}`);
-  assert.deepEqual(await undo({ repository: app }), { artifacts: 1, tags: 1 });
-  assert.deepEqual(await undo({ project: library }), {});
-  assert.deepEqual([await presence(store, first.all), await presence(store, second.all)], [[false], [true]]);
-  assert.equal((await must(`GET ${path}`)).description, "Shop");
-});
+checkApi(
+  "a job undoes only the last deletion of a repository",
+  async ({ store, must, undo, mark }) => {
+    const path = "/projects/library/repositories/app";
+    const first = await pushSigned(store, "v1");
+    await must(`DELETE ${path}`);
+    await mark();
+    const second = await pushSigned(store, "v2");
+    await must(`PUT ${path}`, { description: "Shop" });
+    await must(`DELETE ${path}`);
+    assert.deepEqual(await undo({ repository: app }), { artifacts: 1, tags: 1 });
+    assert.deepEqual(await undo({ project: library }), {});
+    assert.deepEqual(
+      [await presence(store, first.all), await presence(store, second.all)],
+      [[false], [true]],
+    );
+    assert.equal((await must(`GET ${path}`)).description, "Shop");
+  },
+);
 
-checkApi("a project goes back to a time, and forward again", async ({ env, store, addUser, ask, must, undo, mark }) => {
-  const push = (name: string, tags: string[]) => pushSigned(store, name, { tags, nowMs: env.clock.now() });
-  const [one, two, bare] = [await push("1", ["prod"]), await push("2", ["a", "b"]), await push("3", [])];
-  const before = await mark();
-  await must(`DELETE ${artifacts}/a`);
-  await must(`DELETE ${artifacts}/${bare.index.digest}`);
-  const bad = await push("4", ["prod", "new"]);
-  const after = await mark();
-  const state = async () => [await digestAt(store, "prod"), ...(await presence(store, [...two.all, ...bare.all])), ...(await presence(store, bad.all))];
-  assert.deepEqual(await undo({ project: library, at: before }), { artifacts: 2, tags: 3, deleted_artifacts: 1, deleted_tags: 1 });
-  assert.deepEqual(await state(), [one.index.digest, true, false]);
-  assert.deepEqual(await undo({ project: library, at: before }), {});
-  await undo({ repository: app, at: after });
-  assert.deepEqual(await state(), [bad.index.digest, false, true]);
+checkApi(
+  "a project goes back to a time, and forward again",
+  async ({ env, store, addUser, ask, must, undo, mark }) => {
+    const push = (name: string, tags: string[]) =>
+      pushSigned(store, name, { tags, nowMs: env.clock.now() });
+    const [one, two, bare] = [
+      await push("1", ["prod"]),
+      await push("2", ["a", "b"]),
+      await push("3", []),
+    ];
+    const before = await mark();
+    await must(`DELETE ${artifacts}/a`);
+    await must(`DELETE ${artifacts}/${bare.index.digest}`);
+    const bad = await push("4", ["prod", "new"]);
+    const after = await mark();
+    const state = async () => [
+      await digestAt(store, "prod"),
+      ...(await presence(store, [...two.all, ...bare.all])),
+      ...(await presence(store, bad.all)),
+    ];
+    assert.deepEqual(await undo({ project: library, at: before }), {
+      artifacts: 2,
+      tags: 3,
+      deleted_artifacts: 1,
+      deleted_tags: 1,
+    });
+    assert.deepEqual(await state(), [one.index.digest, true, false]);
+    assert.deepEqual(await undo({ project: library, at: before }), {});
+    await undo({ repository: app, at: after });
+    assert.deepEqual(await state(), [bad.index.digest, false, true]);
 
-  await must("PUT /projects/library", { metadata: { trash_retention: "off" } });
-  assert.equal((await undo({ project: library, at: before }))["failed"], 1);
-  assert.equal(await digestAt(store, "new"), bad.index.digest);
-  const { authorization } = await addUser("dev", "developer");
-  assert.equal(codeOf(await ask("POST /restores", { project: "team", at: before }, authorization)), "403 FORBIDDEN");
-  const own = await ask("POST /restores", { project: "team" }, authorization);
-  assert.equal((await ask(`GET /restores/${own.json.id}`, undefined, authorization)).status, 200);
-  assert.equal(codeOf(await ask("POST /restores", { project: library, at: "2999-01-01T00:00:00Z" })), "400 BAD_REQUEST");
-});
+    await must("PUT /projects/library", { metadata: { trash_retention: "off" } });
+    assert.equal((await undo({ project: library, at: before }))["failed"], 1);
+    assert.equal(await digestAt(store, "new"), bad.index.digest);
+    const { authorization } = await addUser("dev", "developer");
+    assert.equal(
+      codeOf(await ask("POST /restores", { project: "team", at: before }, authorization)),
+      "403 FORBIDDEN",
+    );
+    const own = await ask("POST /restores", { project: "team" }, authorization);
+    assert.equal((await ask(`GET /restores/${own.json.id}`, undefined, authorization)).status, 200);
+    assert.equal(
+      codeOf(await ask("POST /restores", { project: library, at: "2999-01-01T00:00:00Z" })),
+      "400 BAD_REQUEST",
+    );
+  },
+);
 
-checkApi("a deleted project comes back under another name with its settings", async ({ env, store, addUser, ask, must, ended }) => {
-  const team = "/projects/team";
-  const { project_id: id } = await must(`GET ${team}`);
-  await addUser("dev", "developer");
-  const { all } = await pushSigned(store, "v2", { to: repository("team/app") });
-  const key = generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey.export({ type: "spki", format: "pem" });
-  await must(`POST ${team}/signers`, { name: "ci", type: "key", public_key: key });
-  await must(`PUT ${team}`, { metadata: { enable_content_trust_cosign: "true" } });
-  await must(`PUT /quotas/${id}`, { hard: { storage: 1_000_000 } });
-  await must(`POST ${team}/immutabletagrules`, immutableRule);
-  await must(`POST ${team}/webhook/policies`, { name: "hook", enabled: false, event_types: ["PUSH_ARTIFACT"], targets: [{ type: "http", address: "https://hooks.invalid/" }] });
-  await must("POST /retentions", { scope: { ref: id }, rules: [ruleOf("always", 0)] });
-  await must("POST /labels", { name: "good", scope: "p", project_id: id });
-  await must(`POST ${team}/repositories/app/artifacts/v2/labels`, { id: 1 });
-  const sizes = (path: string) => Promise.all(["signers", "immutabletagrules", "webhook/policies", "trash", "members?entityname=dev"].map(async (part) => (await must(`GET ${path}/${part}`)).length));
-  await must(`DELETE ${team}/repositories/app`);
-  await must(`DELETE ${team}`);
-  await must("POST /projects", { project_name: "team" });
-  assert.deepEqual(await sizes(team), [0, 0, 0, 0, 0]);
-  assert.equal((await must("GET /trash/projects"))[0].name_taken, true);
-  assert.equal(codeOf(await ask(`POST /trash/projects/${id}/restore`, {})), "409 CONFLICT");
+checkApi(
+  "a deleted project comes back under another name with its settings",
+  async ({ env, store, addUser, ask, must, ended }) => {
+    const team = "/projects/team";
+    const { project_id: id } = await must(`GET ${team}`);
+    await addUser("dev", "developer");
+    const { all } = await pushSigned(store, "v2", { to: repository("team/app") });
+    const key = generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey.export({
+      type: "spki",
+      format: "pem",
+    });
+    await must(`POST ${team}/signers`, { name: "ci", type: "key", public_key: key });
+    await must(`PUT ${team}`, { metadata: { enable_content_trust_cosign: "true" } });
+    await must(`PUT /quotas/${id}`, { hard: { storage: 1_000_000 } });
+    await must(`POST ${team}/immutabletagrules`, immutableRule);
+    await must(`POST ${team}/webhook/policies`, {
+      name: "hook",
+      enabled: false,
+      event_types: ["PUSH_ARTIFACT"],
+      targets: [{ type: "http", address: "https://hooks.invalid/" }],
+    });
+    await must("POST /retentions", { scope: { ref: id }, rules: [ruleOf("always", 0)] });
+    await must("POST /labels", { name: "good", scope: "p", project_id: id });
+    await must(`POST ${team}/repositories/app/artifacts/v2/labels`, { id: 1 });
+    const sizes = (path: string) =>
+      Promise.all(
+        ["signers", "immutabletagrules", "webhook/policies", "trash", "members?entityname=dev"].map(
+          async (part) => (await must(`GET ${path}/${part}`)).length,
+        ),
+      );
+    await must(`DELETE ${team}/repositories/app`);
+    await must(`DELETE ${team}`);
+    await must("POST /projects", { project_name: "team" });
+    assert.deepEqual(await sizes(team), [0, 0, 0, 0, 0]);
+    assert.equal((await must("GET /trash/projects"))[0].name_taken, true);
+    assert.equal(codeOf(await ask(`POST /trash/projects/${id}/restore`, {})), "409 CONFLICT");
 
-  const { job } = await must(`POST /trash/projects/${id}/restore`, { name: "old" });
-  assert.equal((await ended(job)).status, "Success");
-  assert.deepEqual(await sizes("/projects/old"), [1, 1, 1, 0, 1]);
-  assert.deepEqual(await presence(store, all, repository("old/app")), [true]);
-  const { metadata } = await must("GET /projects/old");
-  assert.deepEqual([metadata.public, metadata.enable_content_trust_cosign, metadata.retention_id], ["false", "true", "2"]);
-  assert.equal((await must(`GET /quotas/${id}`)).hard.storage, 1_000_000);
-  assert.equal((await must("GET /projects/old/repositories/app/artifacts/v2?with_label=true")).labels[0].name, "good");
+    const { job } = await must(`POST /trash/projects/${id}/restore`, { name: "old" });
+    assert.equal((await ended(job)).status, "Success");
+    assert.deepEqual(await sizes("/projects/old"), [1, 1, 1, 0, 1]);
+    assert.deepEqual(await presence(store, all, repository("old/app")), [true]);
+    const { metadata } = await must("GET /projects/old");
+    assert.deepEqual(
+      [metadata.public, metadata.enable_content_trust_cosign, metadata.retention_id],
+      ["false", "true", "2"],
+    );
+    assert.equal((await must(`GET /quotas/${id}`)).hard.storage, 1_000_000);
+    assert.equal(
+      (await must("GET /projects/old/repositories/app/artifacts/v2?with_label=true")).labels[0]
+        .name,
+      "good",
+    );
 
-  await must("DELETE /projects/old/repositories/app");
-  for (const name of ["old", "team"]) await must(`DELETE /projects/${name}`);
-  assert.equal((await must(`DELETE /trash/projects/${id}`)).entries, 1);
-  assert.deepEqual(await withSnapshot(store, (reader) => listSigners(reader, id)), []);
-  for (const [afterMs, left] of [[0, 1], [dayMs, 0]] as const) {
-    await expireDeletedProjects(store, env.clock.now() + afterMs);
-    assert.equal((await must("GET /trash/projects")).length, left);
-  }
-});
+    await must("DELETE /projects/old/repositories/app");
+    for (const name of ["old", "team"]) await must(`DELETE /projects/${name}`);
+    assert.equal((await must(`DELETE /trash/projects/${id}`)).entries, 1);
+    assert.deepEqual(await withSnapshot(store, (reader) => listSigners(reader, id)), []);
+    for (const [afterMs, left] of [
+      [0, 1],
+      [dayMs, 0],
+    ] as const) {
+      await expireDeletedProjects(store, env.clock.now() + afterMs);
+      assert.equal((await must("GET /trash/projects")).length, left);
+    }
+  },
+);
 
-checkScanning("a restored image has its SBOM and is scanned again", async ({ store, call, image, publish, scan, settle }) => {
-  await turnOn(store);
-  await publish("Debian", []);
-  const pushed = await image([debianLayer([{ name: "zlib", version: "1.0-1" }])], ["v1"]);
-  await scan(pushed);
-  await call(`POST ${artifacts}/v1/scan`, { body: { scan_type: "sbom" } });
-  const sbom = async () => (await call(`GET ${artifacts}/v1?with_sbom_overview=true`)).json.sbom_overview?.sbom_digest;
-  const before = await until(sbom);
-  await call(`DELETE ${artifacts}/v1`);
-  assert.equal((await call(restorePath, { body: { reference: pushed.digest } })).status, 200);
-  assert.equal(await sbom(), before);
-  assert.equal((await settle(pushed, hasEnded)).scan_status, "Success");
-});
+checkScanning(
+  "a restored image has its SBOM and is scanned again",
+  async ({ store, call, image, publish, scan, settle }) => {
+    await turnOn(store);
+    await publish("Debian", []);
+    const pushed = await image([debianLayer([{ name: "zlib", version: "1.0-1" }])], ["v1"]);
+    await scan(pushed);
+    await call(`POST ${artifacts}/v1/scan`, { body: { scan_type: "sbom" } });
+    const sbom = async () =>
+      (await call(`GET ${artifacts}/v1?with_sbom_overview=true`)).json.sbom_overview?.sbom_digest;
+    const before = await until(sbom);
+    await call(`DELETE ${artifacts}/v1`);
+    assert.equal((await call(restorePath, { body: { reference: pushed.digest } })).status, 200);
+    assert.equal(await sbom(), before);
+    assert.equal((await settle(pushed, hasEnded)).scan_status, "Success");
+  },
+);
 
 test("undoing a replicated deletion brings the image back at both sites", async (t) => {
   const [a, b] = [await openSite(t), await openSite(t)];
