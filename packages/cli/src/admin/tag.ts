@@ -18,6 +18,7 @@ import { countMatches, warnOfProjectPrefix } from "./client/rule-matches.ts";
 import { binarySize } from "./client/sizes.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
+import { history, rollback } from "./tag-history.ts";
 import { prepareUndo } from "./trash/notices.ts";
 
 const list = verb({
@@ -219,8 +220,8 @@ const deleteRule = verb({
 
 export const tagNoun: Noun = {
   name: "tag",
-  description: "List, create and delete tags, and manage immutability rules.",
-  verbs: [list, create, remove],
+  description: "List, create, delete and roll back tags, and manage immutability rules.",
+  verbs: [list, create, remove, history, rollback],
   nouns: [
     {
       name: "immutable",

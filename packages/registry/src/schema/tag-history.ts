@@ -5,7 +5,9 @@
 //   GET  /history?at=TIME            the one entry that was in force then
 //   POST /rollback                   TagRollbackRequest → TagRollback
 
+import type { XStatic } from "typebox/schema";
 import type { Cause, CauseType } from "../core/cause.ts";
+import { time } from "./api.ts";
 
 export interface ChangeCause {
   readonly type: CauseType;
@@ -29,33 +31,67 @@ export interface TagHistoryEntry {
   /** Null if the tag was deleted. */
   readonly digest: string | null;
   readonly previous_digest: string | null;
-  /** Null, like `cause`, if the tag was written by a release that kept no history. */
+  /** Null if it is unknown, or if the caller may neither push nor list the project's members. */
   readonly user: string | null;
+  /** Null if the tag was written by a release that kept no history. */
   readonly cause: ChangeCause | null;
   /** Where the artifact of `digest` is now. A rollback to one that is `gone` fails. */
   readonly artifact: "present" | "trash" | "gone" | null;
 }
 
-/** Without `digest` or `time`, the tag goes back to its previous digest. */
-export interface TagRollbackRequest {
-  /** A digest in the tag's history, or a unique prefix of one. */
-  readonly digest?: string;
-  readonly time?: string;
-  /**
-   * The rollback fails with 409 unless the tag has this digest; an empty string stands for a deleted
-   * tag. A request with this field can be repeated safely.
-   */
-  readonly expected_digest?: string;
-}
+const textOrNull = { type: ["string", "null"] } as const;
 
-export interface TagRollback {
-  readonly repository: string;
-  readonly tag: string;
-  readonly digest: string;
-  /** Null if the tag was deleted. */
-  readonly previous_digest: string | null;
-  /** False if the tag already had the digest. */
-  readonly changed: boolean;
-  /** True if the artifact came back from the recycle bin. */
-  readonly restored: boolean;
-}
+export const tagHistoryEntrySchema = {
+  type: "object",
+  required: ["time", "action", "digest", "previous_digest", "user", "cause", "artifact"],
+  properties: {
+    time,
+    action: { type: "string", enum: ["created", "moved", "deleted", "set"] },
+    digest: textOrNull,
+    previous_digest: textOrNull,
+    user: textOrNull,
+    cause: {
+      type: ["object", "null"],
+      required: ["type"],
+      properties: {
+        type: { type: "string" },
+        execution_id: { type: "integer" },
+        remote: { type: "boolean" },
+      },
+    },
+    artifact: { ...textOrNull, enum: ["present", "trash", "gone", null] },
+  },
+} as const;
+
+/**
+ * Without `digest` or `time`, the tag goes back to its previous digest. `expected_digest` is then
+ * required, because a repeated request would otherwise undo itself.
+ */
+export const tagRollbackRequestSchema = {
+  type: "object",
+  properties: {
+    /** A digest in the tag's history, or a unique prefix of one. */
+    digest: { type: "string", maxLength: 255 },
+    time: { type: "string", maxLength: 64 },
+    /** The rollback fails with 409 unless the tag has this digest. Empty for a deleted tag. */
+    expected_digest: { type: "string", maxLength: 255 },
+  },
+} as const;
+export type TagRollbackRequest = XStatic<typeof tagRollbackRequestSchema>;
+
+export const tagRollbackSchema = {
+  type: "object",
+  required: ["repository", "tag", "digest", "previous_digest", "changed", "restored"],
+  properties: {
+    repository: { type: "string" },
+    tag: { type: "string" },
+    digest: { type: "string" },
+    /** Null if the tag was deleted. */
+    previous_digest: textOrNull,
+    /** False if the tag already had the digest. */
+    changed: { type: "boolean" },
+    /** True if the artifact came back from the recycle bin. */
+    restored: { type: "boolean" },
+  },
+} as const;
+export type TagRollback = XStatic<typeof tagRollbackSchema>;
