@@ -71,6 +71,7 @@ import type { StoreCheckDeps } from "./features/storage/check.ts";
 import { createStorageFeature } from "./features/storage/index.ts";
 import { createSystemFeature } from "./features/system/index.ts";
 import type { SystemDeps } from "./features/system/system.api.ts";
+import { createTagHistoryFeature } from "./features/tag-history/index.ts";
 import {
   createDiskGuardFeature,
   createTrashFeature,
@@ -210,6 +211,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createScannersFeature(),
     createSecurityHubFeature(env, { store: deps.store, reports: scanning.reports }),
     createLabelsFeature(),
+    createTagHistoryFeature(env, deps),
     createTrashFeature(env, deps),
     createImportedContentFeature(),
     createLdapFeature(env, deps),

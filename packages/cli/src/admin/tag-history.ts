@@ -1,7 +1,13 @@
 // `sampan tag history` and `sampan tag rollback`.
 
-import type { ChangeCause, TagHistoryEntry, TagRollback, TagRollbackRequest } from "@sampan/registry/schema";
+import type {
+  ChangeCause,
+  TagHistoryEntry,
+  TagRollback,
+  TagRollbackRequest,
+} from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
+import { warn } from "../ignored-flags.ts";
 import { printList } from "./client/lists.ts";
 import { parseArtifact, repositoryPath } from "./client/names.ts";
 import { withQuery } from "./client/paths.ts";
@@ -17,17 +23,24 @@ export const history = verb<{ at?: Date }>({
   name: "history",
   words,
   description: "List the digests that a tag has pointed at. The newest change comes first.",
-  options: [{ flags: "--at <TIME>", means: "print only the digest at that time", parse: parseTime }],
+  options: [
+    { flags: "--at <TIME>", means: "print only the digest at that time", parse: parseTime },
+  ],
   quiet: "the digests",
   notes: timeNote,
-  examples: ["sampan tag history team-a/app:prod", "sampan tag history team-a/app:prod --at '2h ago'"],
+  examples: [
+    "sampan tag history team-a/app:prod",
+    "sampan tag history team-a/app:prod --at '2h ago'",
+  ],
   async run(call, name) {
     const path = `${tagPath(call, name)}/history`;
     const at = call.options.at?.toISOString();
     if (at !== undefined) {
       const entry = await firstEntry(call, withQuery(path, { at }));
       if (entry.digest === null) {
-        throw new CommandFailure(`tag ${name} did not exist at ${at}: it was deleted at ${entry.time}`);
+        throw new CommandFailure(
+          `tag ${name} did not exist at ${at}: it was deleted at ${entry.time}`,
+        );
       }
       return printDone(call, { text: entry.digest, json: entry, name: entry.digest });
     }
@@ -71,13 +84,15 @@ export const rollback = verb<{ to?: TagRollbackRequest }>({
     const path = tagPath(call, name);
     const newest = await firstEntry(call, `${path}/history?page_size=1`);
     const request = { ...call.options.to, expected_digest: newest.digest ?? "" };
-    const done = (await call.server.demand("POST", `${path}/rollback`, request)).body as TagRollback;
+    const done = (await call.server.demand("POST", `${path}/rollback`, request))
+      .body as TagRollback;
     const tag = `${done.repository}:${done.tag}`;
     const lines = done.changed
       ? [`rolled back ${tag} to ${done.digest}`, `it was ${done.previous_digest ?? "deleted"}`]
       : [`${tag} already points at ${done.digest}`];
     if (done.restored) lines.push("restored the artifact from the recycle bin");
     printDone(call, { text: lines.join("\n"), json: done, name: done.digest });
+    for (const warning of done.warnings ?? []) warn(call.terminal, warning);
   },
 });
 

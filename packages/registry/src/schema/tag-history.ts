@@ -92,6 +92,7 @@ export const tagRollbackSchema = {
     changed: { type: "boolean" },
     /** True if the artifact came back from the recycle bin. */
     restored: { type: "boolean" },
+    warnings: { type: "array", items: { type: "string" } },
   },
 } as const;
 export type TagRollback = XStatic<typeof tagRollbackSchema>;

@@ -17,16 +17,13 @@ import { type Cause, causeTypes } from "../../core/cause.ts";
 import { textSegment, u8Segment, u32Segment, u64Segment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, readFeatureKey } from "../../meta/keys.ts";
 import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+import { pathOf } from "../trash/entries/keys.store.ts";
 
 export interface ProjectTag {
   readonly projectId: number;
   /** The repository without its project, which may be restored under another name. */
   readonly path: string;
   readonly tag: Tag;
-}
-
-export function pathOf(repository: RepositoryName): string {
-  return repository.slice(repository.indexOf("/") + 1);
 }
 
 interface Change {

@@ -13,12 +13,30 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../management/rout
 import { projectIn, read } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { manifestKey, tagKey } from "../../meta/keys.ts";
-import { arrayOf, changeCauseOf, type TagHistoryEntry, tagHistoryEntrySchema } from "../../schema/index.ts";
-import { repositoryIn, repositoryParams, repositoryPath, tagParams } from "../artifacts/path-params.api.ts";
+import {
+  arrayOf,
+  changeCauseOf,
+  type TagHistoryEntry,
+  tagHistoryEntrySchema,
+} from "../../schema/index.ts";
+import {
+  repositoryIn,
+  repositoryParams,
+  repositoryPath,
+  tagParams,
+} from "../artifacts/path-params.api.ts";
+import { pathOf } from "../trash/entries/keys.store.ts";
 import { findNewestEntry } from "../trash/entries/search.store.ts";
-import { type ProjectTag, pathOf } from "./changes.store.ts";
+import type { ProjectTag } from "./changes.store.ts";
 import { completeSinceMs } from "./horizon.store.ts";
-import { changesRange, type PastState, readChanges, stateAt, type Timeline, timelineOf } from "./timeline.store.ts";
+import {
+  changesRange,
+  type PastState,
+  readChanges,
+  stateAt,
+  type Timeline,
+  timelineOf,
+} from "./timeline.store.ts";
 
 export const historyParams = {
   type: "object",

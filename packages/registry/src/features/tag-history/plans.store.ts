@@ -7,12 +7,12 @@ import type { Cause } from "../../core/cause.ts";
 import { textSegment, u32Segment } from "../../meta/key-segments.ts";
 import { bytes, tagKey, under } from "../../meta/keys.ts";
 import { findProject, type Project } from "../projects/projects.store.ts";
+import { pathOf } from "../trash/entries/keys.store.ts";
 import {
   changesPrefix,
   decodeChange,
   executionPrefix,
   type ProjectTag,
-  pathOf,
   type StoredChange,
   tagSegments,
 } from "./changes.store.ts";
