@@ -3,6 +3,7 @@
 //   GET /system/trash/status               ApiTrashStatus of all projects, including deleted ones
 //   GET /projects/{project}/trash/status   ApiTrashStatus
 //   GET /projects/{project}/trash/period   ApiTrashPeriod, without the cost of counting
+//   GET /system/trash/period               the same of the system
 
 import type { XStatic } from "typebox/schema";
 

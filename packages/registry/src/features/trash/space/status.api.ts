@@ -18,6 +18,14 @@ export const statusRoutes: readonly Route<ReadUsage>[] = [
     handle: getStatus,
   },
   {
+    operation: "sampanGetSystemTrashPeriod",
+    method: "GET",
+    path: "/api/v2.0/system/trash/period",
+    access: { system: "garbage-collection:read" },
+    schema: { reply: trashPeriodSchema },
+    handle: async (context, request) => reply(200, await periodOf(context, request)),
+  },
+  {
     operation: "sampanGetTrashStatus",
     method: "GET",
     path: "/api/v2.0/projects/:project/trash/status",
