@@ -92,6 +92,7 @@ const first = { limit: 1, keysOnly: true };
  * anything, and call it again in a new transaction.
  */
 export async function capture(transaction: Transaction, what: Capture): Promise<boolean> {
+  if (what.cause.type === "replication" && (await isJustCopied(transaction, what))) return true;
   const begun = await findBegun(transaction, what);
   if (begun === "copied") return true;
   let entry = begun?.entry ?? (await createEntry(transaction, what));
@@ -162,6 +163,20 @@ async function createEntry(transaction: Transaction, what: Capture): Promise<Tra
 
 const mergedMax = 128;
 const mergeWindowMs = 10 * 60_000;
+
+/**
+ * Replication also deletes each child and accessory, and may get there before the artifact's own
+ * deletion does. Returns true if the artifact's entry has all that this step removes.
+ */
+async function isJustCopied(reader: Reader, what: Capture): Promise<boolean> {
+  const { projectId, digest } = what;
+  const [newest] = await reader.scan(under(byDigest(what, digest)), { ...first, reverse: true });
+  const entry = newest && (await findEntry(reader, { projectId, id: idIn(newest.key) }));
+  if (entry?.kind !== "artifact" || entry.digest === digest) return false;
+  if (!isSameOrigin(entry, what) || what.nowMs - entry.deletedMs > mergeWindowMs) return false;
+  const tags = await reader.getMany(what.tags.map((tag) => entryTagKey(entry, digest, tag)));
+  return !tags.includes(null);
+}
 
 /**
  * Replication deletes an artifact's tags one by one, and then the artifact. This moves those tags into
