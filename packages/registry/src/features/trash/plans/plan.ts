@@ -1,6 +1,6 @@
 // Lists the steps of a selection, and sums up steps that are planned or done.
 
-import type { Reader } from "@sampan/kv/txn";
+import type { Reader, Snapshot } from "@sampan/kv/txn";
 import {
   type ApiRestoreCounts,
   type ApiRestorePlan,
@@ -15,7 +15,7 @@ import { pointInTimeSteps } from "./point-in-time.store.ts";
 import { noCounts } from "./queue.ts";
 import type { Selection, Step } from "./steps.store.ts";
 
-export async function* stepsOf(reader: Reader, selection: Selection): AsyncGenerator<Step> {
+export async function* stepsOf(reader: Snapshot, selection: Selection): AsyncGenerator<Step> {
   const { execution, atMs, projectId } = selection;
   if (execution !== undefined) return yield* executionSteps(reader, selection, execution);
   const project = await findProjectById(reader, projectId ?? 0);
@@ -24,7 +24,7 @@ export async function* stepsOf(reader: Reader, selection: Selection): AsyncGener
   else yield* pointInTimeSteps(reader, { ...selection, project, atMs });
 }
 
-export async function planRestore(reader: Reader, selection: Selection): Promise<ApiRestorePlan> {
+export async function planRestore(reader: Snapshot, selection: Selection): Promise<ApiRestorePlan> {
   const summary = new Summary(noCounts);
   for await (const step of stepsOf(reader, selection)) summary.add(step);
   const { counts, total, problems, others } = summary;

@@ -2,7 +2,7 @@
 // deleted since, then the removal of those that were pushed since. Accessories follow their subject, so
 // an image that stays keeps its newer signatures.
 
-import type { Reader } from "@sampan/kv/txn";
+import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
 import { subjectOfTag } from "../../../content/tags/accessory-tags.ts";
@@ -38,7 +38,7 @@ interface Scope extends Selection {
 /** Beyond this many artifacts a plan may list steps that turn out to have nothing to do. */
 const keptMax = 100_000;
 
-export async function* pointInTimeSteps(reader: Reader, scope: Scope): AsyncGenerator<Step> {
+export async function* pointInTimeSteps(reader: Snapshot, scope: Scope): AsyncGenerator<Step> {
   const { project, path, atMs, askedMs } = scope;
   const only = path === undefined ? null : repositoryOf(project, { projectId: project.id, path });
   const isUndoable = (await readTrashPeriod(reader, project)).periodMs > 0;

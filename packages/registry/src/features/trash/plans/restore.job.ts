@@ -1,7 +1,7 @@
 // Runs the steps of a restore plan. A step that fails does not stop the others.
 
 import { ok } from "@sampan/env";
-import { type Reader, snapshotAgeMsMax } from "@sampan/kv/txn";
+import { type Reader, type Snapshot, snapshotAgeMsMax } from "@sampan/kv/txn";
 import { deleteTagUnless } from "../../../content/manifests/manifest-removal.ts";
 import { findListedManifest } from "../../../content/manifests/manifests.ts";
 import { FinalJobError, type JobContext } from "../../../jobs/job-kind.ts";
@@ -46,7 +46,7 @@ export async function runRestore(given: Omit<Run, "cause">): Promise<void> {
 }
 
 /** Returns false if the rest has to be planned on a newer snapshot. */
-async function runPass(run: Run, reader: Reader, summary: Summary): Promise<boolean> {
+async function runPass(run: Run, reader: Snapshot, summary: Summary): Promise<boolean> {
   const { clock } = run.env;
   const startMs = clock.monotonic();
   let batch: Step[] = [];

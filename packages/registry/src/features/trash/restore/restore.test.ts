@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import test from "node:test";
-import { type Store } from "@sampan/kv/txn";
+import type { Store } from "@sampan/kv/txn";
 import { strictCalm, strictStorm } from "@sampan/kv/txn/strict";
 import { debianLayer } from "@sampan/scanner/testing";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
@@ -143,7 +143,7 @@ checkBin(
 checkBin(
   "a restore that loses to a quota, read-only mode or a purge leaves nothing",
   async ({ calm, read, by, remove, restore }) => {
-    const limit = (hardBytes: number) => setQuota(calm, { ...by(), project: library, hardBytes });
+    const limit = (hardBytes: number) => setQuota(calm, { ...by(), project: library, hardBytes, estimateBytes: 0 });
     await limit(1_000_000);
     const { index, all } = await pushSigned(calm, "v1");
     await remove(index);
@@ -525,9 +525,9 @@ test("undoing a replicated deletion brings the image back at both sites", async 
   await turnOn(b.store);
   const [toB, toA] = [await a.link(b), await b.link(a)];
   const settle = async () => {
-    await caughtUp(a, toB);
-    await caughtUp(b, toA);
-    await caughtUp(a, toB);
+    await caughtUp(a, toB.id);
+    await caughtUp(b, toA.id);
+    await caughtUp(a, toB.id);
     return [await a.digestOf(app, "v1"), await b.digestOf(app, "v1")];
   };
   const { digest } = await a.push(`${app}:v1`, "one");
