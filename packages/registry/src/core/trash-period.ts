@@ -5,7 +5,7 @@ import { parseBoolean, parseDuration } from "@sampan/env/parse";
 
 const dayMs = 86_400_000;
 export const defaultTrashPeriodMs = 7 * dayMs;
-const trashPeriodMsMax = 365 * dayMs;
+export const trashPeriodMsMax = 365 * dayMs;
 const periodCharsMax = 64;
 
 const ok = <Value>(value: Value) => ({ ok: true, value }) as const;
