@@ -103,7 +103,7 @@ const counts = {
   deleted_tags: integer,
   /** The storage that garbage collection can free because of these deletions. */
   freed_bytes: integer,
-  /** Further storage that is freed when they leave the recycle bin. Absent if there is none. */
+  /** The part of it that is freed only when they leave the recycle bin. Absent if there is none. */
   trash_bytes: integer,
 } as const;
 

@@ -52,7 +52,7 @@ function resultOf(counts: Task | Execution, isDryRun: boolean | undefined): stri
   const later = counts.trash_bytes
     ? ` now and ${binarySize(counts.trash_bytes)} when they leave the recycle bin`
     : "";
-  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${binarySize(bytes)}${later}`;
+  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${binarySize(bytes - (counts.trash_bytes ?? 0))}${later}`;
 }
 
 export function summaryOf(execution: Execution): string {
@@ -114,7 +114,8 @@ undo a run with: sampan trash restore PROJECT --retention EXECUTION`,
     const hasSucceeded = ended.status === "Success";
     const text = hasSucceeded ? `${summaryOf(ended)}\n${details}` : summaryOf(ended);
     printDone(call, { text, json: ended, name: id });
-    if (!dryRun && (ended.deleted_artifacts || ended.deleted_tags)) undo.print(`${project} --retention ${id}`, "out");
+    if (!dryRun && (ended.deleted_artifacts || ended.deleted_tags))
+      undo.print(`${project} --retention ${id}`, "out");
     if (!hasSucceeded) throw new CommandFailure(`${name} ${stateOf(ended)}; ${details}`);
   },
 });
@@ -127,7 +128,7 @@ async function printRepositories(call: Call, policy: ApiRetentionPolicy, id: num
       stateOf(task),
       String(task.total ?? 0),
       String(task.retained ?? 0),
-      task.freed_bytes === undefined ? "-" : binarySize(task.freed_bytes),
+      task.freed_bytes === undefined ? "-" : binarySize(task.freed_bytes - (task.trash_bytes ?? 0)),
     ]);
     if (rows.length > 0) table.add(rows);
   }

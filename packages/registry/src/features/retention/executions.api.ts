@@ -169,7 +169,7 @@ function apiResult(counts: Counts, { startMs, endMs }: Task | Execution) {
     retained: counts.retained,
     deleted_artifacts: counts.deletedArtifacts,
     deleted_tags: counts.deletedTags,
-    freed_bytes: counts.freedBytes,
+    freed_bytes: counts.freedBytes + (counts.trashBytes ?? 0),
     ...(counts.trashBytes ? { trash_bytes: counts.trashBytes } : {}),
   };
 }
