@@ -12,6 +12,10 @@ export function artifactLink(repository: string, digest: string): string {
   return `${linkBelowProject(repository, "artifacts")}@${digest}`;
 }
 
+export function tagHistoryLink(repository: string, tag: string): string {
+  return `${linkBelowProject(repository, "history")}:${tag}`;
+}
+
 function linkBelowProject(repository: string, kind: string): string {
   const [project = "", ...rest] = repository.split("/");
   return `${projectLink(project)}/${kind}/${rest.map(encodeURIComponent).join("/")}`;

@@ -31,8 +31,8 @@ createRoot(document.getElementById("root") ?? document.body).render(
       defaultColorScheme="auto"
       getStyleNonce={() => nonce}
     >
-      <Notifications />
       <QueryClientProvider client={queryClient}>
+        <Notifications />
         <RouterProvider router={createBrowserRouter(routes)} />
       </QueryClientProvider>
     </MantineProvider>

@@ -18,6 +18,7 @@ import { RequireAdmin, RequireUser, SessionRoot } from "./shell/guards.tsx";
 import { Layout } from "./shell/layout.tsx";
 import { ProjectRoot, ProjectTabs } from "./shell/project-layout.tsx";
 import { CrashPage, NotFoundPage } from "./shell/status-pages.tsx";
+import { tagHistoryRoutes, trashRoutes, trashTabs } from "./pages/undo/routes.ts";
 
 const projectRoute: RouteObject = {
   path: "projects/:project",
@@ -34,9 +35,11 @@ const projectRoute: RouteObject = {
         ...preheatTabs,
         ...retentionTabs,
         ...webhookTabs,
+        ...trashTabs,
       ],
     },
     ...artifactRoutes,
+    ...tagHistoryRoutes,
   ],
 };
 
@@ -51,6 +54,7 @@ const adminRoute: RouteObject = {
     ...systemRoutes,
     ...clusterRoutes,
     ...preheatRoutes,
+    ...trashRoutes,
   ],
 };
 

@@ -93,3 +93,11 @@ export async function request(
 export async function getJson<Body>(target: string, options?: RequestOptions): Promise<Body> {
   return (await request("GET", target, options)).json();
 }
+
+export async function postJson<Body>(
+  target: string,
+  body: unknown,
+  signal?: AbortSignal,
+): Promise<Body> {
+  return (await request("POST", target, { body, signal })).json();
+}

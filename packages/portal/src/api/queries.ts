@@ -12,6 +12,7 @@ import {
 } from "@tanstack/react-query";
 import { commonText } from "../i18n/shared-messages.ts";
 import { ApiError, isRejected, noSessionRenewal, type Query, request } from "./client.ts";
+import type { ReactNode } from "react";
 
 export const sessionKey = ["session"];
 const pollMs = 1_500;
@@ -131,13 +132,18 @@ export function useAction<Input = void, Output = unknown>(
   });
 }
 
-export function notify(message: string, color: "green" | "red"): void {
-  const closeButtonProps = { "aria-label": commonText("close") };
-  notifications.show({
+/** Returns the notification's ID. Warnings and errors stay until the user closes them. */
+export function notify(
+  message: ReactNode,
+  color: "green" | "yellow" | "red",
+  successMs = 4_000,
+): string {
+  return notifications.show({
     message,
     color,
-    closeButtonProps,
-    autoClose: color === "red" ? false : 4_000,
+    className: "wrap-anywhere",
+    closeButtonProps: { "aria-label": commonText("close") },
+    autoClose: color === "green" && successMs,
   });
 }
 

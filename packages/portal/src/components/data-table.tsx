@@ -120,7 +120,7 @@ function Heading<Row>({ column, list }: { column: Column<Row>; list?: ListState 
   );
 }
 
-function Pages({ list, total }: { list: ListState; total: number }): ReactNode {
+export function Pages({ list, total }: { list: ListState; total: number }): ReactNode {
   const t = useCommonText();
   const { number } = useFormats();
   const first = number((list.page - 1) * pageSize + 1);

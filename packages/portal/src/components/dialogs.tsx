@@ -36,6 +36,8 @@ export function Dialog({ title, size, onClose, children }: DialogProps): ReactNo
 export interface FormDialogProps<Output> extends DialogProps {
   readonly submitLabel: string;
   readonly isDestructive?: boolean;
+  /** Disables the submit button, for example until the consequences have loaded. */
+  readonly isDisabled?: boolean;
   /** Marks the invalid fields, and returns false if there are any. */
   readonly validate?: () => boolean;
   readonly submit: () => Promise<Output>;
@@ -71,6 +73,7 @@ export function FormDialog<Output>(props: FormDialogProps<Output>): ReactNode {
             <Button
               type="submit"
               color={isDestructive ? "red.9" : undefined}
+              disabled={props.isDisabled}
               loading={action.isPending}
             >
               {submitLabel}

@@ -5,6 +5,8 @@ export interface Formats {
   /** In binary units, as the command line shows them. */
   bytes(value: number): string;
   duration(ms: number): string;
+  /** A configured duration, such as "45 days". It is not rounded. */
+  period(ms: number): string;
   dateTime(time: Date): string;
   /** For example "3 hours ago". */
   relative(time: Date, now: Date): string;
@@ -38,6 +40,10 @@ export function createFormats(language: string): Formats {
         unit,
         maximumFractionDigits: 1,
       });
+    },
+    period(ms) {
+      const [unit, size] = timeUnits.slice(2).find(([, size]) => ms % size === 0) ?? timeUnits[5];
+      return (ms / size).toLocaleString(language, { style: "unit", unit, unitDisplay: "long" });
     },
     dateTime: (time) => dates.format(time),
     relative(time, now) {

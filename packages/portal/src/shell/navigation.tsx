@@ -2,6 +2,7 @@
 
 import { NavLink, Text } from "@mantine/core";
 import {
+  ArchiveRestore,
   ArrowLeftRight,
   Bot,
   Database,
@@ -37,6 +38,7 @@ const groups = [
       ["replication", "/admin/replication", ArrowLeftRight],
       ["quotas", "/admin/quotas", Gauge],
       ["labels", "/admin/labels", Tags],
+      ["trash", "/admin/trash", ArchiveRestore],
       ["auditLog", "/admin/audit-log", ScrollText],
       ["authentication", "/admin/authentication", KeyRound],
       ["settings", "/admin/settings", Settings],

@@ -25,6 +25,7 @@ const tabs = [
   { path: "labels", label: "labels", needs: "label:create" },
   { path: "immutable-tags", label: "immutableTags", needs: "immutable-tag:list" },
   { path: "retention", label: "retention", needs: "tag-retention:read" },
+  { path: "trash", label: "trash", needs: "repository:push" },
   { path: "webhooks", label: "webhooks", needs: "notification-policy:list" },
   { path: "preheat", label: "preheat", needs: "preheat-policy:list" },
   { path: "audit-log", label: "auditLog", needs: "log:list" },

@@ -3,7 +3,7 @@
 
 import { Menu } from "@mantine/core";
 import type { ApiArtifact, ApiTag } from "@sampan/registry/schema";
-import { Bookmark, CopyPlus, ScanSearch, Tag, Trash2, X } from "lucide-react";
+import { Bookmark, CopyPlus, History, ScanSearch, Tag, Trash2, X } from "lucide-react";
 import type { ReactNode } from "react";
 import { request } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
@@ -16,6 +16,8 @@ import { DeleteDialog } from "./delete-dialog.tsx";
 import { LabelsDialog } from "./labels-dialog.tsx";
 import { useText } from "./messages.ts";
 import { AddTagDialog, RemoveTagDialog } from "./tag-dialogs.tsx";
+import { Link } from "react-router";
+import { tagHistoryLink } from "../../links.ts";
 
 export type OpenAction = { readonly artifact: ApiArtifact } & (
   | { readonly type: "addTag" | "labels" | "copy" | "delete" }
@@ -54,9 +56,18 @@ export function ArtifactMenu({ repository, artifact, tag, onOpen }: ArtifactMenu
   const allowed = useAllowedActions(artifact);
   const target = artifactTarget(repository, artifact.digest);
   const scan = useAction(() => request("POST", `${target}/scan`), { success: t("scanStarted") });
-  if (!Object.values(allowed).includes(true)) return null;
+  if (!tag && !Object.values(allowed).includes(true)) return null;
   return (
     <RowMenu name={tag?.name ?? shortDigest(artifact.digest)}>
+      {tag && (
+        <Menu.Item
+          component={Link}
+          to={tagHistoryLink(repository, tag.name)}
+          leftSection={<History size={15} />}
+        >
+          {t("tagHistory")}
+        </Menu.Item>
+      )}
       {allowed.addTag && (
         <Menu.Item
           leftSection={<Tag size={15} />}

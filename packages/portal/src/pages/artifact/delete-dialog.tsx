@@ -4,15 +4,17 @@ import { Button, Group, List, Stack, Text } from "@mantine/core";
 import type { ApiTag } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { flushSync } from "react-dom";
-import { request } from "../../api/client.ts";
+import { useProject } from "../../api/session.ts";
 import { queryClient, usePage } from "../../api/queries.ts";
-import { ConfirmDialog, Dialog } from "../../components/dialogs.tsx";
+import { Dialog } from "../../components/dialogs.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { TagBadges } from "./artifact-badges.tsx";
 import { shortDigest } from "./artifact-facts.ts";
 import { type ArtifactDialogProps, artifactTarget } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
+import { DeletionDialog } from "../undo/deletion-dialog.tsx";
+import { restoreEntry } from "../undo/outcomes.tsx";
 
 const tagsShownMax = 20;
 
@@ -24,6 +26,7 @@ export function DeleteDialog(props: DeleteDialogProps): ReactNode {
   const { repository, artifact, onClose, onDeleted } = props;
   const t = useText();
   const common = useCommonText();
+  const { project } = useProject();
   const target = artifactTarget(repository, artifact.digest);
   const [isDeleted, setDeleted] = useState(false);
   // A row of the tag list does not know the artifact's other tags.
@@ -31,8 +34,7 @@ export function DeleteDialog(props: DeleteDialogProps): ReactNode {
     query: { page_size: 0, with_immutable_status: true },
     enabled: !isDeleted,
   });
-  const submit = async (): Promise<void> => {
-    await request("DELETE", target);
+  const forget = (): void => {
     flushSync(() => setDeleted(true));
     onDeleted?.();
     // Reloading these would fail with 404.
@@ -60,12 +62,13 @@ export function DeleteDialog(props: DeleteDialogProps): ReactNode {
   const signatures = accessories.filter(({ type }) => type.startsWith("signature.")).length;
   const others = accessories.length - signatures;
   return (
-    <ConfirmDialog
+    <DeletionDialog
       title={t("deleteArtifact")}
-      submitLabel={common("delete")}
+      target={target}
       success={t("artifactDeleted")}
-      validate={() => !tags.isPending}
-      submit={submit}
+      isDisabled={tags.isPending}
+      undo={() => restoreEntry(project.name, { repository, reference: artifact.digest })}
+      onDeleted={forget}
       onClose={onClose}
     >
       {t("deleteWarning", { name: `${repository}@${shortDigest(artifact.digest)}` })}
@@ -95,6 +98,6 @@ export function DeleteDialog(props: DeleteDialogProps): ReactNode {
           )
         }
       </Loaded>
-    </ConfirmDialog>
+    </DeletionDialog>
   );
 }

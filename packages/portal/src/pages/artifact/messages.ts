@@ -76,6 +76,9 @@ export const { useText } = defineMessages(
     removeTagWarning:
       "Pulling {{name}} will no longer work. The artifact {{digest}} and its other tags stay. " +
       "If it has no other tag, garbage collection may delete it.",
+    removeTagUndo:
+      "You can bring the tag back from its history for as long as the artifact is stored.",
+    tagHistory: "Tag history",
     tagRemoved: "Tag {{tag}} removed",
     editLabels: "Edit labels",
     noLabelsHint:
@@ -93,7 +96,7 @@ export const { useText } = defineMessages(
     scan: "Scan",
     scanStarted: "Scan started",
     deleteArtifact: "Delete artifact",
-    deleteWarning: "{{name}} will be deleted. This cannot be undone.",
+    deleteWarning: "{{name}} will be deleted.",
     deletedWithIt: "This also deletes:",
     deletedTags_one: "1 tag",
     deletedTags_other: "{{count}} tags",
@@ -221,6 +224,8 @@ export const { useText } = defineMessages(
     removeNamedTag: "移除 Tag {{tag}}",
     removeTagWarning:
       "移除后将无法拉取 {{name}}。制品 {{digest}} 及其他 Tag 会保留；如果没有其他 Tag，它可能被垃圾清理删除。",
+    removeTagUndo: "只要制品仍被保存，就可以从 Tag 历史中恢复此 Tag。",
+    tagHistory: "Tag 历史",
     tagRemoved: "已移除 Tag {{tag}}",
     editLabels: "编辑标签",
     noLabelsHint: "暂无标签。维护人员可以在项目的“标签”页中创建。",
@@ -234,7 +239,7 @@ export const { useText } = defineMessages(
     scan: "扫描",
     scanStarted: "扫描已开始",
     deleteArtifact: "删除制品",
-    deleteWarning: "将删除 {{name}}，此操作无法撤销。",
+    deleteWarning: "将删除 {{name}}。",
     deletedWithIt: "同时删除：",
     deletedTags: "{{count}} 个 Tag",
     deletedChildren: "{{count}} 个子清单（仍被 Tag 或其他索引使用的除外）",

@@ -18,6 +18,7 @@ import { DigestList, TagList } from "./artifact-lists.tsx";
 import { nameInProject } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 import { RepositoryDescription } from "./repository-description.tsx";
+import { RestoreToTimeButton } from "../undo/restore-plan.tsx";
 
 const tabs = ["tags", "digests", "description"] as const;
 
@@ -58,6 +59,7 @@ function Repository({ repository }: { readonly repository: ApiRepository }): Rea
           { label: t("projects"), to: "/projects" },
           { label: project.name, to: projectLink(project.name) },
         ]}
+        actions={<RestoreToTimeButton repository={name} />}
         description={
           <Group gap="md">
             <span>{t("artifactCount", { count: artifacts, number: number(artifacts) })}</span>

@@ -8,6 +8,11 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { parseTags, shortDigest } from "./artifact-facts.ts";
 import { type ArtifactDialogProps, artifactTarget } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
+import { restoreEntry, rollBack } from "../undo/outcomes.tsx";
+import { usePeriod } from "../undo/period.tsx";
+import { offerUndo } from "../undo/undo-offer.tsx";
+import { notify } from "../../api/queries.ts";
+import { useProject } from "../../api/session.ts";
 
 export function AddTagDialog({ repository, artifact, onClose }: ArtifactDialogProps): ReactNode {
   const t = useText();
@@ -61,18 +66,30 @@ export function RemoveTagDialog(props: ArtifactDialogProps & { readonly tag: str
   const t = useText();
   const common = useCommonText();
   const target = artifactTarget(repository, artifact.digest) + path`/tags/${tag}`;
+  const { project } = useProject();
+  const hasBin = Boolean(usePeriod().data?.retention_seconds);
+  // A rollback needs no recycle bin, but would leave the tag's entry in it.
+  const undo = (): Promise<void> =>
+    hasBin
+      ? restoreEntry(project.name, { repository, reference: tag })
+      : rollBack(repository, tag, { digest: artifact.digest, expected_digest: "" });
+  const submit = async (): Promise<void> => {
+    await request("DELETE", target);
+    if (project.registry_id) notify(t("tagRemoved", { tag }), "green");
+    else offerUndo(t("tagRemoved", { tag }), undo);
+  };
   return (
     <ConfirmDialog
       title={t("removeTag")}
       submitLabel={common("remove")}
-      success={t("tagRemoved", { tag })}
-      submit={() => request("DELETE", target)}
+      submit={submit}
       onClose={onClose}
     >
       {t("removeTagWarning", {
         name: `${repository}:${tag}`,
         digest: shortDigest(artifact.digest),
-      })}
+      })}{" "}
+      {!project.registry_id && t("removeTagUndo")}
     </ConfirmDialog>
   );
 }

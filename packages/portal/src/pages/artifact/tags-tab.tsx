@@ -1,8 +1,8 @@
 // All tags of one artifact.
 
-import { Button, Group } from "@mantine/core";
+import { ActionIcon, Button, Group } from "@mantine/core";
 import type { ApiTag } from "@sampan/registry/schema";
-import { Tag } from "lucide-react";
+import { History, Tag } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { usePage } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
@@ -17,6 +17,8 @@ import { pullCommand, pullTools } from "./artifact-facts.ts";
 import { type ArtifactProps, artifactTarget } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 import { RemoveTagDialog } from "./tag-dialogs.tsx";
+import { Link } from "react-router";
+import { tagHistoryLink } from "../../links.ts";
 
 export function TagsTab(props: ArtifactProps): ReactNode {
   const { repository, artifact } = props;
@@ -41,6 +43,15 @@ export function TagsTab(props: ArtifactProps): ReactNode {
         text={pullCommand(pullTools(artifact)[0], `${registryHost}/${repository}`, tag.name)}
         label={t("copyPullCommand")}
       />
+      <ActionIcon
+        component={Link}
+        to={tagHistoryLink(repository, tag.name)}
+        variant="subtle"
+        color="gray"
+        title={t("tagHistory")}
+      >
+        <History size={16} />
+      </ActionIcon>
       {can("tag:delete") && (
         <Button
           variant="default"

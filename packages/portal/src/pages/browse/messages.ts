@@ -59,10 +59,8 @@ export const { useText } = defineMessages(
     stepPackage: "Package the chart",
     stepPull: "Pull with this project in front of the upstream name",
     deleteRepository: "Delete repository",
-    deleteWarning_one:
-      "{{name}} will be deleted, with its {{count}} artifact and all tags. This cannot be undone.",
-    deleteWarning_other:
-      "{{name}} will be deleted, with its {{count}} artifacts and all tags. This cannot be undone.",
+    deleteWarning_one: "{{name}} will be deleted, with its {{count}} artifact and all tags.",
+    deleteWarning_other: "{{name}} will be deleted, with its {{count}} artifacts and all tags.",
     repositoryDeleted: "Repository deleted",
   },
   {
@@ -118,7 +116,7 @@ export const { useText } = defineMessages(
     stepPackage: "打包 Chart",
     stepPull: "在上游名称前加上此项目进行拉取",
     deleteRepository: "删除镜像仓库",
-    deleteWarning: "将删除 {{name}} 及其 {{count}} 个制品和所有 Tag。此操作无法撤销。",
+    deleteWarning: "将删除 {{name}} 及其 {{count}} 个制品和所有 Tag。",
     repositoryDeleted: "镜像仓库已删除",
   },
 );

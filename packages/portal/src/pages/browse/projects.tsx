@@ -17,6 +17,7 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useProjectColumns } from "./columns.tsx";
 import { useText } from "./messages.ts";
 import { NewProjectDialog } from "./new-project.tsx";
+import { TurnOnSuggestion } from "../undo/period.tsx";
 
 const visibilities = ["public", "private"] as const;
 
@@ -56,6 +57,7 @@ export function ProjectsPage(): ReactNode {
           )
         }
       />
+      {isAdmin && <TurnOnSuggestion isAside />}
       {!isVisitor && <KeyFigures />}
       <Toolbar list={list}>
         {!isVisitor && (

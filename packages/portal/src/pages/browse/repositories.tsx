@@ -5,11 +5,11 @@ import { Badge, Box, Button, Menu, Progress, Text } from "@mantine/core";
 import type { ApiProjectSummary, ApiRepository } from "@sampan/registry/schema";
 import { Package, Terminal, Trash2 } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, repositoryPath, request } from "../../api/client.ts";
+import { path, repositoryPath } from "../../api/client.ts";
 import { useJson, usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { DataTable } from "../../components/data-table.tsx";
-import { ConfirmDialog, Dialog } from "../../components/dialogs.tsx";
+import { Dialog } from "../../components/dialogs.tsx";
 import { contains, useListState } from "../../components/list-state.ts";
 import { Stat } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
@@ -19,6 +19,8 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useRepositoryColumns } from "./columns.tsx";
 import { Instructions } from "./instructions.tsx";
 import { useText } from "./messages.ts";
+import { DeletionDialog } from "../undo/deletion-dialog.tsx";
+import { restoreRepository } from "../undo/outcomes.tsx";
 
 export function RepositoriesPage(): ReactNode {
   const t = useText();
@@ -104,20 +106,15 @@ export function RepositoriesPage(): ReactNode {
         </Dialog>
       )}
       {deleted && (
-        <ConfirmDialog
+        <DeletionDialog
           title={t("deleteRepository")}
-          submitLabel={common("delete")}
-          submit={() =>
-            request(
-              "DELETE",
-              repositoryPath(project.name, deleted.name.slice(project.name.length + 1)),
-            )
-          }
+          target={repositoryPath(project.name, deleted.name.slice(project.name.length + 1))}
+          undo={deleted.artifact_count > 0 ? () => restoreRepository(deleted.name) : null}
           success={t("repositoryDeleted")}
           onClose={() => setDeleted(null)}
         >
           {t("deleteWarning", { name: deleted.name, count: deleted.artifact_count })}
-        </ConfirmDialog>
+        </DeletionDialog>
       )}
     </>
   );

@@ -97,7 +97,7 @@ export const { useText } = defineMessages(
     showRepositories: "Show repositories",
     deleteProjectWarning:
       "This deletes {{name}} with its memberships, robots, labels, immutability rules, " +
-      "security policies and settings. You cannot undo this.",
+      "security policies and settings.",
     projectDeleted: "Project deleted",
   },
   {
@@ -180,7 +180,7 @@ export const { useText } = defineMessages(
     deleteBlocked: "此项目还有 {{count}} 个仓库，请先删除。",
     showRepositories: "查看仓库",
     deleteProjectWarning:
-      "将删除 {{name}} 及其成员身份、机器人账户、标签、不可变规则、安全策略和配置。此操作无法撤销。",
+      "将删除 {{name}} 及其成员身份、机器人账户、标签、不可变规则、安全策略和配置。",
     projectDeleted: "项目已删除",
   },
 );

@@ -6,7 +6,7 @@ import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
 import { path, request } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
-import { useProject } from "../../api/session.ts";
+import { useProject, useSession } from "../../api/session.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { Section } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
@@ -16,6 +16,10 @@ import { useLeaveProject } from "./leave-project.ts";
 import { useText } from "./messages.ts";
 import { ProxySection } from "./proxy-section.tsx";
 import { QuotaSection } from "./quota-section.tsx";
+import { DeletionDialog } from "../undo/deletion-dialog.tsx";
+import { restoreProject } from "../undo/outcomes.tsx";
+import { PeriodSection } from "../undo/period.tsx";
+import { useText as useUndoText } from "../undo/messages.ts";
 
 export function ProjectSettingsPage(): ReactNode {
   const summary = useJson<ApiProjectSummary>(path`/projects/${useProject().project.name}/summary`);
@@ -27,6 +31,7 @@ export function ProjectSettingsPage(): ReactNode {
             <VisibilitySection />
             {quota && <QuotaSection used={quota.used.storage} limit={quota.hard.storage} />}
             {registry && <ProxySection upstream={registry} />}
+            {!registry && <PeriodSection />}
             <DeleteSection repositories={repositories} />
           </>
         )}
@@ -71,13 +76,11 @@ function VisibilitySection(): ReactNode {
 
 function DeleteSection({ repositories }: { repositories: number }): ReactNode {
   const t = useText();
-  const { name } = useProject().project;
+  const undoText = useUndoText();
+  const { isAdmin } = useSession();
+  const { name, project_id: id } = useProject().project;
   const leave = useLeaveProject();
   const [isAsking, setAsking] = useState(false);
-  const submit = async (): Promise<void> => {
-    await request("DELETE", path`/projects/${name}`);
-    await leave();
-  };
   return (
     <Section
       title={t("deleteProject")}
@@ -100,15 +103,17 @@ function DeleteSection({ repositories }: { repositories: number }): ReactNode {
         )}
       </Text>
       {isAsking && (
-        <ConfirmDialog
+        <DeletionDialog
           title={t("deleteProject")}
-          submitLabel={t("deleteProject")}
+          target={path`/projects/${name}`}
           success={t("projectDeleted")}
-          submit={submit}
+          undo={isAdmin ? () => restoreProject(id) : null}
+          undoNote={undoText("projectRestoreHint")}
+          onDeleted={leave}
           onClose={() => setAsking(false)}
         >
           {t("deleteProjectWarning", { name })}
-        </ConfirmDialog>
+        </DeletionDialog>
       )}
     </Section>
   );

@@ -7,7 +7,7 @@ import type {
   ApiReplicationTask,
 } from "@sampan/registry/schema";
 import { ListChecks } from "lucide-react";
-import type { ReactNode } from "react";
+import { type ReactNode, useState } from "react";
 import { useParams } from "react-router";
 import { path } from "../../api/client.ts";
 import { useJson, usePage } from "../../api/queries.ts";
@@ -22,6 +22,7 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { ExecutionProgress, StatusFilter, StopButton } from "./execution-parts.tsx";
 import { useText } from "./messages.ts";
 import { policyLink, shortError } from "./policy-summary.tsx";
+import { RestoreDialog, UndoExecutionButton } from "../undo/restore-plan.tsx";
 
 interface ExecutionProps {
   readonly execution: ApiReplicationExecution;
@@ -41,6 +42,9 @@ function Execution({ execution }: ExecutionProps): ReactNode {
   const { number } = useFormats();
   const { id, policy_id: policyId, status } = execution;
   const policy = useJson<ApiReplicationPolicy>(path`/replication/policies/${policyId}`);
+  const [isUndoing, setUndoing] = useState(false);
+  // A push changes the other registry, so it is undone there.
+  const canUndo = Boolean(policy.data?.src_registry.id) && !isUnfinished(status);
   return (
     <>
       <PageHeader
@@ -50,7 +54,13 @@ function Execution({ execution }: ExecutionProps): ReactNode {
           { label: policy.data?.name ?? `#${policyId}`, to: policyLink(policyId) },
         ]}
         badges={<StatusBadge status={status} />}
-        actions={<StopButton execution={execution} />}
+        actions={
+          canUndo ? (
+            <UndoExecutionButton onClick={() => setUndoing(true)} />
+          ) : (
+            <StopButton execution={execution} />
+          )
+        }
         description={
           <>
             {t(execution.trigger)} · <Time value={execution.start_time} />
@@ -79,6 +89,12 @@ function Execution({ execution }: ExecutionProps): ReactNode {
         <ExecutionProgress execution={execution} />
         <Tasks execution={execution} />
       </Stack>
+      {isUndoing && (
+        <RestoreDialog
+          selection={{ replication_execution: id }}
+          onClose={() => setUndoing(false)}
+        />
+      )}
     </>
   );
 }

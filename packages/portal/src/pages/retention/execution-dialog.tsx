@@ -14,6 +14,8 @@ import { isUnfinished, StatusBadge, useFormats } from "../../components/values.t
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 import { TaskLog } from "./task-log.tsx";
+import { RestoreDialog, UndoExecutionButton } from "../undo/restore-plan.tsx";
+import { useProject } from "../../api/session.ts";
 
 export interface ExecutionDialogProps {
   /** The API path of the execution's tasks. */
@@ -40,6 +42,15 @@ export function ExecutionDialog({ target, execution, onClose }: ExecutionDialogP
     setLogId(null);
     logList.set({});
   };
+  const { project, can } = useProject();
+  const [isUndoing, setUndoing] = useState(false);
+  if (isUndoing) {
+    const selection = { project: project.name, retention_execution: execution.id };
+    return <RestoreDialog selection={selection} onClose={onClose} />;
+  }
+  const hasDeleted =
+    !execution.dry_run && Boolean(execution.deleted_artifacts || execution.deleted_tags);
+  const canUndo = hasDeleted && !isLive && can("repository:push") && !project.registry_id;
   const columns: Column<ApiRetentionTask>[] = [
     {
       title: t("repository"),
@@ -71,9 +82,10 @@ export function ExecutionDialog({ target, execution, onClose }: ExecutionDialogP
       <Stack>
         <Group gap="xs">
           <StatusBadge status={execution.status} />
-          <Text size="sm" c="dimmed">
+          <Text size="sm" c="dimmed" flex="1 1 12rem">
             {t(`note${kind}`)}
           </Text>
+          {canUndo && <UndoExecutionButton onClick={() => setUndoing(true)} />}
         </Group>
         {execution.status_message && (
           <Alert color="red" className="wrap-anywhere">

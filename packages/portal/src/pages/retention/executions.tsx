@@ -17,6 +17,7 @@ import { ExecutionDialog } from "./execution-dialog.tsx";
 import { useText } from "./messages.ts";
 import { ruleKey } from "./policy-changes.ts";
 import { RuleSummary } from "./rule-summary.tsx";
+import { PeriodNote } from "../undo/period.tsx";
 
 export function Executions({ policy }: { readonly policy: ApiRetentionPolicy }): ReactNode {
   const t = useText();
@@ -118,6 +119,7 @@ export function Executions({ policy }: { readonly policy: ApiRetentionPolicy }):
             {rules.map((rule) => (
               <RuleSummary key={ruleKey(rule)} rule={rule} />
             ))}
+            <PeriodNote />
           </Stack>
         </ConfirmDialog>
       )}

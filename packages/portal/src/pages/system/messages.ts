@@ -65,7 +65,7 @@ export const { useText, text } = defineMessages(
     gcDryRunHint: "Estimates how much space a collection would free. Nothing is deleted.",
     deleteUntagged: "Delete untagged images",
     deleteUntaggedHint:
-      "Applies to all projects and cannot be undone. These images can no longer be pulled by digest.",
+      "Applies to all projects, and can be undone only where the recycle bin is on. These images can no longer be pulled by digest.",
     countUntagged: "Include untagged images",
     deletesUntagged: "Untagged images are deleted.",
     keepsUntagged: "Untagged images are not deleted.",
@@ -226,7 +226,8 @@ export const { useText, text } = defineMessages(
     gcRunHint: "删除已过宽限期且不再被任何制品使用的数据。推送和拉取不受影响。",
     gcDryRunHint: "预估垃圾回收可释放的空间，不会删除任何内容。",
     deleteUntagged: "删除无 Tag 的镜像",
-    deleteUntaggedHint: "作用于所有项目且无法撤销。删除后将无法再通过摘要拉取这些镜像。",
+    deleteUntaggedHint:
+      "作用于所有项目，仅在开启回收站的项目中可以撤销。删除后将无法再通过摘要拉取这些镜像。",
     countUntagged: "包含无 Tag 的镜像",
     deletesUntagged: "会删除无 Tag 的镜像。",
     keepsUntagged: "不会删除无 Tag 的镜像。",

@@ -10,6 +10,7 @@ import { PageHeader, Stat } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { SettingsForm } from "./settings-form.tsx";
 import { useText } from "./settings-messages.ts";
+import { PeriodSection } from "../undo/period.tsx";
 
 export function SettingsPage(): ReactNode {
   const t = useText();
@@ -52,6 +53,7 @@ export function SettingsPage(): ReactNode {
             }
           />
         </SimpleGrid>
+        <PeriodSection />
         <Loaded query={configuration}>{(items) => <SettingsForm items={items} />}</Loaded>
       </Stack>
     </>

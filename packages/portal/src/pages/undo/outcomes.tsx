@@ -1,0 +1,115 @@
+// Sends restores and purges, and reports in a notification what they did and what they left.
+
+import { List, Text } from "@mantine/core";
+import type {
+  ApiEntryRestore,
+  ApiPurged,
+  ApiRestored,
+  ApiRestoredProject,
+  ApiRestoreJob,
+  TagRollback,
+  TagRollbackRequest,
+} from "@sampan/registry/schema";
+import {
+  getJson,
+  noSessionRenewal,
+  path,
+  postJson,
+  type Query,
+  request,
+} from "../../api/client.ts";
+import { notify } from "../../api/queries.ts";
+import { isUnfinished } from "../../components/values.tsx";
+import { shortDigest } from "../artifact/artifact-facts.ts";
+import { repositoryTarget } from "../artifact/artifact-queries.ts";
+import { text } from "./messages.ts";
+
+const notesShownMax = 5;
+const jobPollMs = 500;
+
+/** A notification with notes stays until the user closes it. */
+function report(message: string, notes: readonly string[]): void {
+  const distinct = [...new Set(notes)];
+  const more = distinct.length - notesShownMax;
+  const details = (
+    <>
+      <Text inherit fw={600}>
+        {message}
+      </Text>
+      <List size="sm">
+        {distinct.slice(0, notesShownMax).map((note) => (
+          <List.Item key={note}>{note}</List.Item>
+        ))}
+        {more > 0 && <List.Item>{text("more", { count: more })}</List.Item>}
+      </List>
+    </>
+  );
+  if (notes.length === 0) notify(message, "green");
+  else notify(details, "yellow");
+}
+
+export function conflictText({ tag, digest }: ApiRestored["conflicts"][number]): string {
+  return text("conflict", { tag, digest: shortDigest(digest) });
+}
+
+export async function restoreEntry(project: string, entry: ApiEntryRestore): Promise<void> {
+  const { repository, digest, tags, conflicts, warnings } = await postJson<ApiRestored>(
+    path`/projects/${project}/trash/restore`,
+    entry,
+  );
+  const name = repository + (tags.length === 1 ? `:${tags[0]}` : `@${shortDigest(digest)}`);
+  report(text("restored", { name }), [...warnings, ...conflicts.map(conflictText)]);
+}
+
+export async function rollBack(
+  repository: string,
+  tag: string,
+  to: TagRollbackRequest,
+): Promise<void> {
+  const target = repositoryTarget(repository) + path`/tags/${tag}/rollback`;
+  const { digest, warnings } = await postJson<TagRollback>(target, to);
+  report(text("rolledBack", { tag, digest: shortDigest(digest) }), warnings);
+}
+
+export async function restoreRepository(repository: string): Promise<void> {
+  await reportJob(repository, await postJson("/restores", { repository }), []);
+}
+
+export async function restoreProject(id: number): Promise<void> {
+  const { name, job, warnings } = await postJson<ApiRestoredProject>(
+    `/trash/projects/${id}/restore`,
+    {},
+  );
+  await reportJob(name, job, warnings);
+}
+
+async function reportJob(
+  name: string,
+  started: ApiRestoreJob,
+  warnings: readonly string[],
+): Promise<void> {
+  let job = started;
+  while (isUnfinished(job.status)) {
+    await new Promise((resolve) => setTimeout(resolve, jobPollMs));
+    job = await getJson(`/restores/${job.id}`, { headers: noSessionRenewal });
+  }
+  const problems = job.problems.flatMap((step) => step.problem ?? step.conflicts.map(conflictText));
+  const notes = [...warnings, ...job.warnings, ...problems];
+  if (job.status === "Success") report(text("restored", { name }), notes);
+  else report(text("partlyRestored", { name }), [text("seeJob", { id: job.id }), ...notes]);
+}
+
+/** A leaked secret may be in a layer that stays, so the notification names what uses it. */
+export async function purge(target: string, query?: Query): Promise<void> {
+  const purged: ApiPurged = await (await request("DELETE", target, { query })).json();
+  const holders = purged.held.map(({ holder, repository, manifest }) =>
+    repository === null
+      ? text("heldElsewhere")
+      : text(`held-${holder}`, {
+          name: repository + (manifest ? `@${shortDigest(manifest)}` : ""),
+        }),
+  );
+  const message =
+    holders.length === 0 ? text("purged") : text("purgedButHeld", { count: purged.held_count });
+  report(message, purged.complete ? holders : [text("notAllChecked"), ...holders]);
+}
