@@ -188,6 +188,7 @@ export const flows: readonly TabCheck[] = [
       await tableRow(page, "project-admin").waitFor();
       equal(await button(page, "Add member").count(), 0);
       equal(await link(page, "Settings").count(), 0);
+      equal(await link(page, "Recycle bin").count(), 0);
       equal(await page.getByRole("navigation", { name: "Main navigation" }).count(), 0);
 
       await link(page, "Repositories").click();
@@ -201,7 +202,10 @@ export const flows: readonly TabCheck[] = [
       await button(page, "Actions for 1.7.3").click();
       await page.getByRole("menuitem").first().waitFor();
       const actions = await page.getByRole("menuitem").allTextContents();
-      deepEqual(actions, ["Copy to another repository"]);
+      deepEqual(actions, ["Tag history", "Copy to another repository"]);
+      await page.goto("/projects/shop/history/checkout:latest");
+      await page.getByText("In the recycle bin").waitFor();
+      equal(await page.getByRole("button", { name: "Roll back" }).count(), 0);
 
       await page.goto("/admin/users");
       await page.getByText("You cannot view this page").waitFor();

@@ -11,6 +11,7 @@ import { tours } from "./tour.ts";
 import { advisoryWithMarkup, untrustedText } from "./untrusted-text.ts";
 import { usability } from "./usability.ts";
 import { webhookFlow } from "./webhook-flow.ts";
+import { undoFlows } from "./undo-flows.ts";
 
 export const portal: Client = {
   name: "portal",
@@ -25,6 +26,14 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
   const browser = await launchBrowser();
   atEnd(() => browser.close());
   // The tours come first, while the data is unchanged.
-  const checks = [...tours, ...flows, retentionFlow, webhookFlow, untrustedText, ...usability];
+  const checks = [
+    ...tours,
+    ...flows,
+    retentionFlow,
+    ...undoFlows,
+    webhookFlow,
+    untrustedText,
+    ...usability,
+  ];
   return checks.map((check) => inNewTab({ ...demo, browser }, check));
 }

@@ -15,6 +15,7 @@ import { buildDemoImage } from "./images.ts";
 import { addRepositories } from "./repositories.ts";
 import { administrator, type DemoSite, password, startDemoSite, waitUntil } from "./site.ts";
 import { startWebhookTarget, type WebhookTarget } from "./webhook-target.ts";
+import { addDeletions } from "./deletions.ts";
 
 export interface Demo {
   readonly site: DemoSite;
@@ -73,6 +74,7 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
       project_id: shopId,
     }),
   });
+  await addDeletions(site);
   await addReplication(site, secondSite);
   await addPreheatPolicy(site);
   await addRetentionPolicy(site, shopId);

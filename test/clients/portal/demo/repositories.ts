@@ -123,7 +123,7 @@ export async function addRepositories(
   }
 }
 
-async function sign(
+export async function sign(
   site: DemoSite,
   repository: string,
   subject: Content,

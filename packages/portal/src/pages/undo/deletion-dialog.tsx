@@ -58,7 +58,7 @@ export function DeletionDialog(props: DeletionDialogProps): ReactNode {
           <PeriodNote />
         )}
         {isKept && undoNote}
-        {can("project:update") && (
+        {can("project:delete") && (
           <Checkbox
             label={t("purge")}
             description={t("permanentHint")}

@@ -41,7 +41,7 @@ export function ProjectBin(): ReactNode {
   const [open, setOpen] = useState<OpenDialog | null>(null);
   const close = (): void => setOpen(null);
   const canRestore = can("repository:push");
-  const canPurge = can("project:update");
+  const canPurge = can("project:delete");
   const columns: (Column<ApiTrashEntry> | false)[] = [
     {
       title: t("artifact"),
@@ -189,7 +189,7 @@ function EntryActions({
   const t = useText();
   const { project, can } = useProject();
   const selection = wholeDeletionOf(entry, project.name);
-  const canPurge = can("project:update");
+  const canPurge = can("project:delete");
   return (
     <Group gap={4} justify="flex-end" wrap="nowrap">
       <Button
