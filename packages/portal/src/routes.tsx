@@ -13,12 +13,12 @@ import { replicationRoutes } from "./pages/replication/routes.ts";
 import { retentionTabs } from "./pages/retention/routes.ts";
 import { securityRoutes, securityTabs } from "./pages/security/routes.ts";
 import { systemRoutes, systemTabs } from "./pages/system/routes.ts";
+import { tagHistoryRoutes, trashRoutes, trashTabs } from "./pages/undo/routes.ts";
 import { webhookTabs } from "./pages/webhooks/routes.ts";
 import { RequireAdmin, RequireUser, SessionRoot } from "./shell/guards.tsx";
 import { Layout } from "./shell/layout.tsx";
 import { ProjectRoot, ProjectTabs } from "./shell/project-layout.tsx";
 import { CrashPage, NotFoundPage } from "./shell/status-pages.tsx";
-import { tagHistoryRoutes, trashRoutes, trashTabs } from "./pages/undo/routes.ts";
 
 const projectRoute: RouteObject = {
   path: "projects/:project",

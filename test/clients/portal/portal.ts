@@ -8,10 +8,10 @@ import { inNewTab } from "./fixture.ts";
 import { flows } from "./flows.ts";
 import { retentionFlow } from "./retention-flow.ts";
 import { tours } from "./tour.ts";
+import { undoFlows } from "./undo-flows.ts";
 import { advisoryWithMarkup, untrustedText } from "./untrusted-text.ts";
 import { usability } from "./usability.ts";
 import { webhookFlow } from "./webhook-flow.ts";
-import { undoFlows } from "./undo-flows.ts";
 
 export const portal: Client = {
   name: "portal",

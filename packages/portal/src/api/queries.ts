@@ -10,9 +10,9 @@ import {
   useMutation,
   useQuery,
 } from "@tanstack/react-query";
+import type { ReactNode } from "react";
 import { commonText } from "../i18n/shared-messages.ts";
 import { ApiError, isRejected, noSessionRenewal, type Query, request } from "./client.ts";
-import type { ReactNode } from "react";
 
 export const sessionKey = ["session"];
 const pollMs = 1_500;

@@ -11,11 +11,11 @@ import {
 import type { TestRecord } from "@sampan/scanner/testing";
 import { freeEndpoint, loopbackWebhooks } from "../../registry/registry-under-test.ts";
 import { writeDemoFeed } from "./advisories.ts";
+import { addDeletions } from "./deletions.ts";
 import { buildDemoImage } from "./images.ts";
 import { addRepositories } from "./repositories.ts";
 import { administrator, type DemoSite, password, startDemoSite, waitUntil } from "./site.ts";
 import { startWebhookTarget, type WebhookTarget } from "./webhook-target.ts";
-import { addDeletions } from "./deletions.ts";
 
 export interface Demo {
   readonly site: DemoSite;

@@ -5,10 +5,12 @@ import { Menu } from "@mantine/core";
 import type { ApiArtifact, ApiTag } from "@sampan/registry/schema";
 import { Bookmark, CopyPlus, History, ScanSearch, Tag, Trash2, X } from "lucide-react";
 import type { ReactNode } from "react";
+import { Link } from "react-router";
 import { request } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { RowMenu } from "../../components/toolbar.tsx";
+import { tagHistoryLink } from "../../links.ts";
 import { shortDigest } from "./artifact-facts.ts";
 import { type ArtifactProps, artifactTarget, isBeingScanned } from "./artifact-queries.ts";
 import { CopyDialog } from "./copy-dialog.tsx";
@@ -16,8 +18,6 @@ import { DeleteDialog } from "./delete-dialog.tsx";
 import { LabelsDialog } from "./labels-dialog.tsx";
 import { useText } from "./messages.ts";
 import { AddTagDialog, RemoveTagDialog } from "./tag-dialogs.tsx";
-import { Link } from "react-router";
-import { tagHistoryLink } from "../../links.ts";
 
 export type OpenAction = { readonly artifact: ApiArtifact } & (
   | { readonly type: "addTag" | "labels" | "copy" | "delete" }

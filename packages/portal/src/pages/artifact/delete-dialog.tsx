@@ -4,17 +4,17 @@ import { Button, Group, List, Stack, Text } from "@mantine/core";
 import type { ApiTag } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { flushSync } from "react-dom";
-import { useProject } from "../../api/session.ts";
 import { queryClient, usePage } from "../../api/queries.ts";
+import { useProject } from "../../api/session.ts";
 import { Dialog } from "../../components/dialogs.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { DeletionDialog } from "../undo/deletion-dialog.tsx";
+import { restoreEntry } from "../undo/outcomes.tsx";
 import { TagBadges } from "./artifact-badges.tsx";
 import { shortDigest } from "./artifact-facts.ts";
 import { type ArtifactDialogProps, artifactTarget } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
-import { DeletionDialog } from "../undo/deletion-dialog.tsx";
-import { restoreEntry } from "../undo/outcomes.tsx";
 
 const tagsShownMax = 20;
 

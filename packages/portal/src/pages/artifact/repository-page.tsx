@@ -13,12 +13,12 @@ import { TabLinks } from "../../components/tab-links.tsx";
 import { Time, useFormats } from "../../components/values.tsx";
 import { projectLink, repositoryLink } from "../../links.ts";
 import { NotFoundPage } from "../../shell/status-pages.tsx";
+import { RestoreToTimeButton } from "../undo/restore-plan.tsx";
 import { isRepositoryName } from "./artifact-facts.ts";
 import { DigestList, TagList } from "./artifact-lists.tsx";
 import { nameInProject } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 import { RepositoryDescription } from "./repository-description.tsx";
-import { RestoreToTimeButton } from "../undo/restore-plan.tsx";
 
 const tabs = ["tags", "digests", "description"] as const;
 

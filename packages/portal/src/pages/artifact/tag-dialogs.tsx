@@ -3,16 +3,16 @@
 import { TextInput } from "@mantine/core";
 import { type ReactNode, useRef, useState } from "react";
 import { path, request } from "../../api/client.ts";
+import { notify } from "../../api/queries.ts";
+import { useProject } from "../../api/session.ts";
 import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { parseTags, shortDigest } from "./artifact-facts.ts";
-import { type ArtifactDialogProps, artifactTarget } from "./artifact-queries.ts";
-import { useText } from "./messages.ts";
 import { restoreEntry, rollBack } from "../undo/outcomes.tsx";
 import { usePeriod } from "../undo/period.tsx";
 import { offerUndo } from "../undo/undo-offer.tsx";
-import { notify } from "../../api/queries.ts";
-import { useProject } from "../../api/session.ts";
+import { parseTags, shortDigest } from "./artifact-facts.ts";
+import { type ArtifactDialogProps, artifactTarget } from "./artifact-queries.ts";
+import { useText } from "./messages.ts";
 
 export function AddTagDialog({ repository, artifact, onClose }: ArtifactDialogProps): ReactNode {
   const t = useText();

@@ -4,6 +4,7 @@ import { ActionIcon, Button, Group } from "@mantine/core";
 import type { ApiTag } from "@sampan/registry/schema";
 import { History, Tag } from "lucide-react";
 import { type ReactNode, useState } from "react";
+import { Link } from "react-router";
 import { usePage } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { CopyButton } from "../../components/code.tsx";
@@ -12,13 +13,12 @@ import { useListState } from "../../components/list-state.ts";
 import { EmptyState } from "../../components/states.tsx";
 import { Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { tagHistoryLink } from "../../links.ts";
 import { ImmutableMark } from "./artifact-badges.tsx";
 import { pullCommand, pullTools } from "./artifact-facts.ts";
 import { type ArtifactProps, artifactTarget } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 import { RemoveTagDialog } from "./tag-dialogs.tsx";
-import { Link } from "react-router";
-import { tagHistoryLink } from "../../links.ts";
 
 export function TagsTab(props: ArtifactProps): ReactNode {
   const { repository, artifact } = props;

@@ -14,10 +14,10 @@ import { EmptyState } from "../../components/states.tsx";
 import { Toolbar } from "../../components/toolbar.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { TurnOnSuggestion } from "../undo/period.tsx";
 import { useProjectColumns } from "./columns.tsx";
 import { useText } from "./messages.ts";
 import { NewProjectDialog } from "./new-project.tsx";
-import { TurnOnSuggestion } from "../undo/period.tsx";
 
 const visibilities = ["public", "private"] as const;
 

@@ -16,11 +16,11 @@ import { EmptyState } from "../../components/states.tsx";
 import { RowMenu, Toolbar } from "../../components/toolbar.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { DeletionDialog } from "../undo/deletion-dialog.tsx";
+import { restoreRepository } from "../undo/outcomes.tsx";
 import { useRepositoryColumns } from "./columns.tsx";
 import { Instructions } from "./instructions.tsx";
 import { useText } from "./messages.ts";
-import { DeletionDialog } from "../undo/deletion-dialog.tsx";
-import { restoreRepository } from "../undo/outcomes.tsx";
 
 export function RepositoriesPage(): ReactNode {
   const t = useText();

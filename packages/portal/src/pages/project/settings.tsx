@@ -12,14 +12,14 @@ import { Section } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { projectLink } from "../../links.ts";
+import { DeletionDialog } from "../undo/deletion-dialog.tsx";
+import { useText as useUndoText } from "../undo/messages.ts";
+import { restoreProject } from "../undo/outcomes.tsx";
+import { PeriodSection } from "../undo/period.tsx";
 import { useLeaveProject } from "./leave-project.ts";
 import { useText } from "./messages.ts";
 import { ProxySection } from "./proxy-section.tsx";
 import { QuotaSection } from "./quota-section.tsx";
-import { DeletionDialog } from "../undo/deletion-dialog.tsx";
-import { restoreProject } from "../undo/outcomes.tsx";
-import { PeriodSection } from "../undo/period.tsx";
-import { useText as useUndoText } from "../undo/messages.ts";
 
 export function ProjectSettingsPage(): ReactNode {
   const summary = useJson<ApiProjectSummary>(path`/projects/${useProject().project.name}/summary`);

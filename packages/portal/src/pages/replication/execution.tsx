@@ -19,10 +19,10 @@ import { PageHeader, Section, Stat } from "../../components/page.tsx";
 import { EmptyState, Loaded } from "../../components/states.tsx";
 import { Duration, isUnfinished, StatusBadge, Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { RestoreDialog, UndoExecutionButton } from "../undo/restore-plan.tsx";
 import { ExecutionProgress, StatusFilter, StopButton } from "./execution-parts.tsx";
 import { useText } from "./messages.ts";
 import { policyLink, shortError } from "./policy-summary.tsx";
-import { RestoreDialog, UndoExecutionButton } from "../undo/restore-plan.tsx";
 
 interface ExecutionProps {
   readonly execution: ApiReplicationExecution;
@@ -91,7 +91,7 @@ function Execution({ execution }: ExecutionProps): ReactNode {
       </Stack>
       {isUndoing && (
         <RestoreDialog
-          selection={{ replication_execution: id }}
+          selection={{ replication_execution: id, remote: false }}
           onClose={() => setUndoing(false)}
         />
       )}

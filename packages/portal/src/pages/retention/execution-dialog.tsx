@@ -5,6 +5,7 @@ import type { ApiRetentionExecution, ApiRetentionTask } from "@sampan/registry/s
 import { History } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { usePage, usePlainText } from "../../api/queries.ts";
+import { useProject } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { Dialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -12,10 +13,9 @@ import { Stat } from "../../components/page.tsx";
 import { EmptyState, Loaded } from "../../components/states.tsx";
 import { isUnfinished, StatusBadge, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { RestoreDialog, UndoExecutionButton } from "../undo/restore-plan.tsx";
 import { useText } from "./messages.ts";
 import { TaskLog } from "./task-log.tsx";
-import { RestoreDialog, UndoExecutionButton } from "../undo/restore-plan.tsx";
-import { useProject } from "../../api/session.ts";
 
 export interface ExecutionDialogProps {
   /** The API path of the execution's tasks. */

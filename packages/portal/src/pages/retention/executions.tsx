@@ -13,11 +13,11 @@ import { Section } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
 import { isUnfinished, StatusBadge, Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { PeriodNote } from "../undo/period.tsx";
 import { ExecutionDialog } from "./execution-dialog.tsx";
 import { useText } from "./messages.ts";
 import { ruleKey } from "./policy-changes.ts";
 import { RuleSummary } from "./rule-summary.tsx";
-import { PeriodNote } from "../undo/period.tsx";
 
 export function Executions({ policy }: { readonly policy: ApiRetentionPolicy }): ReactNode {
   const t = useText();

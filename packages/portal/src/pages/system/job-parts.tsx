@@ -17,6 +17,7 @@ export const jobTypes = [
   "P2P_PREHEAT_SCHEDULE",
   "PURGE_AUDIT_LOG",
   "REPLICATION",
+  "RESTORE",
   "SBOM",
   "SCAN_ALL",
   "SCAN_DATA_EXPORT",

@@ -8,9 +8,9 @@ import { useJson } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
 import { PageHeader, Stat } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
+import { PeriodSection } from "../undo/period.tsx";
 import { SettingsForm } from "./settings-form.tsx";
 import { useText } from "./settings-messages.ts";
-import { PeriodSection } from "../undo/period.tsx";
 
 export function SettingsPage(): ReactNode {
   const t = useText();

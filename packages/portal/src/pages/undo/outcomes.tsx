@@ -67,7 +67,7 @@ export async function rollBack(
   to: TagRollbackRequest,
 ): Promise<void> {
   const target = repositoryTarget(repository) + path`/tags/${tag}/rollback`;
-  const { digest, warnings } = await postJson<TagRollback>(target, to);
+  const { digest, warnings = [] } = await postJson<TagRollback>(target, to);
   report(text("rolledBack", { tag, digest: shortDigest(digest) }), warnings);
 }
 

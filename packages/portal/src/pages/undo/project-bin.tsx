@@ -172,11 +172,11 @@ function wholeDeletionOf(
   { cause, repository }: ApiTrashEntry,
   project: string,
 ): ApiRestoreRequest | null {
-  const { type, execution_id: id } = cause;
+  const { type, execution_id: id, remote = false } = cause;
   if (type === "repository-deletion") return { repository };
   if (id === undefined) return null;
   if (type === "retention") return { project, retention_execution: id };
-  return type === "replication" ? { project, replication_execution: id } : null;
+  return type === "replication" ? { project, replication_execution: id, remote } : null;
 }
 
 function EntryActions({
