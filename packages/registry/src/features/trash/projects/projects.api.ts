@@ -15,6 +15,7 @@ import {
   arrayOf,
   deletedProjectSchema,
   projectRestoreSchema,
+  purgedSchema,
   restoredProjectSchema,
 } from "../../../schema/index.ts";
 import { nameRule } from "../../projects/projects.api.ts";
@@ -63,7 +64,7 @@ export const deletedProjectRoutes: readonly Route[] = [
     method: "DELETE",
     path: `${all}/:id`,
     access,
-    schema: { params },
+    schema: { params, reply: purgedSchema },
     handle: purge,
   },
 ];

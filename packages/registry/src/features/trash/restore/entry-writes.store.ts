@@ -3,7 +3,12 @@
 
 import { type Key, type Reader, readKeysMax, type Transaction } from "@sampan/kv/txn";
 import { findListedManifest } from "../../../content/manifests/manifests.ts";
-import { manifestKey, manifestTagKey, repositoryDescriptionKey } from "../../../meta/keys.ts";
+import {
+  manifestKey,
+  manifestTagKey,
+  repositoryDescriptionKey,
+  tagKey,
+} from "../../../meta/keys.ts";
 import { putDescription } from "../../artifacts/repositories/repository-descriptions.store.ts";
 import { descriptionKey, pathOf } from "../entries/keys.store.ts";
 import {
@@ -25,6 +30,7 @@ import {
   type Restored,
   RestoreError,
   type Restorer,
+  type TagRestore,
 } from "./restoration.store.ts";
 import { findRestored, type RestoredRecord } from "./restored.store.ts";
 
@@ -81,10 +87,12 @@ export async function* entryWrites(
       continue;
     }
     // A child's own tags were not deleted with its index.
-    const own =
-      entry !== null && member.role === "accessory"
-        ? entryTagsOf(reader, entry, member.digest)
-        : [];
+    const hasTags = entry !== null && member.role === "accessory";
+    const own: TagRestore[] = [];
+    for await (const each of hasTags ? entryTagsOf(reader, entry, member.digest) : []) {
+      own.push(each);
+      others.push(tagKey(job.repository, each.tag));
+    }
     yield* memberWrites(reader, job, { member, tags: own, isLive: false });
     others.push(manifestKey(job.repository, member.digest));
   }
@@ -100,14 +108,14 @@ export async function* entryWrites(
   yield afterCheck({ keys: 15, run }, [manifestKey(job.repository, job.digest)]);
 }
 
-/** The manifests may have been restored by an earlier transaction, and deleted since. */
-function afterCheck({ keys, run }: Write, manifests: readonly Key[]): Write {
+/** The manifests and tags may have been restored by an earlier transaction, and deleted since. */
+function afterCheck({ keys, run }: Write, records: readonly Key[]): Write {
   return {
     keys,
     async run(transaction, result) {
-      for (let start = 0; start < manifests.length; start += readKeysMax) {
-        const links = await transaction.getMany(manifests.slice(start, start + readKeysMax));
-        if (links.includes(null)) throw new RestoreError({ code: "deleted" });
+      for (let start = 0; start < records.length; start += readKeysMax) {
+        const values = await transaction.getMany(records.slice(start, start + readKeysMax));
+        if (values.includes(null)) throw new RestoreError({ code: "deleted" });
       }
       await run(transaction, result);
     },

@@ -35,6 +35,6 @@ export function describeFailure(failure: RestoreFailure): { kind: Kind; message:
     case "undetermined":
       return as("unavailable", "the commit result is unknown; try again");
     default:
-      return as("conflict", "some of its content is missing or damaged; run: sampan storage check");
+      return as("conflict", "some of its content is missing or damaged; run: sampan store check");
   }
 }
