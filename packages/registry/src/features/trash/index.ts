@@ -3,13 +3,15 @@
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
+import type { JobKind } from "../../jobs/job-kind.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { entryRoutes } from "./entries/entries.api.ts";
-import { createRestoreJob } from "./plans/queue.ts";
+import { type RestoreParameters, restoreJob } from "./plans/queue.ts";
 import { restoreJobRoutes } from "./plans/restores.api.ts";
 import { deletedProjectRoutes } from "./projects/projects.api.ts";
+import type { Restorer } from "./restore/restoration.store.ts";
 import { restoreRoutes } from "./restore/restore.api.ts";
 import { createDiskGuard } from "./space/disk-guard.ts";
 import type { SpaceDeps } from "./space/eviction.ts";
@@ -30,6 +32,20 @@ export function createTrashFeature(
       ...deletedProjectRoutes,
     ],
     jobKinds: [createRestoreJob(restoring)],
+  };
+}
+
+function createRestoreJob(deps: Pick<Restorer, "store" | "artifactContent">): JobKind {
+  return {
+    name: restoreJob,
+    // Two restores of one project would take each other's entries.
+    runsMax: 1,
+    triesMax: 5,
+    kept: 20,
+    async run(context, parameters, signal) {
+      const { runRestore } = await import("./plans/restore.job.ts");
+      await runRestore({ ...context, ...deps, ...(parameters as RestoreParameters), signal });
+    },
   };
 }
 

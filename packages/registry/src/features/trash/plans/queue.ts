@@ -1,13 +1,11 @@
 // Restore jobs in the shared queue. The vendor's ID is that of the project, or 0 for all projects.
 
 import type { ExecutionRequest } from "../../../jobs/executions.ts";
-import type { JobKind } from "../../../jobs/job-kind.ts";
 import type {
   ApiRestoreCounts,
   ApiRestoreJob,
   ApiRestoreRequest,
 } from "../../../schema/restore.ts";
-import type { Restorer } from "../restore/restoration.store.ts";
 import type { Selection } from "./steps.store.ts";
 
 export const restoreJob = "RESTORE";
@@ -40,18 +38,4 @@ export function executionFor(
   const vendor = { type: restoreJob, id: selection.projectId ?? 0 };
   const tasks = [{ kind: restoreJob, parameters }];
   return { vendor, trigger: "MANUAL", attributes, tasks, nowMs: selection.askedMs };
-}
-
-export function createRestoreJob(deps: Pick<Restorer, "store" | "artifactContent">): JobKind {
-  return {
-    name: restoreJob,
-    // Two restores of one project would take each other's entries.
-    runsMax: 1,
-    triesMax: 5,
-    kept: 20,
-    async run(context, parameters, signal) {
-      const { runRestore } = await import("./restore.job.ts");
-      await runRestore({ ...context, ...deps, ...(parameters as RestoreParameters), signal });
-    },
-  };
 }

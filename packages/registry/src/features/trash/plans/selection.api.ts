@@ -61,7 +61,9 @@ export async function selectionOf(
     }
     const sinceMs = await read(context, (reader) => completeSinceMs(reader, project.id));
     if (!(atMs >= sinceMs && atMs <= context.env.clock.now())) {
-      const message = `cannot restore to ${body.at}: the tag history reaches from ${isoTime(sinceMs)} until now`;
+      const message =
+        `cannot restore to ${body.at}: ` +
+        `the tag history reaches from ${isoTime(sinceMs)} until now`;
       return err(failed("bad-request", message));
     }
   }

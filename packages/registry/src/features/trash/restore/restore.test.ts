@@ -143,7 +143,8 @@ checkBin(
 checkBin(
   "a restore that loses to a quota, read-only mode or a purge leaves nothing",
   async ({ calm, read, by, remove, restore }) => {
-    const limit = (hardBytes: number) => setQuota(calm, { ...by(), project: library, hardBytes, estimateBytes: 0 });
+    const limit = (hardBytes: number) =>
+      setQuota(calm, { ...by(), project: library, hardBytes, estimateBytes: 0 });
     await limit(1_000_000);
     const { index, all } = await pushSigned(calm, "v1");
     await remove(index);
