@@ -79,7 +79,8 @@ export class Checker {
     const client = new Client(clock, route, model.repository);
     for (const item of itemsOf(kept)) {
       const missing =
-        (await findMissing(client, method, item)) ?? (await findUnlisted(client, item));
+        (await client.fetchAll(method, item.reference, item.artifact)) ??
+        (await findUnlisted(client, item));
       if (missing !== null) return this.#report(route, "has lost", item, missing);
       const what = item.kind === "tag" ? model.reasonFor(route.site, kept.image) : item.kind;
       operations.add(`checked at ${route.site}: ${what}`);
@@ -104,13 +105,6 @@ function itemsOf({ image, tags, signatures }: Kept): Item[] {
       : { kind: "cosign signature", image, artifact, reference: tag, subject: null, entry };
   });
   return [...ofTags, ...ofSignatures];
-}
-
-async function findMissing(client: Client, method: Method, item: Item): Promise<string | null> {
-  const { root, children } = item.artifact;
-  let missing = await client.fetch(method, item.reference, root);
-  for (const child of children) missing ??= await client.fetch(method, child.content.digest, child);
-  return missing;
 }
 
 /** Agents do not list referrers, and a proxy cache does so only on request. */

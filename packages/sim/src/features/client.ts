@@ -6,7 +6,7 @@ import { computeDigest, type Digest } from "@sampan/oci/model";
 import type { Manifest } from "../workloads/artifacts/manifests.ts";
 import type { Answer, Asked } from "../workloads/registry-client.ts";
 import type { Artifact } from "./images.ts";
-import type { Repository, SiteName } from "./rules.ts";
+import type { SiteName } from "./rules.ts";
 
 /** A way to the project of a site. */
 export interface Route {
@@ -25,25 +25,34 @@ const retryMs = 1_000;
 /** Together they take longer than any outage. */
 const triesMax = 120;
 
+export async function withRetries(
+  clock: Clock,
+  what: string,
+  send: () => Promise<Answer | null>,
+): Promise<Answer> {
+  for (let tries = 0; tries < triesMax; tries += 1) {
+    const answer = await send();
+    if (answer !== null && answer.status < 500 && answer.status !== 429) return answer;
+    await clock.sleep(retryMs);
+  }
+  throw new Error(`${what} keeps failing`);
+}
+
 export class Client {
   readonly route: Route;
   readonly #clock: Clock;
-  readonly #repository: Repository;
+  readonly #repository: string;
 
-  constructor(clock: Clock, route: Route, repository: Repository) {
+  constructor(clock: Clock, route: Route, repository: string) {
     this.#clock = clock;
     this.route = route;
     this.#repository = repository;
   }
 
-  async send(method: string, path: string, asked?: Asked): Promise<Answer> {
+  send(method: string, path: string, asked?: Asked): Promise<Answer> {
     const target = `${this.#repository}/${path}`;
-    for (let tries = 0; tries < triesMax; tries += 1) {
-      const answer = await this.route.send(method, target, asked);
-      if (answer !== null && answer.status < 500 && answer.status !== 429) return answer;
-      await this.#clock.sleep(retryMs);
-    }
-    throw new Error(`${this.route.name} keeps failing ${method} ${target}`);
+    const what = `${method} ${target} at ${this.route.name}`;
+    return withRetries(this.#clock, what, () => this.route.send(method, target, asked));
   }
 
   /** Starts again if garbage collection takes a part before the last manifest refers to it. */
@@ -78,6 +87,17 @@ export class Client {
       if (!(await this.serves("GET", `blobs/${digest}`, digest))) return `blobs/${digest}`;
     }
     return null;
+  }
+
+  /** Like `fetch`, with every platform. */
+  async fetchAll(
+    method: "GET" | "HEAD",
+    reference: string,
+    { root, children }: Artifact,
+  ): Promise<string | null> {
+    let missing = await this.fetch(method, reference, root);
+    for (const child of children) missing ??= await this.fetch(method, child.content.digest, child);
+    return missing;
   }
 
   async serves(method: string, path: string, digest: Digest): Promise<boolean> {

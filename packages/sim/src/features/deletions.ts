@@ -1,5 +1,5 @@
 // Counts what retention, replication and garbage collection have deleted. A system that deletes nothing
-// would satisfy the invariant too, so a run fails if one of them was idle. The model never sees this.
+// would satisfy the invariant too, so a run fails if retention was idle. The model never sees this.
 
 import type { Reader } from "@sampan/kv/txn";
 import { readEvents } from "@sampan/registry/events";
@@ -31,7 +31,7 @@ export class Deletions {
     return blobs;
   }
 
-  /** Adds the deletions to `operations`. Returns a problem for each kind that never happened. */
+  /** Adds the deletions to `operations`. Returns a problem if retention made none. */
   async report(operations: Count): Promise<string[]> {
     const { name } = this.#site;
     const stored = await this.listBlobs();
@@ -41,10 +41,7 @@ export class Deletions {
     for (const actor of actors) {
       operations.add(`deleted at ${name}: manifest by ${deleters[actor] ?? "request"}`);
     }
-    return [
-      ...(actors.includes("retention") ? [] : [`retention deleted nothing at ${name}`]),
-      ...(freed > 0 ? [] : [`garbage collection freed no blob at ${name}`]),
-    ];
+    return actors.includes("retention") ? [] : [`retention deleted nothing at ${name}`];
   }
 }
 

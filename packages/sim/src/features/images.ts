@@ -1,6 +1,6 @@
 // Builds the images and signatures that the users push.
 
-import type { Random } from "@sampan/env";
+import { assert, type Random } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import {
   buildCosignAccessory,
@@ -32,17 +32,21 @@ export interface Signature extends Artifact {
 
 export class Images {
   readonly #random: Random;
+  readonly #artifacts = new Map<string, Artifact>();
+  readonly #signatures: Signature[] = [];
   #serial = 0;
 
   constructor(random: Random) {
     this.#random = random;
   }
 
-  /** One in three is a multi-platform index. */
-  image(tagPrefix: string): Image {
-    const children = this.#random.int(3) === 0 ? [this.#platform(), this.#platform()] : [];
-    const root = children.length === 0 ? this.#platform() : buildIndex(children, this.#serial);
-    return { name: `${tagPrefix}${this.#serial}`, digest: root.content.digest, root, children };
+  /** One in three is a multi-platform index, and so is every image with a `shared` platform. */
+  image(tagPrefix: string, shared?: Manifest): Image {
+    const isIndex = shared !== undefined || this.#random.int(3) === 0;
+    const children = isIndex ? [shared ?? this.#platform(), this.#platform()] : [];
+    const root = isIndex ? buildIndex(children, this.#serial) : this.#platform();
+    for (const child of children) this.#add(child);
+    return { name: `${tagPrefix}${this.#serial}`, ...this.#add(root, children) };
   }
 
   signature(signed: Manifest, form: "cosign tag" | "referrer"): Signature {
@@ -54,7 +58,28 @@ export class Images {
       ? buildReferrer(signed, this.#serial, "application/vnd.cncf.notary.signature")
       : buildCosignAccessory(layerType, this.#serial);
     const tag = isReferrer ? null : `${subject.replace(":", "-")}.${suffix}`;
-    return { digest: root.content.digest, root, children: [], subject, tag };
+    const signature = { ...this.#add(root), subject, tag };
+    this.#signatures.push(signature);
+    return signature;
+  }
+
+  /** Returns an image, a platform or a signature. */
+  find(digest: string): Artifact {
+    const artifact = this.#artifacts.get(digest);
+    assert(artifact !== undefined, "a site has only what the users pushed");
+    return artifact;
+  }
+
+  /** Includes those of the platforms. */
+  signaturesOf({ root, children }: Artifact): Signature[] {
+    const digests = [root, ...children].map(({ content }) => content.digest);
+    return this.#signatures.filter(({ subject }) => digests.includes(subject));
+  }
+
+  #add(root: Manifest, children: readonly Manifest[] = []): Artifact {
+    const artifact = { digest: root.content.digest, root, children };
+    this.#artifacts.set(artifact.digest, artifact);
+    return artifact;
   }
 
   #platform(): Manifest {

@@ -1,24 +1,25 @@
 // Creates the initial store of each site. It uses the management API, as an administrator would.
 
-import { request } from "node:http";
-import { text } from "node:stream/consumers";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";
 import type { HttpClient } from "@sampan/oci/remote";
-import { connectTo } from "@sampan/p2p/agent/testing";
 import { createRegistry, type Registry } from "@sampan/registry";
 import { createMemoryBlobs } from "@sampan/registry/blobs/memory";
 import { installRegistry } from "../registry-life.ts";
 import { responseOf } from "../replication/network.ts";
 import { registryOptions } from "../replication/site.ts";
+import { sendToApi } from "../workloads/api-client.ts";
 import {
   project,
   promotedPrefix,
   proxyProject,
   pulledRepository,
   pulledWithinDays,
+  repositories,
   rules,
   type SiteName,
+  trashRetentionMs,
+  undoRepository,
 } from "./rules.ts";
 
 /** Sends a POST to the management API, and returns the ID of what it created. */
@@ -39,8 +40,10 @@ export function installSite(site: SiteName): Promise<MemoryEngine> {
   return installRegistry(async (store) => {
     const env = { ...createSimulatedWorld(0).env, network: reachable };
     const registry = createRegistry(env, { store, blobs: createMemoryBlobs(env) }, registryOptions);
-    await registry.ready();
     const create: Create = (path, body) => post(registry, path, body);
+    await create(`projects/${project}/metadatas`, {
+      trash_retention: `${trashRetentionMs / 1000}s`,
+    });
     await addRules(create, site);
     await (site === "build" ? addReplication(create) : addProxyCache(create));
     await registry.close();
@@ -50,7 +53,8 @@ export function installSite(site: SiteName): Promise<MemoryEngine> {
 async function addRules(create: Create, site: SiteName): Promise<void> {
   const { lastPushed, immutablePrefix } = rules[site];
   await addRetention(create, projectId, [
-    retain("latestPushedK", lastPushed, selectors("**", "**")),
+    retain("latestPushedK", lastPushed, selectors(`{${repositories}}`, "**")),
+    retain("latestPushedK", 1, selectors(undoRepository, "**")),
     retain("nDaysSinceLastPull", pulledWithinDays, selectors(pulledRepository, "**")),
     retain("always", null, selectors("**", `${promotedPrefix}*`)),
   ]);
@@ -110,15 +114,8 @@ function selectors(repository: string, tag: string): object {
   };
 }
 
-function post(registry: Registry, path: string, body: object): Promise<number> {
-  const headers = { "content-type": "application/json" };
-  const options = { ...connectTo(registry), method: "POST", headers };
-  return new Promise((resolve, reject) => {
-    const sent = request(`http://localhost/api/v2.0/${path}`, options, async (response) => {
-      const reply = await text(response);
-      if (response.statusCode !== 201) reject(new Error(`cannot create ${path}: ${reply}`));
-      else resolve(Number(response.headers.location?.split("/").at(-1)));
-    });
-    sent.on("error", reject).end(JSON.stringify(body));
-  });
+async function post(registry: Registry, path: string, json: object): Promise<number> {
+  const { status, header, body } = await sendToApi(registry, "POST", path, json);
+  if (status >= 300) throw new Error(`cannot create ${path}: ${body}`);
+  return Number(header("location")?.split("/").at(-1));
 }

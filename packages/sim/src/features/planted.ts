@@ -1,7 +1,8 @@
-// Faults that the checker must catch, for `--without`. Each alters the requests of a process, so that
-// they have the effect that the product's own once had. The product has no switch for them.
+// Faults that the checker must catch, for `--without`. Each alters the requests of a process, or what
+// it reads from its store. The product has no switch for them.
 
 import type { Clock } from "@sampan/env";
+import type { Entry, Store, Transaction } from "@sampan/kv/txn";
 import { pulledAgoHeader, pushTimeHeader, tagVersionHeader } from "@sampan/oci/model";
 import type { HttpClient, HttpRequest, HttpResponse } from "@sampan/oci/remote";
 import { nodeNames } from "./swarm.ts";
@@ -9,8 +10,9 @@ import { nodeNames } from "./swarm.ts";
 export interface PlantedFault {
   readonly effect: string;
   /** The processes whose requests it alters. */
-  readonly senders: readonly string[];
-  send(request: HttpRequest, network: HttpClient, clock: Clock): Promise<HttpResponse>;
+  readonly senders?: readonly string[];
+  send?(request: HttpRequest, network: HttpClient, clock: Clock): Promise<HttpResponse>;
+  readonly alterStore?: (store: Store) => Store;
 }
 
 export const plantedFaults: Readonly<Record<string, PlantedFault>> = {
@@ -52,7 +54,33 @@ export const plantedFaults: Readonly<Record<string, PlantedFault>> = {
         isDeletionByDigest(request) ? withoutHeader(request, tagVersionHeader) : request,
       ),
   },
+  "bin-holds": {
+    effect: "garbage collection ignores the recycle bin",
+    alterStore: (store) => ({
+      transact: (body) => store.transact((transaction) => body(withoutHolds(transaction))),
+      snapshot: (at) => store.snapshot(at),
+      outlive: () => store.outlive(),
+      close: () => store.close(),
+    }),
+  },
 };
+
+/** Garbage collection scans the references to a blob. Those of the bin come from `~PROJECT/ENTRY`. */
+function withoutHolds(transaction: Transaction): Transaction {
+  const isVisible = ({ key }: Entry) =>
+    !/^Sf.*~\d+\/[0-9a-f]{8}/s.test(Buffer.from(key).toString("latin1"));
+  return {
+    get startTs() {
+      return transaction.startTs;
+    },
+    get: (key) => transaction.get(key),
+    getMany: (keys) => transaction.getMany(keys),
+    scan: async (range, options) => (await transaction.scan(range, options)).filter(isVisible),
+    put: (key, value) => transaction.put(key, value),
+    delete: (key) => transaction.delete(key),
+    lock: (keys, options) => transaction.lock(keys, options),
+  };
+}
 
 /** The response still confirms the report, or the cache would fall back to a GET. */
 async function dropPullReport(request: HttpRequest, network: HttpClient): Promise<HttpResponse> {

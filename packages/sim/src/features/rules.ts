@@ -17,6 +17,11 @@ export type Repository = (typeof repositories)[number];
 export const pulledRepository: Repository = "app";
 export const pulledWithinDays = 1;
 
+/** Users undo things only here, so that the model of the other repositories stays exact. */
+export const undoRepository = "drafts";
+/** An entry of the recycle bin outlasts one night, and expires during the second. */
+export const trashRetentionMs = 24 * 3_600_000;
+
 export interface SiteRules {
   /** Retention keeps this many of the most recently pushed images of each repository. */
   readonly lastPushed: number;

@@ -54,7 +54,7 @@ export class Topology {
     const networkOf = (env: Env, from: string): HttpClient => ({
       send: (request) => {
         const network = this.#network.client(env, from, Object.values(this.sites));
-        if (!planted?.senders.includes(from)) return network.send(request);
+        if (!planted?.send || !planted.senders?.includes(from)) return network.send(request);
         return planted.send(request, network, env.clock);
       },
       close: () => {},
@@ -62,7 +62,8 @@ export class Topology {
     const createSite = (name: SiteName) => {
       const parts = { name, installed: installed[name], policies: 0, losesQueue: false };
       const network = (env: Env) => networkOf(env, name);
-      return new Site(world, { ...parts, storeSettings, network, faults, problem });
+      const alterStore = planted?.alterStore;
+      return new Site(world, { ...parts, storeSettings, alterStore, network, faults, problem });
     };
     this.sites = { build: createSite("build"), production: createSite("production") };
     this.#swarm = new Swarm(world, networkOf);

@@ -5,7 +5,7 @@ import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";
 import { type Snapshot, type Store, StoreError } from "@sampan/kv/txn";
 import type { HttpClient } from "@sampan/oci/remote";
-import { createRegistry } from "@sampan/registry";
+import { createRegistry, type Registry } from "@sampan/registry";
 import { createMemoryBlobs, type MemoryBlobs } from "@sampan/registry/blobs/memory";
 import { createSequencer } from "@sampan/registry/events";
 import {
@@ -22,6 +22,7 @@ import {
 import type { Faults } from "../faults/faults.ts";
 import { Machine, type Running } from "../machine.ts";
 import { installedName } from "../registry-life.ts";
+import { sendToApi } from "../workloads/api-client.ts";
 import { type Answer, type Asked, type Distribution, send } from "../workloads/registry-client.ts";
 
 export interface SiteParts {
@@ -38,12 +39,15 @@ export interface SiteParts {
   connect?(env: Env): Connect;
   /** Carries the requests to the endpoints that the store has. */
   network?(env: Env): HttpClient;
+  /** Plants a fault between the registry and its store. */
+  readonly alterStore?: ((store: Store) => Store) | undefined;
   problem(text: string): void;
 }
 
 interface Life {
   readonly env: Env;
   readonly store: Store;
+  readonly registry: Registry;
   readonly target: Distribution;
   /** Each ends one call that is in progress. */
   readonly calls: Set<() => void>;
@@ -92,6 +96,11 @@ export class Site {
   /** Sends a /v2/ request. Returns null if the site is down or goes down before it responds. */
   request(method: string, pathAndQuery: string, asked?: Asked): Promise<Answer | null> {
     return this.#call((life) => send(life, { method, pathAndQuery }, asked));
+  }
+
+  /** Like `request`, for the management API. */
+  api(method: string, path: string, json?: object): Promise<Answer | null> {
+    return this.#call(({ registry }) => sendToApi(registry, method, path, json));
   }
 
   /** Reads from one snapshot. Returns null if the site or its store is unavailable. */
@@ -151,7 +160,7 @@ export class Site {
       ? calmStore
       : (this.#parts.storeSettings ?? drawStoreSettings(env));
     const opened = await openSimulatedStore(env, engine, settings);
-    const store = opened.api;
+    const store = this.#parts.alterStore?.(opened.api) ?? opened.api;
     if (this.#parts.losesQueue) {
       await store.transact(async (transaction) => {
         const keys = await listQueuedChanges(transaction, this.#parts.policies);
@@ -165,6 +174,7 @@ export class Site {
     const life: Life = {
       env,
       store,
+      registry,
       target: registry.distribution,
       calls: new Set(),
       reads: new Set(),

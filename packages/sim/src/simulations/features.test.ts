@@ -14,6 +14,7 @@ const losses = {
   "push-order": /^production has lost a tag of .* \(pushed recently\)/,
   signatures: /^production has lost a cosign signature/,
   "local-tags": /^production has lost a tag of .* \(promoted\)/,
+  "bin-holds": /cannot restore/,
 };
 
 for (const [fault, loss] of Object.entries(losses)) {
@@ -46,6 +47,16 @@ const expected = [
   "deleted at production: manifest by retention",
   "deleted at production: manifest by request",
   "deleted at production: blob",
+  "undo: restore 200",
+  "undo: purge 200",
+  "undo: roll back 200",
+  "undo: undo a retention run Success",
+  "undo: go back in time Success",
+  "checked at build: in the bin",
+  "restored at build: deleted by retention",
+  "restored at production: deleted by replication",
+  "no bytes left after purge",
+  "no bytes left after expiry",
 ];
 
 test("without a planted fault, a few seeds pass and cover every rule, route and deletion", async () => {

@@ -1,6 +1,6 @@
 // The features meet: two sites with replication, a proxy cache, agents, retention, immutable tags,
-// signatures and garbage collection. An image that the rules say to keep can be pulled, with its
-// signatures.
+// signatures, garbage collection and undo. An image that the rules say to keep can be pulled, with its
+// signatures, and every entry of a recycle bin can be restored.
 //
 // A run has several days. In the morning, users work and faults happen while the scheduled jobs run. In
 // the evening the jobs run again, and then the checker. In between, all processes are suspended.
@@ -15,14 +15,16 @@ import { Images } from "../features/images.ts";
 import { installSite } from "../features/install.ts";
 import { Model } from "../features/model.ts";
 import { plantedFaults } from "../features/planted.ts";
-import { pulledRepository, repositories } from "../features/rules.ts";
+import { pulledRepository, repositories, siteNames, trashRetentionMs } from "../features/rules.ts";
 import { Topology, type TopologyParts } from "../features/topology.ts";
+import { BinChecks, type UndoParts } from "../features/undo/checks.ts";
+import { UndoWorkload } from "../features/undo/workload.ts";
 import { Workload } from "../features/workload.ts";
 import { Count, type Simulation, type SimulationReport } from "../simulation.ts";
 
 export const features: Simulation = {
   name: "features",
-  summary: "replication, caches, agents, retention, immutability, signatures and GC together",
+  summary: "replication, caches, agents, retention, immutability, signatures, GC and undo",
   checks: Object.fromEntries(
     Object.entries(plantedFaults).map(([name, { effect }]) => [name, effect]),
   ),
@@ -47,6 +49,7 @@ const eveningMs = 3_000;
 /** Garbage collection waits for the grace period between its phases, so it needs more pauses. */
 const collectionPhases = 2;
 const collectionPhaseMs = 1_000;
+const emptyingPhasesMax = 12;
 /** One night is shorter than the rule about pulls, and two are longer. */
 const nightMsMin = 13 * hourMs;
 const nightMsMax = 21 * hourMs;
@@ -73,6 +76,8 @@ async function run(
   const deployed = teams.find(({ repository }) => repository === pulledRepository);
   assert(deployed !== undefined, "one repository has deployments");
   const deletions = Object.values(topology.sites).map((site) => new Deletions(site));
+  const undoParts = { images, topology, operations, problem };
+  const undo = new UndoWorkload(env, undoParts);
   const { direct, routes } = topology;
   const collect = async (phases: number): Promise<void> => {
     for (let phase = 0; phase < phases; phase += 1) {
@@ -87,7 +92,7 @@ async function run(
     if (day > 1) await topology.suspend(drawNightMs(env));
     env.log.info("morning", { day });
     const working = teams.map(({ workload }) => workload.work(workMs));
-    await Promise.all([topology.injectFaults(workMs), ...working]);
+    await Promise.all([topology.injectFaults(workMs), undo.work(workMs), ...working]);
     await Promise.all(teams.map(({ checker }) => checker.awaitArrivals(direct.production)));
     if (problems.length > 0) break;
     await deployed.workload.redeploy();
@@ -99,6 +104,7 @@ async function run(
     deployed.workload.countCachedPulls();
     const sites = Object.values(direct);
     await Promise.all(teams.flatMap(({ checker }) => sites.map((site) => checker.inspect(site))));
+    await undo.inspect();
   }
   if (problems.length === 0) {
     await collect(collectionPhases);
@@ -113,7 +119,33 @@ async function run(
     await deployed.checker.pull(routes, random);
     for (const each of deletions) problems.push(...(await each.report(operations)));
   }
+  if (problems.length === 0) await checkBins(env, undoParts, undo);
   return { operations: operations.tally, problems };
+}
+
+/** Restores everything, and then deletes everything. The bins are purged, or left to expire. */
+async function checkBins(env: Env, parts: UndoParts, undo: UndoWorkload): Promise<void> {
+  const { clock, random } = env;
+  const { topology, operations, problem } = parts;
+  // Production is first, because replication would bring it what the other site restores.
+  const sites = siteNames.toReversed().map((site) => new BinChecks(env, parts, site));
+  for (const site of sites) await site.removeRules();
+  await clock.sleep(collectionPhaseMs);
+  for (const site of sites) await site.restoreAll();
+  await undo.inspect();
+  await clock.sleep(eveningMs);
+  for (const site of sites.toReversed()) await site.deleteAll();
+  const emptiedBy = random.int(2) === 0 ? "purge" : "expiry";
+  await clock.sleep(collectionPhaseMs);
+  if (emptiedBy === "expiry") await topology.suspend(trashRetentionMs);
+  else for (const site of sites) await site.purgeAll();
+  for (let phase = 1; ; phase += 1) {
+    await topology.suspend(hourMs);
+    await clock.sleep(collectionPhaseMs);
+    const remains = (await Promise.all(sites.map((site) => site.findRemains()))).flat();
+    if (remains.length === 0) return operations.add(`no bytes left after ${emptiedBy}`);
+    if (phase === emptyingPhasesMax) return problem(remains.join("; "));
+  }
 }
 
 /** Half of the nights end so that the next minute, and with it the jobs, begins while the users work. */
