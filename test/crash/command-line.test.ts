@@ -6,7 +6,7 @@ import { parseCommandLine, usage } from "./command-line.ts";
 
 const names =
   "registry, kv, backup, jobs, kv-cluster, kv-geo, kv-growth, kv-merge, kv-partition, " +
-  "kv-upgrade, quota, registry-cluster, registry-postgres, swarm, webhooks";
+  "kv-upgrade, quota, registry-cluster, registry-postgres, swarm, undo, webhooks";
 
 function check(line: string, expected: string | Record<string, unknown>): void {
   test(`crash ${line}`, () => {

@@ -41,7 +41,7 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
        npm run crash -- kv-growth|kv-partition|registry-cluster|registry-postgres
                         [--rounds N] [--seed N] [--json FILE]
        npm run crash -- kv-upgrade [--rounds N] [--seed N] [--from X]
-       npm run crash -- backup|jobs|quota|webhooks [--rounds N] [--seed N]
+       npm run crash -- backup|jobs|quota|undo|webhooks [--rounds N] [--seed N]
        npm run crash -- swarm [--rounds N] [--seed N] [--without-check X]
 
   registry           kill -9 a registry while clients push and delete
@@ -66,6 +66,8 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
   quota              race 50 pushes into a project whose quota cannot hold them all
   swarm              pull through P2P agents while injecting one or two faults: kills,
                      paused processes, malicious peers, faulty registries, full disks
+  undo               kill -9 a registry during deletions, restores, a restore job and purges;
+                     whatever is listed must be complete, and the job must resume
   webhooks           kill -9 a registry during 1,000 pushes while a webhook target is down; it
                      must receive all of them in order; one round by default
 
@@ -111,6 +113,7 @@ const plainNames = [
   "registry-cluster",
   "registry-postgres",
   "swarm",
+  "undo",
   "webhooks",
 ] as const;
 type PlainName = (typeof plainNames)[number];

@@ -25,6 +25,7 @@ import { type JobSeriesOptions, runJobSeries } from "./registry/jobs.ts";
 import { runRegistryPostgresSeries } from "./registry/postgres-series.ts";
 import { runRaces } from "./registry/quota-race.ts";
 import { type RoundReport, runSeries } from "./registry/series.ts";
+import { runUndoSeries } from "./registry/undo.ts";
 import { runWebhookSeries } from "./registry/webhooks.ts";
 import { runSwarmRounds } from "./swarm/series.ts";
 
@@ -93,6 +94,8 @@ function runPlain(command: PlainCommand): Promise<number> {
       return raceQuotas(series);
     case "swarm":
       return breakSwarms(series);
+    case "undo":
+      return crashNoted(command, runUndoSeries);
     case "webhooks":
       return crashNoted(command, runWebhookSeries);
     default:

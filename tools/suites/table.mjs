@@ -154,6 +154,7 @@ const suites = [
   { name: "crash-kv-power-loss", command: `${crash} kv --power-loss`, ...rounds(2, 5) },
   // A target is down during 1,000 pushes and two kills.
   { name: "crash-webhooks", command: `${crash} webhooks`, ...soakRounds(2) },
+  { name: "crash-undo", command: `${crash} undo`, ...rounds(1, 10) },
   // Pushes race for the last bytes of a quota.
   { name: "crash-quota", command: `${crash} quota`, ...rounds(2, 10) },
 
@@ -163,7 +164,7 @@ const suites = [
   },
   // The OCI conformance suite is built from its Go module, and skipped if Go is not installed.
   { name: "conformance", command: `npm run --silent conformance${hasGo() ? " -- --require" : ""}` },
-  // The blob conformance suite on SeaweedFS. Skipped if neither `weed` nor micromamba is installed.
+  // The blob store and the recycle bin on SeaweedFS. Skipped if neither `weed` nor micromamba is installed.
   { name: "s3", command: "npm run --silent s3" },
   // The PostgreSQL store's tests, and registry tests on that store. Skipped without apt-get.
   {

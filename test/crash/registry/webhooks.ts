@@ -3,49 +3,26 @@
 // receive every push in order, and the live one all of them before the other comes up.
 
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { errorMessage } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { freePort } from "@sampan/env/testing/ports";
-import type { BackupRoundReport } from "../backup/series.ts";
 import { digestOf, imageOf, manifestMediaType } from "../content.ts";
-import { type Call, type Client, createClient } from "./client.ts";
-import type { JobSeriesOptions, JobSeriesResult } from "./jobs.ts";
-import { type Server, startServer } from "./server.ts";
+import { Registry, seriesOf } from "./single-registry.ts";
 
-const password = "crash-test-password";
 const pushesCount = 1_000;
 const waitMsMax = 300_000;
 const retryMsMax = 8_000;
 
-/** Stops at the first round that fails. */
-export async function runWebhookSeries(
-  options: JobSeriesOptions,
-  report: (round: BackupRoundReport) => void,
-): Promise<JobSeriesResult> {
-  for (let round = 1; round <= options.rounds; round += 1) {
-    const seed = options.seed + round - 1;
-    const directory = mkdtempSync(join(tmpdir(), "sampan-webhooks-"));
-    const notes: string[] = [];
-    const failures = await runRound(directory, seed, notes).catch((error) => [errorMessage(error)]);
-    report({ round, seed, notes, failures });
-    if (failures.length > 0) return { passed: round - 1, left: directory };
-    rmSync(directory, { recursive: true });
-  }
-  return { passed: options.rounds, left: null };
-}
+export const runWebhookSeries = seriesOf("webhooks", runRound);
 
 async function runRound(directory: string, seed: number, notes: string[]): Promise<string[]> {
   const random = createSimulatedRandom(seed, "webhooks");
   const live = await createTarget();
   const down = await createTarget();
   await live.listen();
-  const registry = new Registry(directory);
+  const registry = new Registry(directory, { SAMPAN_WEBHOOK_ALLOW: "127.0.0.1" });
   try {
     await registry.restart();
     const policy = {
@@ -92,39 +69,6 @@ async function runRound(directory: string, seed: number, notes: string[]): Promi
     await registry.kill();
     live.close();
     down.close();
-  }
-}
-
-class Registry {
-  readonly #data: string;
-  readonly #logFile: string;
-  #running: { readonly server: Server; readonly client: Client } | null = null;
-
-  constructor(directory: string) {
-    this.#data = join(directory, "data");
-    this.#logFile = join(directory, "server.log");
-    mkdirSync(this.#data, { mode: 0o700 });
-  }
-
-  async restart(): Promise<void> {
-    await this.kill();
-    const environment = { SAMPAN_WEBHOOK_ALLOW: "127.0.0.1" };
-    const files = { data: this.#data, logFile: this.#logFile };
-    const server = await startServer({ ...files, password, environment });
-    this.#running = { server, client: createClient(server.origin, password) };
-    await server.ready();
-  }
-
-  async kill(): Promise<void> {
-    await this.#running?.server.kill();
-    this.#running?.client.close();
-    this.#running = null;
-  }
-
-  async send(call: Call): Promise<void> {
-    const answer = await this.#running?.client.send(call);
-    if (answer?.status === 200 || answer?.status === 201) return;
-    throw new Error(`${call.method} ${call.path}: ${answer?.status} ${answer?.body}`);
   }
 }
 
