@@ -1,4 +1,5 @@
-// `npm run s3`: runs the blob conformance suite against SeaweedFS. The last line counts the tests.
+// `npm run s3`: runs the blob conformance suite and a registry's recycle bin against SeaweedFS. The last
+// line counts the tests.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -29,7 +30,13 @@ async function runSuite(): Promise<Score> {
   try {
     const server = await startSeaweedFs(weed, folder);
     try {
-      return await runTests(JSON.stringify(server.place));
+      const place = JSON.stringify(server.place);
+      // The second file mostly waits for garbage collection, so they run together.
+      const scores = await Promise.all(
+        ["conformance.js", "undo.js"].map((file) => runTests(file, place)),
+      );
+      const sum = (key: keyof Score) => scores.reduce((total, each) => total + each[key], 0);
+      return { passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped") };
     } finally {
       await server.stop();
     }
@@ -38,8 +45,8 @@ async function runSuite(): Promise<Score> {
   }
 }
 
-async function runTests(place: string): Promise<Score> {
-  const tests = fileURLToPath(new URL("conformance.js", import.meta.url));
+async function runTests(file: string, place: string): Promise<Score> {
+  const tests = fileURLToPath(new URL(file, import.meta.url));
   const result = await tryRun(process.execPath, ["--test-reporter=spec", tests, place], {
     environment: { NO_COLOR: "1", AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: "true" },
     timeoutMs: suiteTimeoutMs,
