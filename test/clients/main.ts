@@ -35,6 +35,7 @@ import { preheat } from "./swarm/preheat.ts";
 import { preheatPull } from "./swarm/preheat-pull.ts";
 import { upgrades } from "./swarm/upgrade.ts";
 import { trust } from "./trust/trust.ts";
+import { undo } from "./trust/undo.ts";
 
 /** CI runs the parts in parallel. */
 const parts: Readonly<Record<string, readonly Client[]>> = {
@@ -46,7 +47,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
   ],
   swarm: [agent, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
-  features: [scan, trust, portal, replication, monitoring, ...logins, scanPeers],
+  features: [scan, trust, undo, portal, replication, monitoring, ...logins, scanPeers],
   kv: kvClients,
 };
 const clients = Object.values(parts).flat();
@@ -66,6 +67,7 @@ The name dfget downloads files from HTTP, FTP and S3 servers, directly and throu
 The name scan compares the findings for a Debian image with Trivy's, and tests the pull gate.
 It includes scan-peers, which compares images of real packages with Syft, Trivy and osv-scanner.
 The name trust signs images with cosign and notation-go, and tests the signature gate.
+The name undo restores signed images that a retention rule deleted, and pulls them with podman.
 The name upgrade replaces the P2P nodes of each release one at a time; it needs git history.
 The name portal drives Chromium through the web portal.
 The name replication copies between two Sampans and the CNCF distribution registry, and pulls

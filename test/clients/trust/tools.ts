@@ -52,7 +52,8 @@ const notationNeed: PreparedNeed = {
   },
 };
 
-export const signingNeeds: readonly PreparedNeed[] = [cosignNeed, sigstoreNeed, notationNeed];
+export const cosignNeeds: readonly PreparedNeed[] = [cosignNeed, sigstoreNeed];
+export const signingNeeds: readonly PreparedNeed[] = [...cosignNeeds, notationNeed];
 
 export const cosignProgram = join(programFolder(cosignNeed), "bin", "cosign");
 export const sigstoreScript = join(programFolder(sigstoreNeed), "local-sigstore.mjs");
