@@ -39,6 +39,7 @@ import { benchReplication } from "./registry/replication.ts";
 import { benchRetention } from "./registry/retention.ts";
 import { benchRegistrySize } from "./registry/size.ts";
 import { benchTrust } from "./registry/trust.ts";
+import { benchUndo } from "./registry/undo.ts";
 import { benchScan } from "./scan/scan.ts";
 import { benchTidb } from "./tidb/tidb.ts";
 
@@ -72,6 +73,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   scan: benchScan,
   tidb: benchTidb,
   trust: benchTrust,
+  undo: benchUndo,
 };
 
 const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json FILE] [--plot FILE]
@@ -112,18 +114,19 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   scan           a first scan, a new advisory in 10,000 images, a large feed; peers: trivy
   tidb           sysbench and an aggregate through TiDB, compared with unistore (needs sysbench, TiDB)
   trust          manifest GETs with the signature gate on and off
+  undo           manifest GETs and small pushes compared with 0.2.0; restoring 10,000 artifacts
 
   --peers a,b  also measure these programs, in the same rounds
   --rounds N   number of rounds; the results are medians (3)
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,
                kv-ycsb, management, p2p, p2p-files, p2p-large, p2p-simulated, p2p-small, portal,
-               replication, scan and tidb
+               replication, scan, tidb and undo
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50)
   --size MIB   for p2p-large: file size (1024); it needs four times as much disk space
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
-  --artifacts N  for backup, retention, deletion and harbor-import: number of artifacts
-               (100000; deletion: 5000; harbor-import: 2000)
+  --artifacts N  for backup, retention, deletion, harbor-import and undo: number of artifacts
+               (100000; deletion: 5000; harbor-import: 2000; undo: 10000)
   --rows N     for tidb: rows of the large table (1000000); the other table has a tenth
   --json FILE  write the results as JSON
   --plot FILE  plot the ratios as SVG`;
@@ -169,7 +172,7 @@ const replication = {
   largeImageMiB: Number(values["image-size"]),
 };
 const artifacts = Number(
-  values.artifacts ?? { deletion: 5_000, "harbor-import": 2_000 }[name] ?? 100_000,
+  values.artifacts ?? { deletion: 5_000, "harbor-import": 2_000, undo: 10_000 }[name] ?? 100_000,
 );
 const tableRows = Number(values.rows);
 const counts = [

@@ -21,6 +21,7 @@ function rootAbove(directory: string): string {
 export function createSampan(
   auth: "none" | "password",
   env: Readonly<Record<string, string>> = {},
+  program = sampanProgram,
 ): Contender {
   const name = auth === "none" ? "sampan" : "sampan-auth";
   return {
@@ -34,7 +35,7 @@ export function createSampan(
         name,
         file: process.execPath,
         directory: data,
-        args: [sampanProgram, "up"],
+        args: [program, "up"],
         env: {
           SAMPAN_DATA: join(data, "data"),
           SAMPAN_LISTEN: listen,

@@ -154,14 +154,15 @@ export function hasProgram(name: string): boolean {
 
 /** A server that is idle for this long has finished its background work. */
 const quietMs = 3_000;
-const quietCpuSeconds = 0.1;
+const quietCpuShare = 1 / 30;
 const quietMsMax = 120_000;
 
 /** Waits until background work, such as event sequencing and compaction, has finished. */
-export async function untilQuiet(server: Running): Promise<void> {
+export async function untilQuiet(server: Running, forMs = quietMs): Promise<void> {
   for (const endMs = performance.now() + quietMsMax; performance.now() < endMs; ) {
     const before = server.cpuSeconds();
-    await new Promise((resolve) => setTimeout(resolve, quietMs));
-    if (Number.isNaN(before) || server.cpuSeconds() - before < quietCpuSeconds) return;
+    await new Promise((resolve) => setTimeout(resolve, forMs));
+    const share = ((server.cpuSeconds() - before) * 1000) / forMs;
+    if (Number.isNaN(share) || share < quietCpuShare) return;
   }
 }

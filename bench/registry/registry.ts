@@ -132,7 +132,11 @@ interface Group {
 }
 
 /** Runs each round on every server before starting the next round. */
-async function compare(work: Work, servers: Running[], options: BenchOptions): Promise<Row[]> {
+export async function compare(
+  work: Work,
+  servers: Running[],
+  options: BenchOptions,
+): Promise<Row[]> {
   const [ours, ...peers] = servers as [Running, ...Running[]];
   const seen = new Map<string, Record<string, number>[]>(servers.map((each) => [each.name, []]));
   for (let round = 0; round < options.rounds; round += 1) {

@@ -44,6 +44,14 @@ export function createClient(url: string, connections: number): Client {
   return { send, close: () => agent.destroy() };
 }
 
+/** Calls the management API, and returns the JSON of the response or null. */
+export async function callApi(client: Client, method: string, path: string, json?: object) {
+  const headers = { "Content-Type": "application/json" };
+  const sent = json && { headers, body: Buffer.from(JSON.stringify(json)) };
+  const { body } = await client.send(method, `/api/v2.0/${path}`, sent);
+  return body.length === 0 ? null : JSON.parse(body.toString());
+}
+
 /** Calls `work` for 0 … count − 1, with at most `atOnce` calls in flight. */
 export async function eachAtOnce(
   count: number,

@@ -9,9 +9,9 @@ import type { ApiRetentionExecution } from "@sampan/registry/schema";
 import { type Running, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
 import { percentileOf, startSteadyLoad } from "../harness/steady-load.ts";
-import { largeRepository } from "./management-seed.ts";
+import { largeRepository, type Shape } from "./management-seed.ts";
 import { manifestType } from "./push.ts";
-import type { Client } from "./requests.ts";
+import { type Client, callApi } from "./requests.ts";
 import { contender, seedOnce, withClient } from "./seeded-registry.ts";
 
 const secondsTarget = 60;
@@ -27,14 +27,7 @@ export async function benchRetention({ artifacts }: BenchOptions): Promise<Row[]
   try {
     const reused = process.env["SAMPAN_BENCH_DATA"];
     const seeded = reused === undefined ? directory : join(reused, `retention-${artifacts}`);
-    await seedOnce(seeded, {
-      projects: 1,
-      repositoriesOfProject: 0,
-      artifactsOfRepository: 0,
-      tagsOfArtifact: 1,
-      artifactsOfLarge: artifacts,
-      hasOwnConfigs: true,
-    });
+    await seedOnce(seeded, oneRepositoryOf(artifacts));
     // The real run deletes artifacts, so it gets a copy.
     if (reused !== undefined) cpSync(seeded, directory, { recursive: true });
     const server = await contender.start(directory);
@@ -50,16 +43,8 @@ export async function benchRetention({ artifacts }: BenchOptions): Promise<Row[]
 }
 
 async function measure(client: Client, server: Running, artifacts: number): Promise<Row[]> {
-  const call = async (method: string, path: string, json?: object) => {
-    const headers = { "Content-Type": "application/json" };
-    const sent = json && { headers, body: Buffer.from(JSON.stringify(json)) };
-    const { body } = await client.send(method, `/api/v2.0/${path}`, sent);
-    return body.length === 0 ? null : JSON.parse(body.toString());
-  };
-  const project = `projects/${largeRepository.split("/")[0]}`;
-  const scope = { level: "project", ref: (await call("GET", project)).project_id };
-  await call("POST", "retentions", { scope });
-  const policy = `retentions/${(await call("GET", project)).metadata.retention_id}`;
+  const call = callApi.bind(null, client);
+  const policy = await createPolicy(client);
 
   // The tags 1.0.0 to 1.0.9 are pulled, and every policy retains them.
   const pull = (index: number) =>
@@ -126,7 +111,30 @@ async function measure(client: Client, server: Running, artifacts: number): Prom
   ];
 }
 
-function ruleOf(template: string, amount: number, tags = { decoration: "matches", pattern: "**" }) {
+export function oneRepositoryOf(artifacts: number): Shape {
+  return {
+    projects: 1,
+    repositoriesOfProject: 0,
+    artifactsOfRepository: 0,
+    tagsOfArtifact: 1,
+    artifactsOfLarge: artifacts,
+    hasOwnConfigs: true,
+  };
+}
+
+/** Gives the large repository's project a policy without rules, and returns its path. */
+export async function createPolicy(client: Client): Promise<string> {
+  const project = () => callApi(client, "GET", `projects/${largeRepository.split("/")[0]}`);
+  const scope = { level: "project", ref: (await project()).project_id };
+  await callApi(client, "POST", "retentions", { scope });
+  return `retentions/${(await project()).metadata.retention_id}`;
+}
+
+export function ruleOf(
+  template: string,
+  amount: number,
+  tags = { decoration: "matches", pattern: "**" },
+) {
   return {
     template,
     params: { [template]: amount },
