@@ -116,6 +116,7 @@ export const slowTests = [
   "packages/registry/src/features/signing/gate.test.ts",
   "packages/registry/src/features/signing/signers.api.test.ts",
   "packages/registry/src/features/system/job-service.api.test.ts",
+  "packages/registry/src/features/trash/restore/restore.test.ts",
   "packages/registry/src/features/users/account-searches.test.ts",
   "packages/registry/src/features/users/disabled-users.test.ts",
   "packages/registry/src/features/users/external-users.test.ts",

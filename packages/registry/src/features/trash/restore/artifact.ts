@@ -31,6 +31,11 @@ import { findRestored } from "./restored.store.ts";
 
 export type RestoreOutcome = Result<Restored, RestoreFailure>;
 
+/** Fewer than `sharedKeysMax`, so that the transactions of a job are short. */
+const batchKeysMax = 1_000;
+/** For the second try, because the first may have exceeded the age limit on a slow store. */
+const retryKeysMax = 300;
+
 export async function restoreArtifact(by: Restorer, what: Restoration): Promise<RestoreOutcome> {
   const { env, store, actor } = by;
   const { repository } = what;
@@ -39,7 +44,9 @@ export async function restoreArtifact(by: Restorer, what: Restoration): Promise<
     if (!emptied.ok) return emptied;
   }
   const outcome = await withReleasedQuota(store, repository, async (): Promise<RestoreOutcome> => {
-    const { done, failure } = await restoreInOrder(by, [what]);
+    const first = await restoreInOrder(by, [what]);
+    const { done, failure } =
+      first.failure?.code === "contended" ? await restoreInOrder(by, [what], retryKeysMax) : first;
     return failure === null ? ok(done[0] as Restored) : err(failure);
   });
   if (!outcome.ok && outcome.error.code === "quota-exceeded") {
@@ -67,7 +74,7 @@ interface Part {
 }
 
 /** Ends at the first transaction that fails. */
-async function restoreInOrder(by: Restorer, all: readonly Restoration[]) {
+async function restoreInOrder(by: Restorer, all: readonly Restoration[], keysMax = sharedKeysMax) {
   const done: Restored[] = [];
   let waiting: Part[] = [];
   const flush = async () => {
@@ -83,8 +90,8 @@ async function restoreInOrder(by: Restorer, all: readonly Restoration[]) {
         const result = { isRevived: false, tags: [], tagCount: 0, conflicts: [], conflictCount: 0 };
         const part: Part = { what, entry: source.entry, writes: [], result };
         for await (const write of entryWrites(reader, { ...by, ...what }, source)) {
-          if (keysOf([...waiting, part]) + write.keys > sharedKeysMax) await flush();
-          if (part.writes.length > 0 && keysOf([part]) + write.keys > sharedKeysMax) {
+          if (keysOf([...waiting, part]) + write.keys > batchKeysMax) await flush();
+          if (part.writes.length > 0 && keysOf([part]) + write.keys > keysMax) {
             part.result = (await commit(by.store, [part]))[0] as Restored;
             part.writes = [];
           }

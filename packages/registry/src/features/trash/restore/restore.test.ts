@@ -210,6 +210,19 @@ checkBin(
 );
 
 checkBin(
+  "an index with more platforms than a slow store restores in 10 s comes back",
+  async ({ calm, remove, restore }) => {
+    const children = Array.from({ length: 40 }, (_, at) => testImage(`${at}`, { layers: [] }));
+    const index = testIndex(children);
+    for (const each of [...children, index]) await pushImage(calm, app, each);
+    await remove(index);
+    value(await restore());
+    assert.deepEqual(await presence(calm, [...children, index]), [true]);
+  },
+  { ...strictCalm, lockedRead: 1, lockedReadMsMax: 100 },
+);
+
+checkBin(
   "a restored tag does not bring back a signature that was deleted since",
   async ({ calm, by, remove, restore }) => {
     const { index, signature } = await pushSigned(calm, "v1");
