@@ -228,12 +228,20 @@ test("a redirect to a URL that works once is downloaded, and only once", async (
   }
 });
 
-test("a target that works once is shared under the URL that redirects to it", async (t) => {
-  const { origin, files, send } = await start(t, {}, singleUse("/cdn?token="));
-  files.put(`${origin}/shared/new`, large, { headers: { etag: '"a"' } });
-  const follow = async () => `${origin}${(await send(`${origin}/shared/new`)).headers.location}`;
-  await send(await follow());
-  equal(files.counts.bytes, large.length);
+test("a renewed redirect gives neither the referrer's cached file nor its cookies", async (t) => {
+  const handle = singleUse("/cdn?token=", { etag: '"a"', "set-cookie": "session=1" });
+  const { origin, files, send } = await start(t, {}, handle);
+  const other = Buffer.alloc(large.length, "other");
+  files.put(`${origin}/shared/new`, other, { headers: { etag: '"a"' } });
+  const reply = await send(`${origin}${(await send(`${origin}/shared/new`)).headers.location}`);
+  ok(reply.line === `200 ${large}`);
+  equal(reply.headers["set-cookie"], undefined);
+});
+
+test("the single-use target of a redirected POST is forwarded", async (t) => {
+  const { origin, send } = await start(t, {}, singleUse("/cdn/"));
+  const { location } = (await send(`${origin}/shared/new`, { method: "POST" })).headers;
+  ok((await send(`${origin}${location}`)).line === `200 ${large}`);
 });
 
 test("malformed and large headers reach the client in a valid form", async (t) => {

@@ -3,7 +3,7 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { formatContentRange, parseRange } from "@sampan/oci/model";
-import type { HttpClient } from "@sampan/oci/remote";
+import type { HttpClient, HttpResponse } from "@sampan/oci/remote";
 import { redactUrl } from "../files/file-request.ts";
 import type { FileInfo, FileSource } from "../files/file-source.ts";
 import { createGetFile } from "../files/http-requests.ts";
@@ -65,11 +65,7 @@ export async function download(
   try {
     signal.throwIfAborted();
     const head = response && (await headOf(response, isKept));
-    const reply = await readShared(deps, exchange, own, head).catch((error: unknown) => {
-      // Only a caller whom the origin has accepted may use the referrer's credentials.
-      if (referrer === null || head === null) throw error;
-      return readShared(deps, exchange, referrer, head);
-    });
+    const reply = await readShared(deps, exchange, own, head);
     first.close();
     return reply;
   } catch (error) {
@@ -81,18 +77,18 @@ export async function download(
   if (kept !== null) return relay(kept);
   first.close();
   if (referrer === null || response?.status !== 206) return await forward(deps.http, exchange);
-  return await forwardOrRenew(env, deps.http, exchange, {
-    ...referrer,
-    etag: response.header("etag"),
-  });
+  return await forwardOrRenew(env, deps.http, exchange, { ...referrer, probe: response });
 }
 
-/** Follows the redirect again if the probe has used up its target, which had this ETag. */
+/**
+ * Follows the redirect again if the probe has used up its target. Another user at the client's
+ * address may have sent the referrer, so the client gets only the file that it probed, and no cookie.
+ */
 async function forwardOrRenew(
   env: Env,
   http: HttpClient,
   exchange: ProxyExchange,
-  { etag, ...referrer }: OriginRequest & { readonly etag: string | null },
+  { probe, ...referrer }: OriginRequest & { readonly probe: HttpResponse },
 ): Promise<Reply> {
   const { request, url, signal } = exchange;
   const sent = requestHeaders(request);
@@ -103,9 +99,16 @@ async function forwardOrRenew(
   const renewed = await createGetFile(env, http, null)({ ...referrer, extra, signal });
   if (!renewed.ok) return relay(direct);
   const { response } = renewed.value;
-  const isSame = response.header("etag") === etag;
+  const isSame = renewed.value.url.origin === url.origin && versionOf(response) === versionOf(probe);
   (isSame ? direct : response).discard();
-  return relay(isSame ? response : direct);
+  if (!isSame) return relay(direct);
+  const reply = relay(response);
+  return { ...reply, headers: reply.headers.filter(([name]) => !/^set-cookie$/i.test(name)) };
+}
+
+function versionOf(response: HttpResponse): string {
+  const bytes = response.header("content-range")?.split("/")[1] ?? response.header("content-length");
+  return `${bytes} ${response.header("etag")}`;
 }
 
 /** Throws the reason if the file cannot be shared. */

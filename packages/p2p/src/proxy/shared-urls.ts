@@ -43,16 +43,15 @@ export class SharedUrls {
     referrer: OriginRequest | null,
   ): void {
     const { method, request, url } = exchange;
+    if (method !== "GET" && method !== "HEAD") return;
     const location = status >= 300 && status < 400 ? valueIn(headers, "location") : undefined;
     if (location === undefined || !URL.canParse(location, url.href) || !this.has(url)) return;
     const target = new URL(location, url);
     if (target.href.length > urlCharsMax) return;
     this.#targets.delete(keyOf(target));
     this.#targets.add(keyOf(target));
-    if (method === "GET" || method === "HEAD") {
-      const first = referrer ?? { url, headers: requestHeaders(request) };
-      this.#referrers.set(visitOf(exchange, target), first);
-    }
+    const first = referrer ?? { url, headers: requestHeaders(request) };
+    this.#referrers.set(visitOf(exchange, target), first);
     for (const known of [this.#targets, this.#referrers]) {
       const [oldest = ""] = known.keys();
       if (known.size > targetsMax) known.delete(oldest);
