@@ -67,7 +67,11 @@ async function answer(
   const source = query.disableBackToSource ? deps.filesFromSwarm : deps.files;
   if (info !== undefined && query.handOver !== undefined) {
     const held = await source.hold(file, info, signal);
-    if (held === null) throw new IoError("uncached", "the file does not fit in a cache, or no supernode can supply it");
+    if (held === null)
+      throw new IoError(
+        "uncached",
+        "the file does not fit in a cache, or no supernode can supply it",
+      );
     try {
       return await sendEvents(
         env,

@@ -99,7 +99,8 @@ async function forwardOrRenew(
   const renewed = await createGetFile(env, http, null)({ ...referrer, extra, signal });
   if (!renewed.ok) return relay(direct);
   const { response } = renewed.value;
-  const isSame = renewed.value.url.origin === url.origin && versionOf(response) === versionOf(probe);
+  const isSame =
+    renewed.value.url.origin === url.origin && versionOf(response) === versionOf(probe);
   (isSame ? direct : response).discard();
   if (!isSame) return relay(direct);
   const reply = relay(response);
@@ -107,7 +108,8 @@ async function forwardOrRenew(
 }
 
 function versionOf(response: HttpResponse): string {
-  const bytes = response.header("content-range")?.split("/")[1] ?? response.header("content-length");
+  const bytes =
+    response.header("content-range")?.split("/")[1] ?? response.header("content-length");
   return `${bytes} ${response.header("etag")}`;
 }
 
