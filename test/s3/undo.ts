@@ -7,12 +7,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { createNodeEnv } from "@sampan/env/node";
+import { S3Objects, type S3Target } from "@sampan/oci/s3";
 import { seededRandom } from "@sampan/oci/testing";
-import { type OpenS3Options, openS3Blobs } from "@sampan/registry/blobs/s3";
 import { pullSigned, pushSigned, signedImage } from "../crash/registry/signed-images.ts";
 import { Registry } from "../crash/registry/single-registry.ts";
 
-const place: OpenS3Options["place"] = JSON.parse(process.argv[2] ?? "");
+const place: S3Target = JSON.parse(process.argv[2] ?? "");
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 const prefix = "undo/";
 const pollsMax = 360;
@@ -29,10 +29,9 @@ test("garbage collection deletes the objects of a purged image, and keeps those 
   });
   t.after(() => registry.kill().then(() => rm(directory, { recursive: true })));
   await registry.restart();
-  const bucket = await openS3Blobs(env, { place, prefix, owner: "test", redirectSeconds: null });
-  ok(bucket.ok);
-  t.after(() => bucket.value.close());
-  const objects = () => bucket.value.blobs.list(null, 100);
+  const bucket = new S3Objects(env, place, {});
+  t.after(() => bucket.close());
+  const objects = async () => (await bucket.list(`${prefix}blobs/`, null, 100)).keys;
 
   const kept = signedImage(seededRandom(1), "library/app", "kept");
   const purged = signedImage(seededRandom(2), "library/app", "purged");
