@@ -5,6 +5,7 @@ import { equal, ok } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
+import { mediaTypes } from "@sampan/oci/model";
 import type { ApiRestoreJob, ApiTrashEntry } from "@sampan/registry/schema";
 import { eventually } from "../../clients/trust/wait.ts";
 import { Disconnected } from "./requests.ts";
@@ -16,6 +17,8 @@ const repositoryPath = "projects/library/repositories/app";
 const binPath = "projects/library/trash";
 /** Each list fits in one page. */
 const imagesCount = 24;
+/** Manifests in a second repository, so that the job needs several transactions. */
+const fillersCount = 120;
 const clientsCount = 4;
 /** On a busy machine, the job may finish before the kill. */
 const jobTriesMax = 10;
@@ -66,6 +69,7 @@ class Round {
     for (const entry of await this.#bin()) await restore(entry);
     equal((await this.#tags()).length, imagesCount);
 
+    await this.#pushFillers();
     for (let tries = 1; !(await this.#killDuringJob()); tries += 1) {
       ok(tries < jobTriesMax, "no kill interrupted the restore job");
     }
@@ -117,11 +121,12 @@ class Round {
   async #killDuringJob(): Promise<boolean> {
     const registry = this.#registry;
     await this.#deleteRepository();
-    const { id } = await registry.api<ApiRestoreJob>("POST", "restores", { repository });
+    await registry.api("DELETE", "projects/library/repositories/filler");
+    const { id } = await registry.api<ApiRestoreJob>("POST", "restores", { project: "library" });
     const job = () => registry.api<ApiRestoreJob>("GET", `restores/${id}`);
     const hasEnded = async () => !["Pending", "Running"].includes((await job()).status);
-    const killAt = 1 + this.#random.int(imagesCount / 3);
-    while ((await this.#tags()).length < killAt && !(await hasEnded())) await sleep(1);
+    while ((await job()).counts.artifacts === 0 && !(await hasEnded())) await sleep(1);
+    await sleep(this.#random.int(20));
     await registry.restart();
     await eventually(async () => ok(await hasEnded(), "the restore job did not resume"));
     const { body: log } = await registry.send({
@@ -130,11 +135,25 @@ class Round {
     });
     equal((await job()).status, "Success", `the restore job failed: ${log}`);
     equal((await this.#tags()).length, imagesCount);
+    equal((await this.#tags("library/filler")).length, fillersCount);
     equal((await this.#bin()).length, 0, "the restore job left entries in the bin");
     await this.#verify();
     const hasResumed = log.includes("attempt 2 started");
-    if (hasResumed) this.#notes.push(`a restore job resumed after ${killAt} or more images`);
+    if (hasResumed) this.#notes.push("killed during a restore job, which resumed");
     return hasResumed;
+  }
+
+  async #pushFillers(): Promise<void> {
+    const pushes = Array.from({ length: fillersCount }, (_, n) => {
+      const index = { schemaVersion: 2, manifests: [], annotations: { n: `${n}` } };
+      return this.#registry.send({
+        method: "PUT",
+        path: `/v2/library/filler/manifests/f${n}`,
+        headers: { "content-type": mediaTypes.ociIndex },
+        body: Buffer.from(JSON.stringify(index)),
+      });
+    });
+    await Promise.all(pushes);
   }
 
   async #deleteRepository(): Promise<void> {
@@ -167,8 +186,8 @@ class Round {
     return this.#registry.api("GET", `${binPath}?page_size=100`);
   }
 
-  async #tags(): Promise<string[]> {
-    return (await this.#find<{ tags: string[] }>(`/v2/${repository}/tags/list`))?.tags ?? [];
+  async #tags(of = repository): Promise<string[]> {
+    return (await this.#find<{ tags: string[] }>(`/v2/${of}/tags/list`))?.tags ?? [];
   }
 
   async #artifacts(): Promise<string[]> {
