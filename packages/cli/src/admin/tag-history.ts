@@ -116,6 +116,6 @@ function parseTarget(text: string): TagRollbackRequest {
   return digest === undefined ? { time: parseTime(text).toISOString() } : { digest };
 }
 
-function causeText({ type, execution_id: id, remote }: ChangeCause): string {
+export function causeText({ type, execution_id: id, remote }: ChangeCause): string {
   return `${remote ? "remote " : ""}${type}${id === undefined ? "" : ` ${id}`}`;
 }

@@ -16,7 +16,15 @@ import { confirm, printDone, printObject, yesOption } from "../client/results.ts
 import { binarySize } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
-import { entryCount, findStatus, periodText, statusPath, usageText, warnOfHeld } from "./notices.ts";
+import { causeText } from "../tag-history.ts";
+import {
+  entryCount,
+  findStatus,
+  periodText,
+  statusPath,
+  usageText,
+  warnOfHeld,
+} from "./notices.ts";
 import { countsText, restoreVerb, tagsText } from "./restore.ts";
 import {
   deletedProjectOption,
@@ -40,7 +48,7 @@ const entryRows: Rows<ApiTrashEntry> = {
     SIZE: ({ kind, size = 0 }) => (kind === "tag" ? "tag only" : binarySize(size)),
     DELETED: ({ deletion_time }) => wholeSeconds(deletion_time),
     USER: ({ user }) => user,
-    CAUSE: ({ cause }) => [cause?.type, cause?.execution_id].filter(Boolean).join(" "),
+    CAUSE: ({ cause }) => cause && causeText(cause),
     EXPIRES: ({ expiry_time }) => wholeSeconds(expiry_time),
     DIGEST: ({ digest }) => digest,
   },

@@ -89,7 +89,8 @@ export async function moveTags(
 ): Promise<TagChanges> {
   const { repository, digest, actor, cause = byPush, nowMs: atMs } = push;
   const { mediaType } = push.manifest;
-  const isReplicated = (push.tagVersion ?? push.pushedMs) !== undefined;
+  const isReplicated =
+    push.tagPushedMs === undefined && (push.tagVersion ?? push.pushedMs) !== undefined;
   const moved: Tag[] = [];
   const raised: Tag[] = [];
   for (const [index, tag] of push.tags.entries()) {

@@ -71,17 +71,16 @@ async function rollBack(
     );
   }
   const { env, store } = context;
-  const nowMs = env.clock.now();
   const restored = await restoreArtifact(
     { env, store, artifactContent, actor: actorOf(request.identity), cause: { type: "rollback" } },
-    { project, repository, digest, tags: [{ tag, expected: current, pushedMs: nowMs }] },
+    { project, repository, digest, tags: [{ tag, expected: current }] },
   );
   if (!restored.ok) {
     const { kind, message } = describeFailure(restored.error);
     return failed(kind, `cannot roll back ${name} to ${digest}: ${message}`);
   }
   const { isRevived } = restored.value;
-  const what = { repository, nowMs, isRevived, hasUntagged: false };
+  const what = { repository, nowMs: env.clock.now(), isRevived, hasUntagged: false };
   const warnings = await read(context, (reader) => restoreWarnings(reader, project, what));
   return done({ changed: true, restored: isRevived, warnings });
 }

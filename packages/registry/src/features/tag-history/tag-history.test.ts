@@ -242,6 +242,12 @@ test("replication names its execution in both directions, and copies a rollback"
   await source.api("POST", "/projects/library/repositories/app/tags/prod/rollback", { digest });
   await caughtUp(source, policy.id);
   const moved = await newest();
+  const headers = { "sampan-tag-version": "?" };
+  const head = await fetch(`${source.url}/v2/library/app/manifests/prod`, {
+    method: "HEAD",
+    headers,
+  });
+  assert.equal(head.headers.get("sampan-tag-origin"), "local");
   await source.remove("library/app", "prod");
   await caughtUp(source, policy.id);
   const deleted = await newest();

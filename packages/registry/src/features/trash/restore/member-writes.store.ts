@@ -81,12 +81,13 @@ export async function* memberWrites(
       else if (!isLarge) await relink(transaction, { repository, blobs }, null);
       const moved = await tagsToMove(transaction, job, { digest, page }, result);
       if (!isMissing && moved.length === 0) return;
+      const nowMs = env.clock.now();
       const pushed = await putManifestIn(transaction, {
         ...push,
         tags: moved.map(({ tag }) => tag),
-        tagPushedMs: moved.map((tag) => tag.pushedMs),
+        tagPushedMs: moved.map((tag) => tag.pushedMs ?? nowMs),
         restored: { wasScanned: member.wasScanned === true },
-        nowMs: env.clock.now(),
+        nowMs,
       });
       if (!pushed.ok) throw new RestoreError(pushed.error);
       const pulls = moved.flatMap(({ tag, pulledMs }) =>

@@ -20,7 +20,8 @@ export interface Restorer {
 
 export interface TagRestore {
   readonly tag: Tag;
-  readonly pushedMs: number;
+  /** The default is now, as for a user's push. */
+  readonly pushedMs?: number;
   readonly pulledMs?: number | null;
   /** The tag moves if it points here; null means that it is absent. Otherwise the restore fails. */
   readonly expected?: Digest | null;
