@@ -26,7 +26,7 @@ export const history = verb<{ at?: Date }>({
   options: [
     { flags: "--at <TIME>", means: "print only the digest at that time", parse: parseTime },
   ],
-  quiet: "the digests",
+  quiet: "the digests (- for a deletion)",
   notes: timeNote,
   examples: [
     "sampan tag history team-a/app:prod",
@@ -47,7 +47,7 @@ export const history = verb<{ at?: Date }>({
     await printList<TagHistoryEntry>(call, {
       path,
       plural: `changes of ${name}`,
-      name: ({ digest }) => digest,
+      name: ({ digest }) => digest ?? "-",
       columns: {
         // With its milliseconds, a time selects its own row when it is passed to --at or --to.
         TIME: ({ time }) => time,

@@ -40,6 +40,8 @@ export interface TagAt {
   /** The push time that the tag had then. */
   readonly pushedMs: number | null;
   readonly current: Digest | null;
+  /** When the tag last changed in this registry. */
+  readonly changedMs: number;
 }
 
 /**
@@ -77,7 +79,9 @@ export async function listTagsAt(
     const past = found.type === "unknown" ? "unknown" : digest;
     const current = record?.digest ?? null;
     if (past === current) continue;
-    items.push({ repository: nameOf(first), tag: first.tag, past, pushedMs, current });
+    const newest = group === cut ? (await readChanges(reader, first).next()).value : group.at(-1);
+    const changedMs = (newest ?? first).atMs;
+    items.push({ repository: nameOf(first), tag: first.tag, past, pushedMs, current, changedMs });
   }
   return { items, next: cursorAfter(cut) };
 }

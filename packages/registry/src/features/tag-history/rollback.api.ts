@@ -47,6 +47,11 @@ async function rollBack(
   if (project.registryId !== undefined) {
     return failed("denied", `cannot roll back a tag in the proxy cache project ${project.name}`);
   }
+  // A misspelled field must not select the previous digest.
+  const fields = Object.keys(tagRollbackRequestSchema.properties);
+  if (Object.keys(body).some((name) => !fields.includes(name))) {
+    return failed("bad-request", `a rollback takes only the fields ${fields.join(", ")}`);
+  }
   if (body.digest !== undefined && body.time !== undefined) {
     return failed("bad-request", "a rollback takes either a digest or a time");
   }

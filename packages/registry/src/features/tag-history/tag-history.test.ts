@@ -145,7 +145,14 @@ check("a rollback can be repeated, and never overwrites a newer push", async (ap
 check("a rollback is refused for bad input, an immutable tag and read-only mode", async (api) => {
   await play(api, "prod=a@100 prod=b@200 other=c@200");
   const digest = digestOf("a");
-  for (const body of [{}, { digest: "abc" }, { time: "x" }, { digest, time: isoTime(100) }]) {
+  const misspelled = { to: digest, expected_digest: digestOf("b") };
+  for (const body of [
+    {},
+    misspelled,
+    { digest: "abc" },
+    { time: "x" },
+    { digest, time: isoTime(100) },
+  ]) {
     assert.equal((await rollBack(api, body)).status, 400);
   }
   assert.equal((await rollBack(api, { digest: digestOf("c") })).status, 404);
@@ -185,8 +192,10 @@ check("the plans of a restore do not depend on the page size", async (api) => {
       const scope = { project, repository: limit === 2 ? app : null, atMs: 3 };
       const tags = await readAll((after) => listTagsAt(reader, scope, { after, limit }));
       assert.deepEqual(
-        tags.map((each) => `${each.tag} ${nameOf(each.past)} ${nameOf(each.current)}`),
-        ["gone a null", "moved b d", "new null a"],
+        tags.map(
+          (each) => `${each.tag} ${nameOf(each.past)} ${nameOf(each.current)} ${each.changedMs}`,
+        ),
+        ["gone a null 5", "moved b d 6", "new null a 5"],
       );
       const lost = await readAll((after) => listExecutionTags(reader, cause, { after, limit }));
       assert.deepEqual(
@@ -256,5 +265,17 @@ test("replication names its execution in both directions, and copies a rollback"
     assert.equal(cause?.remote, true);
     const execution = await source.replication.findExecution(cause?.execution_id ?? 0);
     assert.equal(execution?.trigger, "event_based");
+  }
+  for (const [stated, type] of [
+    ["import", "import"],
+    ["retention 3", "push"],
+  ] as const) {
+    const headers = { "content-type": mediaType, "sampan-cause": stated };
+    await fetch(`${replica.url}/v2/library/app/manifests/prod`, {
+      method: "PUT",
+      headers,
+      body: bytesOf(stated),
+    });
+    assert.deepEqual((await newest()).cause, { type });
   }
 });

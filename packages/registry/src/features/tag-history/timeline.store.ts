@@ -31,7 +31,10 @@ export function changesRange(tag: ProjectTag): Range {
   return under(changesPrefix + tagSegments(tag));
 }
 
-export async function* readChanges(reader: Reader, tag: ProjectTag): AsyncGenerator<StoredChange> {
+export async function* readChanges(
+  reader: Reader,
+  tag: ProjectTag,
+): AsyncGenerator<StoredChange, undefined> {
   for (let range = changesRange(tag); ; ) {
     const entries = await reader.scan(range, { limit: changesPerScan, reverse: true });
     yield* entries.map(decodeChange);
