@@ -32,7 +32,7 @@ createRoot(document.getElementById("root") ?? document.body).render(
       getStyleNonce={() => nonce}
     >
       <QueryClientProvider client={queryClient}>
-        <Notifications />
+        <Notifications notificationMaxHeight="80vh" />
         <RouterProvider router={createBrowserRouter(routes)} />
       </QueryClientProvider>
     </MantineProvider>

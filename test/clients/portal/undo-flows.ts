@@ -198,6 +198,9 @@ export const undoFlows: readonly TabCheck[] = [
       await expectProd(site, bad);
       await page.goto(`/admin/replication/${policy}/executions/${execution.id}`);
       await button(page, "Undo this execution").click();
+      await tableRow(page, "The tag prod is not restored").waitFor();
+      equal(await button(page, "Restore").isDisabled(), true);
+      await page.getByRole("checkbox", { name: "Overwrite newer tags" }).check();
       await runRestore(page);
       await expectProd(site, good);
     },

@@ -43,7 +43,6 @@ function Execution({ execution }: ExecutionProps): ReactNode {
   const { id, policy_id: policyId, status } = execution;
   const policy = useJson<ApiReplicationPolicy>(path`/replication/policies/${policyId}`);
   const [isUndoing, setUndoing] = useState(false);
-  // A push changes the other registry, so it is undone there.
   const canUndo = Boolean(policy.data?.src_registry.id) && !isUnfinished(status);
   return (
     <>
@@ -88,6 +87,11 @@ function Execution({ execution }: ExecutionProps): ReactNode {
         </SimpleGrid>
         <ExecutionProgress execution={execution} />
         <Tasks execution={execution} />
+        {policy.data?.src_registry.id === 0 && (
+          <Text size="sm" c="dimmed">
+            {t("undoAtDestination")}
+          </Text>
+        )}
       </Stack>
       {isUndoing && (
         <RestoreDialog

@@ -138,6 +138,8 @@ export const { useText, text } = defineMessages(
     tasksFailed: "{{count}} failed",
     tasksStopped: "{{count}} stopped",
     tasks: "Tasks",
+    undoAtDestination:
+      "A push changes only the destination. If that is a Sampan registry, undo deletions in its recycle bin.",
     tasksHint: "Each task covers one repository.",
     deletionTask: "Deletion",
     taskLog: "Log of task {{id}}",
@@ -273,6 +275,7 @@ export const { useText, text } = defineMessages(
     tasksFailed: "{{count}} 个失败",
     tasksStopped: "{{count}} 个已停止",
     tasks: "任务",
+    undoAtDestination: "推送只会更改目标仓库。如果目标是 Sampan，可在其回收站中撤销删除。",
     tasksHint: "每个任务对应一个镜像仓库。",
     deletionTask: "删除",
     taskLog: "任务 {{id}} 的日志",

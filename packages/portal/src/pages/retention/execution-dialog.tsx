@@ -95,7 +95,13 @@ export function ExecutionDialog({ target, execution, onClose }: ExecutionDialogP
         <SimpleGrid cols={{ base: 1, xs: 3 }}>
           <Stat label={t(`artifacts${kind}`)} value={number(execution.deleted_artifacts ?? 0)} />
           <Stat label={t(`tags${kind}`)} value={number(execution.deleted_tags ?? 0)} />
-          <Stat label={t(`bytes${kind}`)} value={bytes(execution.freed_bytes ?? 0)} />
+          <Stat
+            label={t(`bytes${kind}`)}
+            value={bytes(execution.freed_bytes ?? 0)}
+            hint={
+              execution.trash_bytes ? t("waitsInBin", { size: bytes(execution.trash_bytes) }) : null
+            }
+          />
         </SimpleGrid>
         {logged ? (
           <>

@@ -73,7 +73,8 @@ export function Executions({ policy }: { readonly policy: ApiRetentionPolicy }):
           artifacts: t("artifactCount", { count: row.deleted_artifacts ?? 0 }),
           tags: t("tagCount", { count: row.deleted_tags ?? 0 }),
           size: format.bytes(row.freed_bytes ?? 0),
-        }),
+        }) +
+        (row.trash_bytes ? ` (${t("waitsInBin", { size: format.bytes(row.trash_bytes) })})` : ""),
     },
     {
       title: t("trigger"),

@@ -41,14 +41,16 @@ export function RestoreDialog({ selection, asksTime, onClose }: RestoreDialogPro
     gcTime: 0,
   });
   const counts = plan.data?.counts;
+  const deletes = Boolean(counts?.deleted_artifacts || counts?.deleted_tags);
+  const changes = deletes || Boolean(counts?.artifacts || counts?.tags);
   if (job !== null) return <RestoreJobDialog id={job.id} planned={counts} onClose={onClose} />;
   return (
     <FormDialog
       title={asksTime ? t("restoreToTime") : selectionText(selection)}
       size="xl"
       submitLabel={t("restore")}
-      isDestructive={Boolean(counts?.deleted_artifacts || counts?.deleted_tags)}
-      isDisabled={!plan.data?.total || at !== typedAt}
+      isDestructive={deletes}
+      isDisabled={!changes || at !== typedAt}
       submit={() => postJson<ApiRestoreJob>("/restores", body)}
       onDone={setJob}
       onClose={onClose}

@@ -28,7 +28,12 @@ export function RestoreSteps({ stage, counts, warnings, steps }: RestoreStepsPro
     {
       title: t("step"),
       width: 110,
-      cell: ({ action }) => <Badge color={actionColors[action]}>{t(`step-${action}`)}</Badge>,
+      cell: ({ action, tags }) =>
+        action === "tag" && tags.length === 0 ? (
+          <Badge color="gray">{t("step-skip")}</Badge>
+        ) : (
+          <Badge color={actionColors[action]}>{t(`step-${action}`)}</Badge>
+        ),
     },
     {
       title: t("artifact"),
