@@ -1,5 +1,6 @@
 // What deletions put into the recycle bin, what garbage collection then frees, and purges.
 
+import { putManifest } from "../../../content/manifests/manifest-push.ts";
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
@@ -32,6 +33,8 @@ import {
   testImage,
   testIndex,
   undeterminedOnce,
+  uploadBlobs,
+  location,
   value,
   withMeta,
 } from "../../../meta/testing/meta-world.ts";
@@ -215,9 +218,11 @@ test("the largest manifest fits, with many tags and referrers, and is listed onl
     const { store, calm } = meta;
     const large = testImage("large", { layers: numbered(3_999) });
     const tags = numbered(500);
-    await pushImage(calm, app, large);
+    await uploadBlobs(calm, app, large.blobs);
+    const content = { type: "location", location: location("large") } as const;
+    const push = { ...large, repository: app, bytes: large.bytes.length, content, ...by };
     for (let at = 0; at < tags.length; at += 50)
-      value(await pushManifest(calm, app, large, tags.slice(at, at + 50)));
+      value(await putManifest(calm, { ...push, tags: tags.slice(at, at + 50).map(tag) }));
     for (const name of numbered(70))
       await pushImage(calm, app, testImage(name, { subject: large }));
     await assert.rejects(remove(crashing(store, 1), large), /crash/);
@@ -250,11 +255,9 @@ test("only a purge and a permanent deletion skip the grace period", () =>
     value(await removeEntry(store, expired, by));
     value(await purgeEntries(store, { projectId: purged.projectId }, { project: team, ...by }));
     await remove(store, arm, { isPermanent: true });
-    const collector = createCollector(
-      env,
-      { store, blobs: createMemoryBlobs(env) },
-      { graceMs: dayMs },
-    );
+    // These blobs have only records.
+    const blobs = { ...createMemoryBlobs(env), deleteAll: async () => {} };
+    const collector = createCollector(env, { store, blobs }, { graceMs: dayMs });
     for (let round = 0; round < 30; round += 1) {
       await collector.round(signal);
       await env.clock.sleep(1_000, signal);
