@@ -16,6 +16,7 @@ export const slowTests = [
   "packages/cli/src/admin/scanner.test.ts",
   "packages/cli/src/admin/scanning/scan.test.ts",
   "packages/cli/src/admin/signing/trust.test.ts",
+  "packages/cli/src/admin/trash/trash.test.ts",
   "packages/cli/src/admin/user.test.ts",
   "packages/cli/src/admin/webhooks/webhook.test.ts",
   "packages/cli/src/artifact/signing.test.ts",

@@ -12,7 +12,7 @@ import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
 import { scanOf, scanText, shortScanText } from "./scanning/severity.ts";
 import { shortSignatureText, signatureFacts, signersText } from "./signing/signature-text.ts";
-import { type DeleteOptions, deletionPath, permanentOption, prepareUndo, warnOfHeld } from "./trash/notices.ts";
+import { type DeleteOptions, deletionPath, permanentOption, prepareUndo, rejectIfDeleted, warnOfHeld } from "./trash/notices.ts";
 
 const artifactWord = {
   "<ARTIFACT>": "PROJECT/REPOSITORY:TAG or PROJECT/REPOSITORY@DIGEST",
@@ -94,9 +94,10 @@ const remove = verb<DeleteOptions>({
   notes: "To delete only a tag: sampan tag delete",
   examples: ["sampan artifact delete team-a/app:1.0 --yes"],
   async run(call, name) {
+    const named = parseArtifact(name, call.server.url);
+    await rejectIfDeleted(call, artifactPath(named), name);
     const artifact = await readArtifact(call.server, name);
     const tags = tagsOf(artifact);
-    const named = parseArtifact(name, call.server.url);
     const undo = await prepareUndo(call, named.project);
     if (tags !== "" || call.options.permanent) {
       const withTags = tags === "" ? "" : ` and its tags (${tags})`;

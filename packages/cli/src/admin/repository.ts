@@ -7,7 +7,7 @@ import { api, conditions, fuzzy, withQuery } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
-import { type DeleteOptions, deletionPath, permanentOption, prepareUndo, warnOfHeld } from "./trash/notices.ts";
+import { type DeleteOptions, deletionPath, permanentOption, prepareUndo, rejectIfDeleted, warnOfHeld } from "./trash/notices.ts";
 
 const repositoryWord = { "<REPOSITORY>": "PROJECT/REPOSITORY" } as const;
 
@@ -65,6 +65,7 @@ const remove = verb<DeleteOptions>({
   async run(call, name) {
     const named = parseRepository(name, call.server.url);
     const path = repositoryPath(named);
+    await rejectIfDeleted(call, path, name);
     const { body } = await call.server.demand("GET", path);
     const { artifact_count: count = 0 } = body as Partial<ApiRepository>;
     const what = count === 1 ? "1 artifact" : `${count} artifacts`;

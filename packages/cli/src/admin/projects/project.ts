@@ -18,7 +18,7 @@ import { limitSize, parseLimit } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
 import { findRegistry } from "../registry.ts";
-import { type DeleteOptions, deletionPath, periodIn, periodOption, permanentOption, undoWithin, warnOfHeld } from "../trash/notices.ts";
+import { type DeleteOptions, deletionPath, periodIn, periodOption, permanentOption, rejectIfDeleted, undoWithin, warnOfHeld } from "../trash/notices.ts";
 import { policyVerb } from "./policy.ts";
 import { type ProxyOptions, proxyFacts, proxyMetadata, proxyOptions } from "./proxy.ts";
 
@@ -168,6 +168,7 @@ const remove = verb<DeleteOptions>({
   examples: ["sampan project delete team-a", "sampan project delete team-a --yes"],
   async run(call, name) {
     const { server } = call;
+    await rejectIfDeleted(call, api`/projects/${name}`, name);
     const { repo_count: count = 0, period } = await readProject(server, name);
     const undo = undoWithin(call, period);
     const what = count === 1 ? "1 repository" : `${count} repositories`;

@@ -1,6 +1,7 @@
 // What other commands print about the recycle bin, and `--permanent`.
 
 import { type ApiPurged, type ApiTrashPeriod, type ApiTrashStatus, trashRetentionHeader } from "@sampan/registry/schema";
+import { CommandFailure } from "../../failure.ts";
 import { warn } from "../../ignored-flags.ts";
 import { programName } from "../../program-name.ts";
 import { api, withQuery } from "../client/paths.ts";
@@ -26,6 +27,14 @@ export const periodOption: VerbOption = {
 
 export const deletionPath = ({ options }: Call<DeleteOptions>, path: string): string =>
   withQuery(path, { permanent: options.permanent });
+
+/** "Not found" alone would suggest that a leaked secret is gone, while it may be in the bin. */
+export async function rejectIfDeleted(call: Call<DeleteOptions>, path: string, name: string) {
+  if (!call.options.permanent || (await call.server.ask("GET", path)).status !== 404) return;
+  throw new CommandFailure(
+    `${name} not found; if it is already deleted, run \`sampan trash purge ${name}\``,
+  );
+}
 
 /** Returns null if the user may not read it, or if the server has no recycle bin. */
 export async function findStatus({ server }: Call, project?: string) {

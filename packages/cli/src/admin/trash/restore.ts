@@ -9,12 +9,14 @@ import type {
   ApiRestorePlan,
   ApiRestoreRequest,
   ApiRestoreStep,
+  ApiTrashEntry,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { warn } from "../../ignored-flags.ts";
 import { rejectUnused } from "../../input.ts";
 import { printJson, printTable } from "../../output.ts";
 import { stateOf, warnIfPaused } from "../client/executions.ts";
+import { artifactPath, parseArtifact } from "../client/names.ts";
 import { api } from "../client/paths.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
 import { parseTime, wholeSeconds } from "../client/times.ts";
@@ -41,6 +43,8 @@ interface Options extends SelectionOptions, WaitOptions {
   readonly yes?: boolean;
   readonly wait?: boolean;
 }
+
+const overwriteHint = "a tag that points at another artifact moves only with --overwrite";
 
 export const restoreVerb = verb<Options>({
   name: "restore",
@@ -106,18 +110,33 @@ async function restoreEntry(call: Call<Options>, target: Target, text?: string):
   let repository = `${target.project}/${target.repository}`;
   if (dryRun || target.repository === undefined) {
     const entry = await requireEntry(call, target, text);
-    if (dryRun) return printDone(call, { text: `would restore ${nameOf(entry)}`, json: entry });
+    if (dryRun) return previewEntry(call, entry);
     repository = entry.repository;
   }
   const [project = ""] = repository.split("/");
   const body = { repository, reference: target.tag ?? target.digest, overwrite };
-  const answer = await call.server.demand("POST", api`/projects/${project}/trash/restore`, body);
+  const answer = await call.server.ask("POST", api`/projects/${project}/trash/restore`, body);
+  if (answer.status === 409 && answer.text.includes("overwrite")) {
+    throw new CommandFailure(`${call.server.refused(answer).message}\n${overwriteHint}`);
+  }
+  if (answer.status !== 200) throw call.server.refused(answer);
   const restored = answer.body as ApiRestored;
   printDone(call, { text: `restored ${nameOf(restored)}`, json: restored });
   for (const { tag, digest } of restored.conflicts) {
     warn(call.terminal, `the tag ${tag} was not restored, because it now points at ${digest}`);
   }
   for (const warning of restored.warnings) warn(call.terminal, warning);
+}
+
+async function previewEntry(call: Call<Options>, entry: ApiTrashEntry): Promise<void> {
+  const { server, terminal, options } = call;
+  printDone(call, { text: `would restore ${nameOf(entry)}`, json: entry });
+  for (const tag of entry.tags) {
+    const path = artifactPath(parseArtifact(`${entry.repository}:${tag}`, server.url));
+    const digest = ((await server.ask("GET", path)).body as { digest?: string } | null)?.digest;
+    if (digest === undefined || digest === entry.digest) continue;
+    warn(terminal, `the tag ${tag} now points at ${digest}${options.overwrite ? "" : `; ${overwriteHint}`}`);
+  }
 }
 
 function nameOf(of: { repository: string; digest: string; tags: readonly string[] }): string {
@@ -140,7 +159,7 @@ async function restoreMany(call: Call<Options>, request: ApiRestoreRequest): Pro
   printSteps(call, plan.steps, plan.total);
   const summary = countsText(plan.counts, false);
   if (plan.counts.conflicts > 0) {
-    warn(terminal, "tags that now point at another artifact stay there, unless you pass --overwrite");
+    warn(terminal, overwriteHint);
   }
   if (options.dryRun) return terminal.out(`dry run: would ${summary}\n`);
   await confirm(call, `This will ${summary}.`);

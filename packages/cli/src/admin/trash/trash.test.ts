@@ -47,6 +47,11 @@ test("each kind of deletion is undone by the command that it prints", async (con
   await sampan("artifact delete team/app:a --permanent --yes");
   await sampan("trash purge team/app:a --yes", /not in the recycle bin/, failure);
   await sampan("artifact delete team/app:b --yes");
+  await sampan("artifact delete team/app:b --permanent", /trash purge team\/app:b/, failure);
+  await sampan("tag create team/app:c b");
+  await sampan("trash restore team/app:b", /only with --overwrite/, failure);
+  const preview = await run(["trash", "restore", "team/app:b", "--dry-run"], { environment });
+  match(preview.err, /the tag b now points at/);
   await sampan("trash purge --yes", /name what to purge/, usage);
   await sampan("trash purge team/app: --yes", /invalid artifact/, usage);
   await sampan("trash purge team/app:b", /1 entry .* cannot be undone/, usage);
@@ -56,7 +61,7 @@ test("each kind of deletion is undone by the command that it prints", async (con
   await sampan("trash status team", /7d \(the default\)\n +content +empty/);
   await sampan("trash restore --deleted-project 2 --yes", /pass --as NAME/, failure);
   await sampan("trash restore --deleted-project 2 --as old --yes");
-  await sampan("tag list old/app -q", /^c\n$/);
+  await sampan("tag list old/app -q", /^[bc]\n[bc]\n$/);
 });
 
 test("a backup has the bin, the history and the periods", async (context) => {

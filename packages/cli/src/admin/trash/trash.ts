@@ -188,6 +188,8 @@ const stop = verb({
   examples: ["sampan trash stop 14"],
   async run(call, text) {
     const id = parseId(text, "job ID");
+    const job = (await call.server.demand("GET", api`/restores/${id}`)).body as ApiRestoreJob;
+    if (job.end_time !== undefined) throw new CommandFailure(`restore ${id} has already finished`);
     await call.server.demand("POST", api`/restores/${id}/stop`);
     printDone(call, { text: `stopping restore ${id}`, json: { id } });
   },
