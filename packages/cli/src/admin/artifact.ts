@@ -12,7 +12,14 @@ import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
 import { scanOf, scanText, shortScanText } from "./scanning/severity.ts";
 import { shortSignatureText, signatureFacts, signersText } from "./signing/signature-text.ts";
-import { type DeleteOptions, deletionPath, permanentOption, prepareUndo, rejectIfDeleted, warnOfHeld } from "./trash/notices.ts";
+import {
+  type DeleteOptions,
+  deletionPath,
+  permanentOption,
+  prepareUndo,
+  rejectIfDeleted,
+  warnOfHeld,
+} from "./trash/notices.ts";
 
 const artifactWord = {
   "<ARTIFACT>": "PROJECT/REPOSITORY:TAG or PROJECT/REPOSITORY@DIGEST",

@@ -7,7 +7,14 @@ import { api, conditions, fuzzy, withQuery } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
-import { type DeleteOptions, deletionPath, permanentOption, prepareUndo, rejectIfDeleted, warnOfHeld } from "./trash/notices.ts";
+import {
+  type DeleteOptions,
+  deletionPath,
+  permanentOption,
+  prepareUndo,
+  rejectIfDeleted,
+  warnOfHeld,
+} from "./trash/notices.ts";
 
 const repositoryWord = { "<REPOSITORY>": "PROJECT/REPOSITORY" } as const;
 
@@ -71,8 +78,12 @@ const remove = verb<DeleteOptions>({
     const what = count === 1 ? "1 artifact" : `${count} artifacts`;
     const undo = await prepareUndo(call, named.project);
     if (call.options.permanent) {
-      await confirm(call, `${name}, its ${what} and its entries in the recycle bin will be deleted.${undo.notice}`);
-    } else if (count > 0) await confirm(call, `${name} has ${what}, which will be deleted.${undo.notice}`);
+      await confirm(
+        call,
+        `${name}, its ${what} and its entries in the recycle bin will be deleted.${undo.notice}`,
+      );
+    } else if (count > 0)
+      await confirm(call, `${name} has ${what}, which will be deleted.${undo.notice}`);
     const deleted = await call.server.demand("DELETE", deletionPath(call, path));
     printDone(call, { text: `deleted ${name} with ${what}`, json: { name, artifacts: count } });
     warnOfHeld(call, deleted.body);

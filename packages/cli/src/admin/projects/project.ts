@@ -18,7 +18,16 @@ import { limitSize, parseLimit } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
 import { findRegistry } from "../registry.ts";
-import { type DeleteOptions, deletionPath, periodIn, periodOption, permanentOption, rejectIfDeleted, undoWithin, warnOfHeld } from "../trash/notices.ts";
+import {
+  type DeleteOptions,
+  deletionPath,
+  periodIn,
+  periodOption,
+  permanentOption,
+  rejectIfDeleted,
+  undoWithin,
+  warnOfHeld,
+} from "../trash/notices.ts";
 import { policyVerb } from "./policy.ts";
 import { type ProxyOptions, proxyFacts, proxyMetadata, proxyOptions } from "./proxy.ts";
 
@@ -120,7 +129,8 @@ const show = verb({
 const update = verb<{ public?: boolean; private?: boolean } & Settings>({
   name: "update",
   words: projectWord,
-  description: "Make a project public or private, or change its recycle bin or proxy cache settings.",
+  description:
+    "Make a project public or private, or change its recycle bin or proxy cache settings.",
   options: [
     { flags: "--public", means: "allow anonymous pulls" },
     { flags: "--private", means: "allow only members to pull" },
@@ -173,8 +183,12 @@ const remove = verb<DeleteOptions>({
     const undo = undoWithin(call, period);
     const what = count === 1 ? "1 repository" : `${count} repositories`;
     if (call.options.permanent) {
-      await confirm(call, `${name}, its ${what} and its recycle bin will be deleted.${undo.notice}`);
-    } else if (count > 0) await confirm(call, `${name} has ${what}, whose images will be deleted.${undo.notice}`);
+      await confirm(
+        call,
+        `${name}, its ${what} and its recycle bin will be deleted.${undo.notice}`,
+      );
+    } else if (count > 0)
+      await confirm(call, `${name} has ${what}, whose images will be deleted.${undo.notice}`);
     if (count > 0) {
       await refuseImmutable(server, name);
       await deleteRepositories(call, name);

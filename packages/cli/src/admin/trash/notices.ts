@@ -1,6 +1,11 @@
 // What other commands print about the recycle bin, and `--permanent`.
 
-import { type ApiPurged, type ApiTrashPeriod, type ApiTrashStatus, trashRetentionHeader } from "@sampan/registry/schema";
+import {
+  type ApiPurged,
+  type ApiTrashPeriod,
+  type ApiTrashStatus,
+  trashRetentionHeader,
+} from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { warn } from "../../ignored-flags.ts";
 import { programName } from "../../program-name.ts";
@@ -46,7 +51,8 @@ export const statusPath = (project?: string): string =>
   project === undefined ? api`/system/trash/status` : api`/projects/${project}/trash/status`;
 
 /** Reads the period from the response with a project. Harbor and older releases send none. */
-export const periodIn = ({ headers }: ApiResponse) => headers.get(trashRetentionHeader) ?? undefined;
+export const periodIn = ({ headers }: ApiResponse) =>
+  headers.get(trashRetentionHeader) ?? undefined;
 
 export interface Undo {
   /** A sentence with a leading space, for the confirmation. Empty if nothing is known. */
@@ -91,7 +97,8 @@ export function warnOfHeld({ terminal }: Call, body: unknown): void {
   }
 }
 
-export const entryCount = (count: number): string => `${count} ${count === 1 ? "entry" : "entries"}`;
+export const entryCount = (count: number): string =>
+  `${count} ${count === 1 ? "entry" : "entries"}`;
 
 export function usageText({ entries, size, reclaimable_size, complete }: ApiTrashStatus): string {
   if (entries === 0 && complete) return "empty";

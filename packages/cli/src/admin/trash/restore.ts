@@ -135,7 +135,10 @@ async function previewEntry(call: Call<Options>, entry: ApiTrashEntry): Promise<
     const path = artifactPath(parseArtifact(`${entry.repository}:${tag}`, server.url));
     const digest = ((await server.ask("GET", path)).body as { digest?: string } | null)?.digest;
     if (digest === undefined || digest === entry.digest) continue;
-    warn(terminal, `the tag ${tag} now points at ${digest}${options.overwrite ? "" : `; ${overwriteHint}`}`);
+    warn(
+      terminal,
+      `the tag ${tag} now points at ${digest}${options.overwrite ? "" : `; ${overwriteHint}`}`,
+    );
   }
 }
 
@@ -179,7 +182,8 @@ async function restoreProject(call: Call<Options>, deleted: ApiDeletedProject): 
   if (options.dryRun) return printDone(call, { text: `would restore ${what}`, json: deleted });
   await confirm(call, `This will restore ${what}.`);
   const path = api`/trash/projects/${id}/restore`;
-  const restored = (await server.demand("POST", path, { name: options.as })).body as ApiRestoredProject;
+  const restored = (await server.demand("POST", path, { name: options.as }))
+    .body as ApiRestoredProject;
   if (!options.json) terminal.out(`restored project ${restored.name}\n`);
   for (const warning of restored.warnings) warn(terminal, warning);
   await follow(call, restored.job, restored.warnings);
@@ -188,7 +192,8 @@ async function restoreProject(call: Call<Options>, deleted: ApiDeletedProject): 
 async function follow(call: Call<Options>, started: ApiRestoreJob, warned: readonly string[]) {
   const name = `restore ${started.id}`;
   await warnIfPaused(call, "restore");
-  if (call.options.wait === false) return printDone(call, { text: `started ${name}`, json: started });
+  if (call.options.wait === false)
+    return printDone(call, { text: `started ${name}`, json: started });
   const job = await waitFor(call, {
     name,
     defaultTimeoutS: Number.POSITIVE_INFINITY,
@@ -229,7 +234,8 @@ export function countsText(counts: ApiRestoreCounts, isDone: boolean): string {
     : ["restore", "delete", "skip", "fail"];
   const parts = [
     `${restore} ${counted(counts.artifacts, "artifact")} and ${counted(counts.tags, "tag")}`,
-    artifacts + tags > 0 && `${remove} ${counted(artifacts, "artifact")} and ${counted(tags, "tag")}`,
+    artifacts + tags > 0 &&
+      `${remove} ${counted(artifacts, "artifact")} and ${counted(tags, "tag")}`,
     conflicts > 0 && `${skip} ${counted(conflicts, "newer tag")}`,
     failed > 0 && `${fail} in ${counted(failed, "step")}`,
   ];

@@ -25,7 +25,8 @@ export interface Target {
 }
 
 export const targetWord = {
-  "[TARGET]": "PROJECT, PROJECT/REPOSITORY, either with @DIGEST, PROJECT/REPOSITORY:TAG, or a digest",
+  "[TARGET]":
+    "PROJECT, PROJECT/REPOSITORY, either with @DIGEST, PROJECT/REPOSITORY:TAG, or a digest",
 } as const;
 
 export const executionOptions: VerbOption[] = ["retention", "replication"].map((kind) => ({
@@ -122,7 +123,9 @@ export async function findDeletedProject(
   if (id !== undefined) {
     const found = await findIn<ApiDeletedProject>(call.server, path, (it) => it.project_id === id);
     if (found !== null) return found as ApiDeletedProject;
-    throw new CommandFailure(`no deleted project has the ID ${id}; see \`sampan trash list --projects\``);
+    throw new CommandFailure(
+      `no deleted project has the ID ${id}; see \`sampan trash list --projects\``,
+    );
   }
   if (project === undefined || (await isVisible(call, project))) return null;
   let newest: ApiDeletedProject | null = null;
