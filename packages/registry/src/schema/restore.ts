@@ -71,6 +71,8 @@ export const restoreRequestSchema = {
     /** The ID is one of a registry that replicates to this one. By default a local one is preferred. */
     remote: { type: "boolean" },
     at: time,
+    /** From the plan that the user confirmed. A restore to a time leaves later changes alone. */
+    planned_at: time,
     /** Also moves the tags that now point at another artifact. `at` always does. */
     overwrite: { type: "boolean" },
   },
@@ -110,8 +112,9 @@ export type ApiRestoreCounts = XStatic<typeof restoreCountsSchema>;
 
 export const restorePlanSchema = {
   type: "object",
-  required: ["counts", "total", "steps", "warnings"],
+  required: ["counts", "total", "steps", "warnings", "planned_at"],
   properties: {
+    planned_at: time,
     counts: restoreCountsSchema,
     /** The number of steps. */
     total: count,

@@ -166,7 +166,8 @@ async function restoreMany(call: Call<Options>, request: ApiRestoreRequest): Pro
   }
   if (options.dryRun) return terminal.out(`dry run: would ${summary}\n`);
   await confirm(call, `This will ${summary}.`);
-  const job = (await server.demand("POST", api`/restores`, request)).body as ApiRestoreJob;
+  const confirmed = { ...request, planned_at: plan.planned_at };
+  const job = (await server.demand("POST", api`/restores`, confirmed)).body as ApiRestoreJob;
   await follow(call, job, plan.warnings);
 }
 

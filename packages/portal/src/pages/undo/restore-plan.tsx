@@ -51,7 +51,9 @@ export function RestoreDialog({ selection, asksTime, onClose }: RestoreDialogPro
       submitLabel={t("restore")}
       isDestructive={deletes}
       isDisabled={!changes || at !== typedAt}
-      submit={() => postJson<ApiRestoreJob>("/restores", body)}
+      submit={() =>
+        postJson<ApiRestoreJob>("/restores", { ...body, planned_at: plan.data?.planned_at })
+      }
       onDone={setJob}
       onClose={onClose}
     >

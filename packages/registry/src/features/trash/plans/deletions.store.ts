@@ -14,6 +14,7 @@ import {
   allOf,
   conflictStep,
   entryStep,
+  overwriteWarning,
   readTag,
   type Selection,
   type Step,
@@ -51,8 +52,10 @@ export async function* executionSteps(
     const target = { project, repository: repositoryOf(project, change), digest };
     const expected = (await readTag(reader, target.repository, tag))?.digest ?? null;
     if (expected === digest) continue;
-    if (expected !== null && !overwrite) yield conflictStep(target, tag, expected);
-    else yield await tagStep(reader, target, { tag, pushedMs, expected });
+    const step = await tagStep(reader, target, { tag, pushedMs, expected });
+    if (expected === null || expected === change.digest) yield step;
+    else if (overwrite) yield { ...step, warnings: [overwriteWarning(target, tag, expected)] };
+    else yield conflictStep(target, tag, expected);
   }
 }
 

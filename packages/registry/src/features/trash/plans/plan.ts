@@ -9,7 +9,7 @@ import {
 } from "../../../schema/restore.ts";
 import { findProjectById, type Project } from "../../projects/projects.store.ts";
 import { describeFailure } from "../restore/failure.ts";
-import { restoreWarnings } from "../restore/warnings.ts";
+import { replicationWarning, restoreWarnings } from "../restore/warnings.ts";
 import { executionSteps, repositorySteps } from "./deletions.store.ts";
 import { pointInTimeSteps } from "./point-in-time.store.ts";
 import { noCounts } from "./queue.ts";
@@ -29,10 +29,17 @@ export async function planRestore(reader: Snapshot, selection: Selection): Promi
   for await (const step of stepsOf(reader, selection)) summary.add(step);
   const { counts, total, problems, others } = summary;
   const steps = [...problems, ...others].slice(0, restoreItemsMax);
-  return { counts, total, steps, warnings: await summary.warnings(reader, selection.askedMs) };
+  return {
+    counts,
+    total,
+    steps,
+    warnings: await summary.warnings(reader, selection),
+    planned_at: new Date(selection.askedMs).toISOString(),
+  };
 }
 
 const stepTagsMax = 10;
+const warningsMax = 20;
 const warnedProjectsMax = 10;
 
 export function apiStep({
@@ -59,6 +66,7 @@ export class Summary {
   readonly others: ApiRestoreStep[] = [];
   total = 0;
   readonly #projects = new Map<number, Project>();
+  readonly #warnings = new Set<string>();
   #hasUntagged = false;
 
   /** `done` is the work of earlier runs. Their failures and conflicts are met and counted again. */
@@ -76,6 +84,7 @@ export class Summary {
     else if (step.action === "delete") counts.deleted_artifacts += 1;
     else {
       counts.artifacts += step.action === "restore" ? 1 : 0;
+      for (const warning of step.warnings ?? []) this.warn(warning);
       counts.tags += step.tagCount;
       counts.conflicts += step.conflictCount;
       this.#hasUntagged ||= step.action === "restore" && step.tagCount === 0;
@@ -84,11 +93,17 @@ export class Summary {
     }
   }
 
-  async warnings(reader: Reader, nowMs: number): Promise<string[]> {
+  warn(warning: string): void {
+    const isFull = this.#warnings.size >= warningsMax && !this.#warnings.has(warning);
+    this.#warnings.add(isFull ? "Further warnings are not shown." : warning);
+  }
+
+  async warnings(reader: Reader, { askedMs: nowMs, execution }: Selection): Promise<string[]> {
+    if (execution?.type === "replication" && this.total > 0) this.#warnings.add(replicationWarning);
     const what = { nowMs, hasUntagged: this.#hasUntagged, isRevived: this.counts.artifacts > 0 };
     const all = [...this.#projects.values()].map((project) =>
       restoreWarnings(reader, project, what),
     );
-    return [...new Set((await Promise.all(all)).flat())];
+    return [...new Set((await Promise.all(all)).flat()), ...this.#warnings];
   }
 }

@@ -4,8 +4,10 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { decodeOutline } from "../../../content/manifests/content-records.ts";
 import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
 import { subjectOfTag } from "../../../content/tags/accessory-tags.ts";
+import { outlineKey } from "../../../meta/keys.ts";
 import { manifestName } from "../../gc/untagged.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import { listCandidates } from "../../retention/candidates.store.ts";
@@ -22,7 +24,6 @@ import {
   conflictStep,
   immutability,
   isPresent,
-  readTag,
   type Selection,
   type Step,
   stepOf,
@@ -38,23 +39,29 @@ interface Scope extends Selection {
 /** Beyond this many artifacts a plan may list steps that turn out to have nothing to do. */
 const keptMax = 100_000;
 
+const accessoryWarning =
+  "The restore brings back signatures or other accessories that were deleted on their own.";
+
 export async function* pointInTimeSteps(reader: Snapshot, scope: Scope): AsyncGenerator<Step> {
   const { project, path, atMs, askedMs } = scope;
   const only = path === undefined ? null : repositoryOf(project, { projectId: project.id, path });
   const isUndoable = (await readTrashPeriod(reader, project)).periodMs > 0;
-  const removal = (step: Step): Step =>
-    isUndoable ? step : { ...step, problem: { code: "bin-off" } };
+  // Removing what is newer could leave these repositories empty.
+  const incomplete = new Set<RepositoryName>();
+  const removal = (step: Step): Step => {
+    if (!isUndoable) return { ...step, problem: { code: "bin-off" } };
+    return incomplete.has(step.repository) ? { ...step, problem: { code: "incomplete" } } : step;
+  };
   // The artifacts that an earlier step restores or leaves tagged.
   const kept = new Set<string>();
   const keep = (repository: RepositoryName, digest: Digest | null) => {
     if (digest !== null && kept.size < keptMax) kept.add(manifestName({ repository, digest }));
   };
 
-  for await (const change of allOf((page) =>
-    listTagsAt(reader, { project, repository: only, atMs }, page),
-  )) {
+  for await (const change of changesSince(reader, { project, repository: only, atMs })) {
     let step = await changeStep(reader, scope, change);
     if (step === null) continue;
+    if (step.problem?.code === "artifact-gone") incomplete.add(step.repository);
     if (step.action === "untag") step = removal(step);
     if (step.action === "restore" && kept.has(manifestName(step)))
       step = { ...step, action: "tag" };
@@ -69,7 +76,10 @@ export async function* pointInTimeSteps(reader: Snapshot, scope: Scope): AsyncGe
     const target = { project, repository: repositoryOf(project, entry), digest: entry.digest };
     if (kept.has(manifestName(target)) || (await isPresent(reader, target))) continue;
     keep(target.repository, target.digest);
-    yield { ...stepOf("restore", target), how: { tags: [] } };
+    const outline = await reader.get(outlineKey(entry.digest));
+    const warnings =
+      outline !== null && decodeOutline(outline).isAccessory ? [accessoryWarning] : [];
+    yield { ...stepOf("restore", target), warnings, how: { tags: [] } };
   }
 
   const repositories = allOf(async (page) => {
@@ -90,10 +100,19 @@ export async function* pointInTimeSteps(reader: Snapshot, scope: Scope): AsyncGe
   }
 }
 
+/** Yields the tags that existed then, and after them the newer ones. */
+async function* changesSince(reader: Reader, scope: Parameters<typeof listTagsAt>[1]) {
+  for (const isNew of [false, true]) {
+    for await (const change of allOf((page) => listTagsAt(reader, scope, page))) {
+      if ((change.past === null) === isNew) yield change;
+    }
+  }
+}
+
 async function changeStep(
   reader: Reader,
   { project, atMs, askedMs }: Scope,
-  { repository, tag, past, current, pushedMs }: TagAt,
+  { repository, tag, past, current, pushedMs, changedMs }: TagAt,
 ): Promise<Step | null> {
   const digest = past === "unknown" ? current : (past ?? current);
   if (digest === null) return null;
@@ -102,16 +121,21 @@ async function changeStep(
     const source = await findSource(reader, { project, repository, digest: subject });
     if (current !== null || source === null) return null;
     // A tag that was deleted with its subject comes back with it.
-    const entry = source.live === null ? source.entry : null;
+    const entry = source.from;
     if (entry !== null && (await reader.get(entryTagKey(entry, digest, tag))) !== null) return null;
   }
   const target = { project, repository, digest };
   if (past === "unknown")
     return { ...stepOf("tag", target, [tag]), problem: { code: "history-expired" } };
-  const record = current === null ? null : await readTag(reader, repository, tag);
-  if (record !== null && record.pushedMs > askedMs) return conflictStep(target, tag, record.digest);
-  if (past !== null)
-    return tagStep(reader, target, { tag, pushedMs: pushedMs ?? atMs, expected: current });
+  if (changedMs > askedMs) return current === null ? null : conflictStep(target, tag, current);
+  if (past !== null) {
+    const step = await tagStep(reader, target, {
+      tag,
+      pushedMs: pushedMs ?? atMs,
+      expected: current,
+    });
+    return subject === null ? step : { ...step, warnings: [accessoryWarning] };
+  }
   return {
     ...stepOf("untag", target, [tag]),
     problem: await immutability(reader, repository, tag),

@@ -31,13 +31,15 @@ const pauseMs = 1;
 export async function runRestore(given: Omit<Run, "cause">): Promise<void> {
   const { env, store, selection, execution, actor, log } = given;
   const run: Run = { ...given, cause: { type: "restore", executionId: execution } };
-  if (selection.projectId !== null) {
-    await restoreSettings(store, selection.projectId, { actor, nowMs: env.clock.now() }, log);
-  }
+  const by = { actor, nowMs: env.clock.now() };
+  const refused =
+    selection.projectId === null ? [] : await restoreSettings(store, selection.projectId, by);
+  for (const warning of refused) log.warn(warning);
   const stored = await withSnapshot(store, (reader) => findExecution(reader, execution));
   let { counts = noCounts } = (stored?.attributes ?? {}) as Partial<RestoreProgress>;
   for (let isDone = false; !isDone; ) {
     const summary = new Summary(counts);
+    for (const warning of refused) summary.warn(warning);
     isDone = await withSnapshot(store, (reader) => runPass(run, reader, summary));
     counts = summary.counts;
   }
@@ -157,9 +159,7 @@ async function saveProgress(run: Run, summary: Summary): Promise<void> {
     const progress: RestoreProgress = {
       counts: { ...summary.counts },
       problems: summary.problems.slice(0, problemsMax),
-      warnings: [
-        ...new Set([...earlier, ...(await summary.warnings(transaction, run.selection.askedMs))]),
-      ],
+      warnings: [...new Set([...earlier, ...(await summary.warnings(transaction, run.selection))])],
     };
     run.report(progress);
     putExecution(transaction, {

@@ -39,11 +39,13 @@ export async function selectionOf(
 ): Promise<Result<Selection, ApiReply>> {
   const problem = problemOf(body);
   if (problem !== null) return err(failed("bad-request", problem));
-  const run = await read(context, (reader) => findRun(reader, body));
-  const asked = body.project ?? body.repository?.split("/")[0] ?? run?.projectId ?? null;
+  const found = await read(context, (reader) => findRun(reader, body));
+  const asked = body.project ?? body.repository?.split("/")[0] ?? found?.projectId ?? null;
   const allowed = await authorizeRestore(context, identity, asked);
   if (!allowed.ok) return allowed;
   const project = allowed.value;
+  // The response must not reveal an execution that has nothing to do with the project.
+  const isVisible = found !== null && (project === null || found.projectId === project.id);
   const repository = repositoryNamed(body.repository, project);
   if (!repository.ok) return repository;
   if (project?.registryId !== undefined) {
@@ -59,7 +61,8 @@ export async function selectionOf(
       );
       if (!may.ok) return may;
     }
-    const sinceMs = await read(context, (reader) => completeSinceMs(reader, project.id));
+    const horizonMs = await read(context, (reader) => completeSinceMs(reader, project.id));
+    const sinceMs = Math.max(horizonMs, project.createdMs);
     if (!(atMs >= sinceMs && atMs <= context.env.clock.now())) {
       const message =
         `cannot restore to ${body.at}: ` +
@@ -71,12 +74,13 @@ export async function selectionOf(
   const emptied =
     project === null ? null : await finishProjectDeletions(context.store, project.name);
   if (emptied?.ok === false) return err(commitFailed(emptied.error));
+  const nowMs = context.env.clock.now();
   const selection: Selection = {
     projectId: project?.id ?? null,
     path: repository.value === null ? undefined : pathOf(repository.value),
     atMs,
     overwrite: body.overwrite === true,
-    askedMs: context.env.clock.now(),
+    askedMs: Math.min(Date.parse(body.planned_at ?? "") || nowMs, nowMs),
   };
   const executionId = body.retention_execution ?? body.replication_execution;
   if (executionId === undefined) return ok(selection);
@@ -91,9 +95,9 @@ export async function selectionOf(
   if (!isLocal && body.remote !== false && (await isKnown(remote)))
     return ok({ ...selection, execution: remote });
   const name = `${type} execution ${executionId}`;
-  if (run?.isRunning) return err(failed("conflict", `${name} is still running; stop it first`));
-  if (isLocal || run !== null) return ok({ ...selection, execution: local });
-  return err(failed("not-found", `${name} not found`));
+  if (!isLocal && !isVisible) return err(failed("not-found", `found no changes by ${name}`));
+  if (found?.isRunning) return err(failed("conflict", `${name} is still running; stop it first`));
+  return ok({ ...selection, execution: local });
 }
 
 function problemOf(body: ApiRestoreRequest): string | null {

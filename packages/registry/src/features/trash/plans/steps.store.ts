@@ -27,7 +27,7 @@ export interface Selection {
   readonly execution?: Cause | undefined;
   readonly atMs?: number | undefined;
   readonly overwrite: boolean;
-  /** The time of the request. What is pushed or deleted later stays so. */
+  /** The time of the plan that the user saw, or else of the request. What is pushed or deleted later stays so. */
   readonly askedMs: number;
 }
 
@@ -35,6 +35,7 @@ export interface Step extends ManifestOf, Omit<Restored, "isRevived"> {
   readonly action: ApiRestoreStep["action"];
   readonly project: Project;
   readonly problem?: RestoreFailure | undefined;
+  readonly warnings?: readonly string[];
   /** How a `restore` or `tag` step is done. One without it only reports a conflict. */
   readonly how?: Pick<Restoration, "entryId" | "tags" | "overwrite">;
 }
@@ -47,6 +48,10 @@ export function stepOf(action: Step["action"], target: Target, tags: Tag[] = [])
 
 export function conflictStep(target: Target, tag: Tag, digest: Digest): Step {
   return { ...stepOf("tag", target), conflicts: [{ tag, digest }], conflictCount: 1 };
+}
+
+export function overwriteWarning({ repository }: Target, tag: Tag, digest: Digest): string {
+  return `The restore overwrites ${repository}:${tag}, which pointed at ${digest}.`;
 }
 
 export async function isPresent(
@@ -80,17 +85,20 @@ export async function entryStep(
   const target = { project, repository: repositoryOf(project, entry), digest: entry.digest };
   const step = stepOf((await isPresent(reader, target)) ? "tag" : "restore", target);
   let problem: Step["problem"];
+  const warnings: string[] = [];
   for await (const { tag } of entry.tagCount === 0
     ? []
     : entryTagsOf(reader, entry, entry.digest)) {
     const { digest } = (await readTag(reader, target.repository, tag)) ?? entry;
     const isTaken = digest !== entry.digest;
     if (isTaken && overwrite) problem ??= await immutability(reader, target.repository, tag);
+    if (isTaken && overwrite && warnings.length < restoreItemsMax)
+      warnings.push(overwriteWarning(target, tag, digest));
     if (isTaken && !overwrite) {
       if (step.conflictCount++ < restoreItemsMax) step.conflicts.push({ tag, digest });
     } else if (step.tagCount++ < restoreItemsMax) step.tags.push(tag);
   }
-  return { ...step, problem, how: { entryId: entry.id, overwrite } };
+  return { ...step, problem, warnings, how: { entryId: entry.id, overwrite } };
 }
 
 /** Points one tag at an artifact of the repository or the recycle bin. */

@@ -8,7 +8,6 @@ import { createOutbox } from "../../../events/outbox.ts";
 import type { Actor } from "../../../jobs/actor.ts";
 import { addExecution, listExecutions, numbersSetting } from "../../../jobs/executions.ts";
 import { FinalJobError } from "../../../jobs/job-kind.ts";
-import type { JobLog } from "../../../jobs/job-log.ts";
 import type { Execution } from "../../../jobs/records.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { lineUpForNumber } from "../../../meta/settings.ts";
@@ -70,11 +69,12 @@ export function reviveProject(
   });
 }
 
-/** Restores the settings that the project still lacks. One that is refused is logged and dropped. */
-export function restoreSettings(store: Store, id: number, by: Actor, log: JobLog): Promise<void> {
+/** Restores the settings that the project still lacks. Drops those that are refused, and returns why. */
+export function restoreSettings(store: Store, id: number, by: Actor): Promise<Set<string>> {
   return withSnapshot(store, async (reader) => {
     const project = await findProjectById(reader, id);
     if (project === null) throw new FinalJobError("cannot restore: the project was deleted");
+    const refused = new Set<string>();
     for await (const { key, value } of rowsIn(reader, settingsRange(id))) {
       if (await isReadOnly(store))
         throw new FinalJobError("cannot restore: the registry is in read-only mode");
@@ -84,7 +84,7 @@ export function restoreSettings(store: Store, id: number, by: Actor, log: JobLog
         const { code, message = code.replaceAll("-", " ") } = saved.error;
         const text = `cannot restore a setting of ${project.name} (${setting.part}): ${message}`;
         if (["contended", "undetermined", "project-unknown"].includes(code)) throw new Error(text);
-        log.warn(text);
+        refused.add(text);
       };
       for await (const saved of save(store, project, setting, by)) check(saved);
       const removed = await runTransaction(store, async (transaction) => {
@@ -95,6 +95,7 @@ export function restoreSettings(store: Store, id: number, by: Actor, log: JobLog
       });
       check(removed);
     }
+    return refused;
   });
 }
 

@@ -17,8 +17,7 @@ import { findProject } from "../../projects/projects.store.ts";
 import { quotaKey } from "../../quotas/quota-keys.store.ts";
 import { noteRefusal } from "../../quotas/quotas.store.ts";
 import { entryKey } from "../entries/keys.store.ts";
-import type { TrashEntry } from "../entries/records.store.ts";
-import { entryWrites, findSource } from "./entry-writes.store.ts";
+import { entryWrites, findSource, type Source } from "./entry-writes.store.ts";
 import { sharedKeysMax, type Write } from "./member-writes.store.ts";
 import {
   type Restoration,
@@ -68,7 +67,7 @@ export async function restoreArtifacts(
 /** A restoration with the writes that it has in the next transaction. */
 interface Part {
   readonly what: Restoration;
-  readonly entry: TrashEntry | null;
+  readonly source: Source;
   writes: Write[];
   result: Restored;
 }
@@ -88,7 +87,7 @@ async function restoreInOrder(by: Restorer, all: readonly Restoration[], keysMax
         if (source === null)
           throw new RestoreError({ code: what.entryId ? "entry-gone" : "artifact-gone" });
         const result = { isRevived: false, tags: [], tagCount: 0, conflicts: [], conflictCount: 0 };
-        const part: Part = { what, entry: source.entry, writes: [], result };
+        const part: Part = { what, source, writes: [], result };
         for await (const write of entryWrites(reader, { ...by, ...what }, source)) {
           if (keysOf([...waiting, part]) + write.keys > batchKeysMax) await flush();
           if (part.writes.length > 0 && keysOf([part]) + write.keys > keysMax) {
@@ -152,7 +151,9 @@ async function checkParts(
   // A new project may have taken the name.
   if ((await findProject(transaction, name))?.id !== id)
     throw new RestoreError({ code: "project-unknown" });
-  const entries = parts.flatMap(({ entry }) => (entry === null ? [] : [entryKey(entry)]));
+  const entries = parts
+    .flatMap(({ source }) => [source.entry ?? [], source.from ?? []].flat())
+    .map(entryKey);
   if ((await transaction.getMany(entries)).includes(null))
     throw new RestoreError({ code: "entry-gone" });
   const repositories = [...new Set(parts.map(({ what }) => what.repository))];

@@ -35,7 +35,10 @@ import {
 import { findRestored, type RestoredRecord } from "./restored.store.ts";
 
 export interface Source {
+  /** The entry that has the tags, and that the restore removes. */
   readonly entry: TrashEntry | null;
+  /** The entry that has the manifests. That of a deleted tag may have outdated signatures. */
+  readonly from: TrashEntry | null;
   /** The artifact, if only its tags are restored. A signature that it has lost since stays deleted. */
   readonly live: TrashMember | null;
 }
@@ -52,23 +55,22 @@ export async function findSource(reader: Reader, what: Restoration): Promise<Sou
     labelIds: [],
     pulledMs: null,
   };
-  if (id !== undefined) {
-    const entry = await findEntry(reader, { projectId, id });
-    return entry && { entry, live: entry.kind === "tag" ? live : null };
-  }
   const filter = { projectId, path: pathOf(repository), digest };
+  const asked = id === undefined ? undefined : await findEntry(reader, { projectId, id });
+  if (asked === null) return null;
   if (live !== null) {
-    const entry = await findNewestEntry(reader, { ...filter, tag: what.tags?.[0]?.tag });
-    // An artifact that was pushed again lacks the signatures and labels in its entry, which must stay.
-    const isSpent =
-      entry?.kind === "tag" ||
-      entry?.deletedMs === (await findRestored(reader, what))?.absence?.fromMs;
-    return { entry: isSpent ? entry : null, live };
+    const entry = asked ?? (await findNewestEntry(reader, { ...filter, tag: what.tags?.[0]?.tag }));
+    const revivedMs = (await findRestored(reader, what))?.absence?.fromMs ?? 0;
+    if (entry === null || entry.kind === "tag" || entry.deletedMs === revivedMs)
+      return { entry, from: null, live };
+    // An artifact that was pushed again lacks the signatures and labels in its entry.
+    return asked ? { entry, from: entry, live: null } : { entry: null, from: null, live };
   }
-  const entry =
+  if (asked?.kind === "artifact") return { entry: asked, from: asked, live };
+  const from =
     (await findNewestEntry(reader, filter)) ??
     (await findNewestEntry(reader, { ...filter, orChild: true }));
-  return entry && { entry, live };
+  return from && { entry: asked ?? from, from, live };
 }
 
 type Job = Restorer & Restoration;
@@ -76,20 +78,21 @@ type Job = Restorer & Restoration;
 export async function* entryWrites(
   reader: Reader,
   job: Job,
-  { entry, live }: Source,
+  source: Source,
 ): AsyncGenerator<Write> {
+  const { entry, from, live } = source;
   const tags = job.tags ?? (entry === null ? [] : entryTagsOf(reader, entry, job.digest));
   const others: Key[] = [];
   let artifact = live;
-  for await (const member of entry === null || live !== null ? [] : membersOf(reader, entry)) {
+  for await (const member of from === null ? [] : membersOf(reader, from)) {
     if (member.digest === job.digest) {
       artifact = member;
       continue;
     }
     // A child's own tags were not deleted with its index.
-    const hasTags = entry !== null && member.role === "accessory";
+    const hasTags = from !== null && member.role === "accessory";
     const own: TagRestore[] = [];
-    for await (const each of hasTags ? entryTagsOf(reader, entry, member.digest) : []) {
+    for await (const each of hasTags ? entryTagsOf(reader, from, member.digest) : []) {
       own.push(each);
       others.push(tagKey(job.repository, each.tag));
     }
@@ -104,7 +107,7 @@ export async function* entryWrites(
   })) {
     yield afterCheck(write, others);
   }
-  const run: Write["run"] = (transaction, result) => finish(transaction, job, entry, result);
+  const run: Write["run"] = (transaction, result) => finish(transaction, job, source, result);
   yield afterCheck({ keys: 15, run }, [manifestKey(job.repository, job.digest)]);
 }
 
@@ -125,13 +128,13 @@ function afterCheck({ keys, run }: Write, records: readonly Key[]): Write {
 async function finish(
   transaction: Transaction,
   job: Job,
-  entry: TrashEntry | null,
+  { entry, from }: Source,
   result: Restored,
 ): Promise<void> {
   const restoredMs = job.env.clock.now();
   const absence =
-    result.isRevived && entry !== null
-      ? { fromMs: entry.deletedMs, untilMs: restoredMs }
+    result.isRevived && from !== null
+      ? { fromMs: from.deletedMs, untilMs: restoredMs }
       : (await findRestored(transaction, job))?.absence;
   const record: RestoredRecord = { restoredMs, absence, changeTs: String(transaction.startTs) };
   await transaction.lock([manifestKey(job.repository, job.digest)]);

@@ -26,6 +26,8 @@ export function describeFailure(failure: RestoreFailure): { kind: Kind; message:
       return as("forbidden", describeExcess(failure));
     case "bin-off":
       return as("precondition", "the recycle bin is off, so this removal could not be undone");
+    case "incomplete":
+      return as("precondition", "it stays, because an older artifact of its repository is gone");
     case "history-expired":
       return as("not-found", "the history of the tag does not reach back to that time");
     case "read-only":

@@ -131,16 +131,20 @@ async function tagsToMove(
   return page.filter(({ tag, expected }, index) => {
     const value = values[index] ?? null;
     const current = value === null ? null : decodeTag(value).digest;
+    if (digest !== job.digest) {
+      // The tag of a newer signature always stays.
+      const subject = (current ?? digest) === digest ? null : subjectOfTag(tag);
+      if (subject !== null) recordFormerAccessory(transaction, { repository, digest }, subject);
+      return current === null;
+    }
     const mayMove =
       current === digest || current === expected || overwrite === true || overwrite === tag;
     if (!mayMove && expected !== undefined) throw new RestoreError({ code: "tag-changed", tag });
     if (!mayMove && current !== null) {
       if (result.conflictCount++ < restoreItemsMax) result.conflicts.push({ tag, digest: current });
-      const subject = digest === job.digest ? null : subjectOfTag(tag);
-      if (subject !== null) recordFormerAccessory(transaction, { repository, digest }, subject);
       return false;
     }
-    if (digest === job.digest && result.tagCount++ < restoreItemsMax) result.tags.push(tag);
+    if (result.tagCount++ < restoreItemsMax) result.tags.push(tag);
     return current !== digest;
   });
 }

@@ -57,7 +57,7 @@ async function restore(
   const of = { repository: repositoryOf(project, entry), digest: entry.digest };
   const overwrite = request.body.overwrite === true && (tag ?? true);
   const { restoreArtifact } = await import("./artifact.ts");
-  const { restoreWarnings } = await import("./warnings.ts");
+  const { replicationWarning, restoreWarnings } = await import("./warnings.ts");
   const restored = await restoreArtifact(
     { env, store, artifactContent, actor: actorOf(request.identity), cause: { type: "restore" } },
     { ...of, project, entryId: entry.id, overwrite },
@@ -74,6 +74,7 @@ async function restore(
     hasUntagged: isRevived && tags.length === 0,
   };
   const warnings = await read(context, (reader) => restoreWarnings(reader, project, what));
+  if (entry.cause.type === "replication") warnings.push(replicationWarning);
   return reply(200, { ...of, tags, conflicts, warnings } satisfies ApiRestored);
 }
 

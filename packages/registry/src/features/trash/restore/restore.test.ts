@@ -236,6 +236,27 @@ checkBin(
   },
 );
 
+checkBin(
+  "an older entry does not bring back a signature that was deleted since",
+  async ({ calm, by, remove, restore }) => {
+    const { index, signature, attestation } = await pushSigned(calm, "v1", { tags: ["v1", "v2"] });
+    await remove(index);
+    await pushImage(calm, app, testImage("newer"), ["v2"]);
+    assert.equal(value(await restore()).conflictCount, 1);
+    value(await deleteTag(calm, { ...by(), tag: tag("v1") }));
+    await remove(signature);
+    value(await deleteTag(calm, { ...by(), tag: tag("v2") }));
+    // The first entry stayed because of its conflict. The second is that of the tag `v1`.
+    value(await restore());
+    await remove(index);
+    assert.deepEqual(value(await restore()).tags, ["v1"]);
+    assert.deepEqual(
+      [await exists(calm, app, signature), await exists(calm, app, attestation)],
+      [false, true],
+    );
+  },
+);
+
 checkBin("retention and garbage collection spare a restored image for a week", async (world) => {
   const { env, calm, restore } = world;
   const old = await pushSigned(calm, "old", { tags: [] });
@@ -446,6 +467,50 @@ checkApi(
       codeOf(await ask("POST /restores", { project: library, at: "2999-01-01T00:00:00Z" })),
       "400 BAD_REQUEST",
     );
+  },
+);
+
+checkApi(
+  "going back to a time spares later pushes, and a repository whose old image is gone",
+  async ({ env, store, must, undo, mark }) => {
+    const push = (name: string) =>
+      pushAt(store, testImage(name), { repository: app, tags: [name], nowMs: env.clock.now() });
+    await push("old");
+    const request = { project: library, at: await mark() };
+    const { planned_at } = await must("POST /restores/plan", request);
+    await mark();
+    await push("new");
+    assert.deepEqual(await undo({ ...request, planned_at }), { conflicts: 1 });
+    await must(`DELETE ${artifacts}/old`);
+    await must("DELETE /projects/library/trash?all=true");
+    assert.deepEqual(await undo(request), { failed: 2 });
+    assert.equal(await digestAt(store, "new"), testImage("new").digest);
+  },
+);
+
+checkApi(
+  "undoing a replication moves back only the tags that are where it left them",
+  async ({ store, must, undo }) => {
+    const [old, copy, newer] = [testImage("old"), testImage("copy"), testImage("newer")];
+    await pushImage(store, app, old, ["a", "b"]);
+    const replicated = {
+      repository: app,
+      tags: ["a", "b"],
+      nowMs: 1,
+      cause: { type: "replication", executionId: 7 },
+    };
+    await pushAt(store, copy, replicated);
+    await pushImage(store, app, newer, ["b"]);
+    assert.deepEqual(await undo({ replication_execution: 7 }), { tags: 1, conflicts: 1 });
+    assert.deepEqual(
+      [await digestAt(store, "a"), await digestAt(store, "b")],
+      [old.digest, newer.digest],
+    );
+    const { warnings } = await must("POST /restores/plan", {
+      replication_execution: 7,
+      overwrite: true,
+    });
+    assert.match(warnings.join(), /overwrites library\/app:b.*may repeat/);
   },
 );
 

@@ -8,6 +8,9 @@ import { findPolicy } from "../../retention/records.store.ts";
 import { policyOf } from "../../vulnerability-policy/policy.core.ts";
 import { sparedMs } from "./restored.store.ts";
 
+export const replicationWarning =
+  "The replication policy may repeat this change; check the policy and its source.";
+
 export async function restoreWarnings(
   reader: Reader,
   project: Project,
