@@ -66,7 +66,8 @@ export const { useText, text } = defineMessages(
     gcDryRunHint: "Estimates how much space a collection would free. Nothing is deleted.",
     deleteUntagged: "Delete untagged images",
     deleteUntaggedHint:
-      "Applies to all projects, and can be undone only where the recycle bin is on. These images can no longer be pulled by digest.",
+      "Applies to all projects, and can be undone only where the recycle bin is on. These " +
+      "images can no longer be pulled by digest.",
     countUntagged: "Include untagged images",
     deletesUntagged: "Untagged images are deleted.",
     keepsUntagged: "Untagged images are not deleted.",

@@ -49,11 +49,13 @@ export const { useText, text } = defineMessages(
     keptFor:
       "Deletions can be restored from the recycle bin for {{period}}, or less if the disk is nearly full.",
     offNote:
-      "The recycle bin is off, so this cannot be undone. An administrator can turn it on in the project's settings.",
+      "The recycle bin is off, so this cannot be undone. An administrator can turn it on in " +
+      "the project's settings.",
     offForCache: "A proxy cache has no recycle bin, so deletions cannot be undone.",
     isOff: "The recycle bin is off",
     turnOnHint:
-      "Turn it on to be able to undo deletions. Deleted artifacts then use storage, but no quota, until they expire.",
+      "Turn it on to be able to undo deletions. Deleted artifacts then use storage, but no " +
+      "quota, until they expire.",
     askToTurnOn: "Deletions cannot be undone. Ask a project administrator to turn it on.",
     turnOn: "Keep deletions for 7 days",
     changePeriod: "Change period",
@@ -133,7 +135,8 @@ export const { useText, text } = defineMessages(
     deletedProjects: "Deleted projects",
     noDeletedProjects: "No deleted projects",
     projectRestoreHint:
-      "A system administrator can restore the project with its members, settings and deleted repositories, but not its robots.",
+      "A system administrator can restore the project with its members, settings and " +
+      "deleted repositories, but not its robots.",
     nameTaken: "Another project is now named {{name}}.",
     purgeProjectWarning:
       "The deleted project {{name}} and everything in its recycle bin will be removed.",
