@@ -196,6 +196,8 @@ export const undoFlows: readonly TabCheck[] = [
       });
       const execution = await site.api.replicate(policy);
       await expectProd(site, bad);
+      const newer = buildDemoImage({ name: app, version: "newer", runtime: "base" });
+      await site.registry.push(app, newer, "prod");
       await page.goto(`/admin/replication/${policy}/executions/${execution.id}`);
       await button(page, "Undo this execution").click();
       await tableRow(page, "The tag prod is not restored").waitFor();
