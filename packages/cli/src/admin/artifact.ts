@@ -110,7 +110,12 @@ const remove = verb<DeleteOptions>({
       const withTags = tags === "" ? "" : ` and its tags (${tags})`;
       await confirm(call, `${artifact.digest}${withTags} will be deleted.${undo.notice}`);
     }
-    const { body } = await call.server.demand("DELETE", deletionPath(call, artifactPath(named)));
+    // The tag may have moved while the prompt was open.
+    const confirmed = { ...named, reference: artifact.digest ?? named.reference };
+    const { body } = await call.server.demand(
+      "DELETE",
+      deletionPath(call, artifactPath(confirmed)),
+    );
     const others = tags.split(" ").filter((tag) => tag !== "" && tag !== named.reference);
     const noun = others.length === 1 ? "tag" : "tags";
     const text = `deleted ${name}${others.length === 0 ? "" : ` with the ${noun} ${others.join(" ")}`}`;

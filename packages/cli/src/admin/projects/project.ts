@@ -161,7 +161,8 @@ To change the storage quota, use: sampan quota set`,
       ...(hasSettings ? [`updated the proxy cache settings of ${name}`] : []),
     ];
     if (options.trashRetention !== undefined) {
-      const { period } = await readProject(server, name);
+      const answer = await server.ask("GET", api`/projects/${name}`);
+      const period = answer.status === 403 ? options.trashRetention : periodIn(answer);
       if (period === undefined) throw new CommandFailure(`${server.url} has no recycle bin`);
       lines.push(`the period of the recycle bin of ${name} is now ${period}`);
     }

@@ -100,6 +100,7 @@ The exit code is 1 if a step fails. The same command then does what is left.`,
       ...(retention !== undefined && { retention_execution: retention }),
       ...(replication !== undefined && { replication_execution: replication }),
       ...(at !== undefined && { at: at.toISOString() }),
+      ...(call.options.remote && { remote: true }),
       ...(overwrite && { overwrite }),
     });
   },
@@ -161,7 +162,7 @@ async function restoreMany(call: Call<Options>, request: ApiRestoreRequest): Pro
   if (plan.total === 0) return terminal.out("nothing to restore\n");
   printSteps(call, plan.steps, plan.total);
   const summary = countsText(plan.counts, false);
-  if (plan.counts.conflicts > 0) {
+  if (plan.counts.conflicts > 0 && request.at === undefined) {
     warn(terminal, overwriteHint);
   }
   if (options.dryRun) return terminal.out(`dry run: would ${summary}\n`);

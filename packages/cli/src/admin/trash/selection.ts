@@ -12,6 +12,7 @@ import type { Call, VerbOption } from "../client/verb.ts";
 export interface SelectionOptions {
   readonly retention?: number;
   readonly replication?: number;
+  readonly remote?: boolean;
   readonly deletedProject?: number;
 }
 
@@ -29,11 +30,16 @@ export const targetWord = {
     "PROJECT, PROJECT/REPOSITORY, either with @DIGEST, PROJECT/REPOSITORY:TAG, or a digest",
 } as const;
 
-export const executionOptions: VerbOption[] = ["retention", "replication"].map((kind) => ({
-  flags: `--${kind} <EXECUTION>`,
-  means: `select what this ${kind} execution deleted`,
-  parse: (text) => parseId(text, "execution ID"),
-}));
+export const executionOptions: VerbOption[] = [
+  ...["retention", "replication"].map(
+    (kind): VerbOption => ({
+      flags: `--${kind} <EXECUTION>`,
+      means: `select what this ${kind} execution deleted`,
+      parse: (text) => parseId(text, "execution ID"),
+    }),
+  ),
+  { flags: "--remote", means: "the execution is one of a registry that replicates to this one" },
+];
 
 export const deletedProjectOption: VerbOption = {
   flags: "--deleted-project <ID>",
@@ -45,6 +51,8 @@ export async function parseTarget(call: Call<SelectionOptions>, text?: string): 
   const { server, options } = call;
   const { retention, replication, deletedProject } = options;
   if (retention !== undefined) rejectUnused({ "--replication": replication }, "with --retention");
+  if (replication === undefined)
+    rejectUnused({ "--remote": options.remote }, "without --replication");
   if (deletedProject !== undefined) {
     const others = { TARGET: text, "--retention": retention, "--replication": replication };
     rejectUnused(others, "with --deleted-project");
@@ -75,7 +83,7 @@ async function isVisible({ server }: Call, project: string): Promise<boolean> {
 export function entriesPath({ options }: Call<SelectionOptions>, target: Target): string {
   const { project = "", ...filter } = target;
   const cause = (["retention", "replication"] as const).find((kind) => options[kind] !== undefined);
-  const query = { ...filter, cause, execution_id: cause && options[cause] };
+  const query = { ...filter, cause, execution_id: cause && options[cause], remote: options.remote };
   return withQuery(api`/projects/${project}/trash`, query);
 }
 
@@ -128,6 +136,8 @@ export async function findDeletedProject(
     );
   }
   if (project === undefined || (await isVisible(call, project))) return null;
+  // A robot may use the bin of a project that it cannot read, and cannot list deleted projects.
+  if ((await call.server.ask("GET", path)).status === 403) return null;
   let newest: ApiDeletedProject | null = null;
   for await (const page of pagesOf<ApiDeletedProject>(call.server, path)) {
     for (const each of page as ApiDeletedProject[]) {

@@ -44,6 +44,32 @@ test("each kind of deletion is undone by the command that it prints", async (con
   );
   deepEqual(await tags(), ["a", "b", "c"]);
 
+  const access = [
+    ["repository", "push"],
+    ["project", "update"],
+  ].map(([resource, action]) => ({ resource, action }));
+  const permissions = [{ kind: "project", namespace: "team", access }];
+  const created = await fetch(`${url}/api/v2.0/robots`, {
+    method: "POST",
+    headers: {
+      authorization: `Basic ${btoa(`admin:${password}`)}`,
+      "content-type": "application/json",
+    },
+    body: JSON.stringify({ name: "ci", level: "project", duration: -1, permissions }),
+  });
+  const { name, secret } = (await created.json()) as { name: string; secret: string };
+  const robot = { environment: { SAMPAN_USER: name, SAMPAN_PASSWORD: secret } };
+  await sampan("tag create team/app:a tmp");
+  await sampan("tag delete team/app:tmp");
+  await sampan("artifact delete team/app:a --yes");
+  await sampan("trash purge team/app:tmp", /2 entries/, usage);
+  await sampan("trash restore team/app:a", /^restored/, robot);
+  await sampan("project update team --trash-retention off", /project:delete/, {
+    ...robot,
+    ...failure,
+  });
+  await sampan("trash purge library", /Pass --yes/, usage);
+
   await sampan("artifact delete team/app:a --permanent --yes");
   await sampan("trash purge team/app:a --yes", /not in the recycle bin/, failure);
   await sampan("artifact delete team/app:b --yes");

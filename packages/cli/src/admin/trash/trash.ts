@@ -136,15 +136,24 @@ const purge = verb<PurgeOptions>({
       const [project = ""] = (await requireEntry(call, target, text)).repository.split("/");
       target = { ...target, project };
     }
-    if (call.options.dryRun) return printRows(call, entryPages(call, target), entryRows);
-    const path = entriesPath(call, target);
+    // Two registries may use the same execution ID, and a purge must not take both.
+    const { replication, remote } = call.options;
+    const isLocal = replication !== undefined && !remote;
+    const path = withQuery(entriesPath(call, target), isLocal ? { remote: false } : {});
     const isAll = !path.includes("?");
-    const { headers } = await call.server.demand("GET", withQuery(path, { page_size: 1 }));
+    // This list includes the other entries of the same artifacts, which the purge removes too.
+    const purged = isAll ? path : withQuery(path, { purge: true });
+    if (call.options.dryRun) return printList(call, { ...entryRows, path: purged });
+    const { headers } = await call.server.demand("GET", withQuery(purged, { page_size: 1 }));
     const count = Number(headers.get("x-total-count"));
     if (count === 0 && !isAll) throw new CommandFailure(`${text} is not in the recycle bin`);
-    if (count > 0) {
-      await confirm(call, `${entryCount(count)} of ${text} will be purged. This cannot be undone.`);
-    }
+    const what = isAll
+      ? `Everything in the recycle bin of ${text}`
+      : `Every entry with an artifact of ${text}`;
+    await confirm(
+      call,
+      `${what} will be purged (${entryCount(count)} now). This cannot be undone.`,
+    );
     const { body } = await call.server.demand("DELETE", isAll ? `${path}?all=true` : path);
     printDone(call, { text: `purged ${entryCount((body as ApiPurged).entries)}`, json: body });
     warnOfHeld(call, body);

@@ -7,6 +7,7 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../management/rout
 import { projectIn, projectParams, reply } from "../../management/route.ts";
 import { type ApiMetadata, metadataSchema } from "../../schema/index.ts";
 import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
+import { denyShorterPeriod } from "../trash/period/period.api.ts";
 import { apiMetadata } from "./project.api.ts";
 import { readMetadata } from "./project-metadata.api.ts";
 import { changeProject } from "./projects.store.ts";
@@ -134,6 +135,8 @@ async function write(
   }
   const problem = filterChangeProblem(metadata, { [key]: value ?? "" });
   if (problem !== null) return failed("bad-request", problem);
+  const denied = await denyShorterPeriod(context, request, { [key]: value });
+  if (denied !== null) return denied;
   const change = key === "public" ? { public: value === "true" } : { metadata: { [key]: value } };
   const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
   const changed = await changeProject(context.store, { name, ...change, ...by });

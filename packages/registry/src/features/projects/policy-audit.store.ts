@@ -1,4 +1,4 @@
-// Records in the audit log what changed in a project's pull policy and CVE allowlist.
+// Records in the audit log what changed in a project's pull policy, CVE allowlist and recycle bin.
 
 import type { ProjectName } from "../../core/project-name.ts";
 import type { Outbox } from "../../events/outbox.ts";
@@ -21,7 +21,11 @@ export function auditPolicyChange(
   const settings = Object.keys({ ...before.metadata, ...after.metadata })
     .filter((key) => policyKey.test(key) && before.metadata[key] !== after.metadata[key])
     .map((key) => `${key}=${after.metadata[key] ?? "default"}`);
+  const [from, to] = [before, after].map(
+    ({ metadata }) => metadata["trash_retention"] ?? "default",
+  );
   const changes = [
+    ["project", from === to ? "" : `trash_retention=${to}`],
     ["pull-policy", settings.join(" ")],
     ["cve-allowlist", describeAllowlistChange(before.cveAllowlist, after.cveAllowlist)],
   ] as const;

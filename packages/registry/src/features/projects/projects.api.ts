@@ -31,6 +31,7 @@ import { storageLimitProblem } from "../quotas/quota.core.ts";
 import { setStorageLimit } from "../quotas/quotas.api.ts";
 import { type PermanentQuery, permanentQuery } from "../trash/entries/permanent.api.ts";
 import { purgeEntries } from "../trash/entries/purge.store.ts";
+import { denyShorterPeriod } from "../trash/period/period.api.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
 import { apiProjects, hasRepositories } from "./project.api.ts";
 import { deleteProject } from "./project-removal.store.ts";
@@ -282,6 +283,8 @@ async function update(
   const storage = isAdmin(request.identity) ? request.body.storage_limit || null : null;
   const problem = storage === null ? null : storageLimitProblem(storage);
   if (problem !== null) return failed("bad-request", problem);
+  const denied = await denyShorterPeriod(context, request, settings.value.metadata);
+  if (denied !== null) return denied;
   const changed = await changeProject(context.store, {
     name,
     ...settings.value,

@@ -226,7 +226,7 @@ async function apiEntries(
   project: Project,
   entries: readonly TrashEntry[],
 ): Promise<ApiTrashEntry[]> {
-  const periodMs = keptMsOf(await readTrashPeriod(reader, project));
+  const period = await readTrashPeriod(reader, project);
   const shown: ApiTrashEntry[] = [];
   for (const entry of entries) {
     const repository = repositoryOf(project, entry);
@@ -252,7 +252,7 @@ async function apiEntries(
       push_time: isoTime(entry.pushedMs),
       pull_time: entry.pulledMs === null ? null : isoTime(entry.pulledMs),
       deletion_time: isoTime(entry.deletedMs),
-      expiry_time: isoTime(entry.deletedMs + periodMs),
+      expiry_time: isoTime(entry.deletedMs + keptMsOf(period, entry.deletedMs)),
       user: entry.actor,
       cause: changeCauseOf(entry.cause),
       present: link !== null,

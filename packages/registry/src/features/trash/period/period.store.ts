@@ -11,6 +11,7 @@ import { defaultTrashPeriodMs, parseTrashPeriod } from "../../../core/trash-peri
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { findSetting, putSetting } from "../../../meta/settings.ts";
 import type { TrashPeriodSource } from "../../../schema/trash-status.ts";
+import { millisecondsOf } from "../../backup/origin.store.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 
@@ -22,7 +23,7 @@ export interface TrashSettings {
 }
 
 /** `isNew` is true if the installation was created with a recycle bin. */
-type SettingsRecord = TrashSettings & { readonly isNew: boolean };
+type SettingsRecord = TrashSettings & Pick<TrashPeriod, "former"> & { readonly isNew: boolean };
 
 const settingName = "trash";
 
@@ -30,6 +31,8 @@ export interface TrashPeriod {
   /** 0 if the bin is off. */
   readonly periodMs: number;
   readonly source: TrashPeriodSource;
+  /** The `trashRetention` that the server had before it fell back to a default. */
+  readonly former?: { readonly periodMs: number; readonly untilMs: number } | undefined;
 }
 
 type ProjectSettings = Pick<Project, "metadata" | "registryId">;
@@ -46,17 +49,19 @@ export async function readTrashPeriod(
   if (system.ok) return { periodMs: system.value, source: "system" };
   const server = await readSettings(reader);
   if (server.retentionMs !== null) return { periodMs: server.retentionMs, source: "server" };
-  if (!server.isNew) return { periodMs: 0, source: "upgrade" };
-  if (server.setsGcGrace) return { periodMs: 0, source: "gc_grace" };
-  return { periodMs: defaultTrashPeriodMs, source: "default" };
+  const { former } = server;
+  if (!server.isNew) return { periodMs: 0, source: "upgrade", former };
+  if (server.setsGcGrace) return { periodMs: 0, source: "gc_grace", former };
+  return { periodMs: defaultTrashPeriodMs, source: "default", former };
 }
 
 /**
- * Returns how long existing entries stay. A bin that is off only by default keeps them, so that a server
- * that starts with other flags, as after the restore of a backup, does not empty it.
+ * Returns how long an entry stays. A default never shortens that, so a server that starts without its
+ * usual flags, as after the restore of a backup, loses nothing.
  */
-export function keptMsOf({ periodMs, source }: TrashPeriod): number {
-  return source === "upgrade" || source === "gc_grace" ? defaultTrashPeriodMs : periodMs;
+export function keptMsOf({ periodMs, source, former }: TrashPeriod, deletedMs: number): number {
+  const keptMs = source === "upgrade" || source === "gc_grace" ? defaultTrashPeriodMs : periodMs;
+  return former && deletedMs < former.untilMs ? Math.max(keptMs, former.periodMs) : keptMs;
 }
 
 async function readSettings(reader: Reader): Promise<SettingsRecord> {
@@ -76,9 +81,12 @@ export function saveTrashSettings(
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
     const stored = await readSettings(transaction);
-    if (stored.retentionMs !== retentionMs || stored.setsGcGrace !== setsGcGrace) {
-      putSetting(transaction, settingName, { ...stored, retentionMs, setsGcGrace });
-    }
+    const hasSameDefault = !stored.isNew || stored.setsGcGrace === setsGcGrace;
+    if (stored.retentionMs === retentionMs && hasSameDefault) return ok(null);
+    const untilMs = millisecondsOf(transaction.startTs) + 1;
+    const former =
+      stored.retentionMs === null ? stored.former : { periodMs: stored.retentionMs, untilMs };
+    putSetting(transaction, settingName, { ...stored, retentionMs, setsGcGrace, former });
     return ok(null);
   });
 }

@@ -106,7 +106,9 @@ export async function* deletedProjects(reader: Reader): AsyncGenerator<DeletedPr
 }
 
 export async function expiryMsOf(reader: Reader, deleted: DeletedProject): Promise<number> {
-  return deleted.deletedMs + keptMsOf(await readTrashPeriod(reader, deleted.project));
+  return (
+    deleted.deletedMs + keptMsOf(await readTrashPeriod(reader, deleted.project), deleted.deletedMs)
+  );
 }
 
 /** Removes the project's settings for good. It does nothing if the project has been restored. */

@@ -2,23 +2,27 @@
 
 import type { Env } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import type { Reader, Store } from "@sampan/kv/txn";
-import type { Digest } from "@sampan/oci/model";
+import { type Reader, type Store, transactionGoneMs } from "@sampan/kv/txn";
 import type { BlobStore } from "../../../blobs/blobs.ts";
 import { readWork } from "../../../content/gc/work-queue.ts";
-import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import { isPaused } from "../../../jobs/queues.ts";
-import { collectionRange, referencesRange } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { listHolds } from "../../backup/holds.store.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
 import { garbageCollection } from "../../gc/garbage-collection.job.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
-import { agesRange } from "../entries/keys.store.ts";
+import type { EntryOf } from "../entries/keys.store.ts";
 import { auditPurge } from "../entries/purge.store.ts";
-import { repositoryOf, type TrashEntry } from "../entries/records.store.ts";
+import { repositoryOf } from "../entries/records.store.ts";
 import { removeEntry } from "../entries/removal.store.ts";
-import { listOldestEntries } from "../entries/search.store.ts";
+import {
+  listByAge,
+  listUrgentWork,
+  putLastEvicted,
+  readLastEvicted,
+  unreferencedBytes,
+} from "./eviction.store.ts";
+import { skipUnreadable } from "./expiry.ts";
 import { listDeletedBlobs } from "./usage.store.ts";
 
 export interface SpaceDeps {
@@ -26,8 +30,8 @@ export interface SpaceDeps {
   readonly blobs: BlobStore;
 }
 
-const entriesPage = 64;
-const urgentRowsMax = 64;
+/** A row commits at most this long after its timestamp, whose low 18 bits are a counter. */
+const commitLagTs = BigInt(transactionGoneMs) << 18n;
 const pollMs = 250;
 const collectorWaitMsMax = 60_000;
 /** The pause after a collector that did not finish, or a bin that had nothing to free. */
@@ -35,7 +39,7 @@ const retryMs = 60_000;
 
 /**
  * The returned function tries to make `targetBytes` free, and resolves when the bytes are deleted. It
- * returns true if it removed an entry. Calls must not overlap.
+ * returns true if an entry was evicted. Calls must not overlap.
  */
 export function createEviction(env: Env, { store, blobs }: SpaceDeps, signal: AbortSignal) {
   const { clock } = env;
@@ -44,24 +48,27 @@ export function createEviction(env: Env, { store, blobs }: SpaceDeps, signal: Ab
   });
   const read = <T>(body: (reader: Reader) => Promise<T>) => withSnapshot(store, body);
   const freeBytes = async () => (await blobs.space())?.freeBytes ?? Number.POSITIVE_INFINITY;
+  /** No urgent row is older than this. */
+  let collectedTs = 0n;
   let stuckUntilMs = 0;
   let exhausted = { newest: "", untilMs: 0 };
 
   /** Waits for the bytes of the latest removals, of any process. Returns false if they stay. */
   async function awaitCollector(): Promise<boolean> {
     const deadlineMs = clock.monotonic() + collectorWaitMsMax;
+    const startTs = await withSnapshot(store, async (snapshot) => snapshot.startTs);
     let hasWaited = false;
     for (const stage of ["freed", "condemned"] as const) {
-      const newest = { limit: urgentRowsMax, reverse: true, keysOnly: true };
-      const rows = await read((reader) => reader.scan(collectionRange(stage, null), newest));
-      const keys = rows.map(({ key }) => key);
+      const keys = await read((reader) => listUrgentWork(reader, stage, collectedTs));
       while ((await read((at) => readWork(at, stage, keys))).some((row) => row.isUrgent)) {
         hasWaited = true;
-        if ((await sleepUnlessAborted(clock, pollMs, signal)) && clock.monotonic() < deadlineMs) continue;
+        if ((await sleepUnlessAborted(clock, pollMs, signal)) && clock.monotonic() < deadlineMs)
+          continue;
         stuckUntilMs = clock.monotonic() + retryMs;
         return false;
       }
     }
+    if (startTs > commitLagTs) collectedTs = startTs - commitLagTs;
     // The files are deleted after their records.
     for (let isGrowing = hasWaited; isGrowing && clock.monotonic() < deadlineMs; ) {
       const before = await freeBytes();
@@ -71,7 +78,7 @@ export function createEviction(env: Env, { store, blobs }: SpaceDeps, signal: Ab
   }
 
   /** Returns the bytes that become garbage, or null if the entry stays. */
-  async function evict(entry: TrashEntry): Promise<number | null> {
+  async function evict(entry: EntryOf): Promise<number | null> {
     const digests = await read((reader) => listDeletedBlobs(reader, entry));
     if (digests.length === 0) return null;
     const project = await read((reader) => findProjectById(reader, entry.projectId));
@@ -79,9 +86,10 @@ export function createEviction(env: Env, { store, blobs }: SpaceDeps, signal: Ab
     const removed = await removeEntry(store, entry, {
       nowMs: by.nowMs,
       isUrgent: true,
-      onUnlist(transaction) {
+      onUnlist(transaction, listed) {
+        putLastEvicted(transaction, entry.id);
         if (project === null) return;
-        const name = `${repositoryOf(project, entry)}@${entry.digest}`;
+        const name = `${repositoryOf(project, listed)}@${listed.digest}`;
         auditPurge(transaction, by, { resource: "artifact", name });
       },
     });
@@ -90,29 +98,32 @@ export function createEviction(env: Env, { store, blobs }: SpaceDeps, signal: Ab
     return removed.ok ? read((reader) => unreferencedBytes(reader, digests)) : null;
   }
 
-  async function* oldestFirst(): AsyncGenerator<TrashEntry> {
-    for (let after: TrashEntry | null = null; await read(canFreeBytes); ) {
-      const page = { after, limit: entriesPage };
-      const entries: TrashEntry[] = await read((reader) => listOldestEntries(reader, page));
+  async function* oldestFirst(): AsyncGenerator<EntryOf> {
+    for (let after: EntryOf | null = null; await read(canFreeBytes); ) {
+      const entries: EntryOf[] = await read((reader) => listByAge(reader, after));
       yield* entries;
-      after = entries[entriesPage - 1] ?? null;
+      after = entries.at(-1) ?? null;
       if (after === null || !(await sleepUnlessAborted(clock, 0, signal))) return;
     }
   }
 
   return async (targetBytes: number): Promise<boolean> => {
     if (clock.monotonic() < stuckUntilMs || !(await read(canFreeBytes))) return false;
+    let lastEvicted = await read(readLastEvicted);
     if (!(await awaitCollector())) return false;
-    const newest = await read(newestEntryKey);
-    if (newest === null) return false;
+    const newest = (await read((reader) => listByAge(reader, null, true)))[0]?.id;
+    if (newest === undefined) return false;
     if (newest === exhausted.newest && clock.monotonic() < exhausted.untilMs) return false;
     const missingBytes = targetBytes - (await freeBytes());
     if (missingBytes <= 0 || (await blobs.mayDelete?.()) === false) return false;
 
     const total = { entries: 0, bytes: 0 };
     for await (const entry of oldestFirst()) {
-      const bytes = await evict(entry);
+      // If another process is evicting too, the disk is measured again after its bytes are gone.
+      if ((await read(readLastEvicted)) !== lastEvicted) return awaitCollector();
+      const bytes = await evict(entry).catch(skipUnreadable(env));
       if (bytes === null) continue;
+      lastEvicted = entry.id;
       total.entries += 1;
       total.bytes += bytes;
       if (total.bytes >= missingBytes || signal.aborted) break;
@@ -130,18 +141,4 @@ export function createEviction(env: Env, { store, blobs }: SpaceDeps, signal: Ab
 async function canFreeBytes(reader: Reader): Promise<boolean> {
   if ((await readConfiguration(reader)).read_only) return false;
   return !(await isPaused(reader, garbageCollection)) && (await listHolds(reader)).length === 0;
-}
-
-async function newestEntryKey(reader: Reader): Promise<string | null> {
-  const [row] = await reader.scan(agesRange(), { limit: 1, reverse: true, keysOnly: true });
-  return row === undefined ? null : Buffer.from(row.key).toString("latin1");
-}
-
-async function unreferencedBytes(reader: Reader, digests: readonly Digest[]): Promise<number> {
-  let bytes = 0;
-  for (const digest of digests) {
-    const references = await reader.scan(referencesRange(digest, "blob", null), { limit: 1 });
-    if (references.length === 0) bytes += (await locateBlobs(reader, [digest]))[0]?.bytes ?? 0;
-  }
-  return bytes;
 }

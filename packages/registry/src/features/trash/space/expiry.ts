@@ -1,12 +1,13 @@
 // Removes the entries and the deleted projects whose period is over. Any number of processes may do so.
 
-import type { Env } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import { type Env, errorMessage } from "@sampan/env";
+import type { Key, Reader, Store } from "@sampan/kv/txn";
+import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { keyAfter } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
-import { entriesRange, entryKey } from "../entries/keys.store.ts";
+import { entriesRange, entryKey, idPrefixAt } from "../entries/keys.store.ts";
 import { decodeRecord, type TrashEntry } from "../entries/records.store.ts";
 import { removeEntry } from "../entries/removal.store.ts";
 import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
@@ -19,36 +20,56 @@ export async function expireTrash(
   { graceMs, signal }: { readonly graceMs: number; readonly signal: AbortSignal },
 ): Promise<number> {
   let removed = 0;
-  let { start } = entriesRange(null);
-  while (!signal.aborted && !(await isReadOnly(store))) {
+
+  /** Returns the key to continue at, or null for the next entry. */
+  async function expire(value: Uint8Array): Promise<Key | null> {
+    const entry = decodeRecord<TrashEntry>(value);
+    const { projectId, deletedMs } = entry;
+    const period = await withSnapshot(store, (reader) => periodOf(reader, projectId));
     const nowMs = env.clock.now();
-    const next = await withSnapshot(store, (reader) => readNext(reader, start));
-    if (next === null) {
-      await expireDeletedProjects(store, nowMs);
+    if (period !== null && nowMs - deletedMs < keptMsOf(period, deletedMs)) {
+      const untilMs = period.former?.untilMs ?? 0;
+      if (deletedMs >= untilMs) return entriesRange(projectId + 1).start;
+      return entryKey({ projectId, id: idPrefixAt(untilMs) });
+    }
+    // The time in the bin counts as the grace period of garbage collection.
+    const result = await removeEntry(store, entry, {
+      nowMs,
+      isUrgent: nowMs - deletedMs >= graceMs,
+    });
+    if (result.ok && result.value) removed += 1;
+    return null;
+  }
+
+  const range = { ...entriesRange(null) };
+  while (!signal.aborted && !(await isReadOnly(store))) {
+    const [row] = await withSnapshot(store, (reader) => reader.scan(range, { limit: 1 }));
+    if (row === undefined) {
+      await expireDeletedProjects(store, env.clock.now());
       break;
     }
-    const { entry, keptMs } = next;
-    const ageMs = nowMs - entry.deletedMs;
-    if (ageMs < keptMs) start = entriesRange(entry.projectId + 1).start;
-    else {
-      // The time in the bin counts as the grace period of garbage collection.
-      const result = await removeEntry(store, entry, { nowMs, isUrgent: ageMs >= graceMs });
-      if (result.ok && result.value) removed += 1;
-      start = keyAfter(entryKey(entry));
-    }
+    const next = await expire(row.value).catch(skipUnreadable(env));
+    range.start = next !== null && Buffer.compare(next, row.key) > 0 ? next : keyAfter(row.key);
     await env.clock.sleep(0);
   }
   return removed;
 }
 
-/** The period is read for each entry, so that correcting a wrong one stops the removals at once. */
-async function readNext(reader: Reader, start: Uint8Array) {
-  const [row] = await reader.scan({ ...entriesRange(null), start }, { limit: 1 });
-  if (row === undefined) return null;
-  const entry = decodeRecord<TrashEntry>(row.value);
+/**
+ * It is read for each entry, so that correcting a wrong period stops the removals at once. Returns null
+ * if the project's record is gone, because nothing can restore its entries then.
+ */
+async function periodOf(reader: Reader, id: number) {
   const project =
-    (await findProjectById(reader, entry.projectId)) ??
-    (await findDeletedProject(reader, entry.projectId))?.project;
-  // Without the project's record, nothing can restore the entry.
-  return { entry, keptMs: project ? keptMsOf(await readTrashPeriod(reader, project)) : 0 };
+    (await findProjectById(reader, id)) ?? (await findDeletedProject(reader, id))?.project;
+  return project ? readTrashPeriod(reader, project) : null;
 }
+
+/** Keeps one damaged entry from blocking the others. */
+export const skipUnreadable =
+  (env: Env) =>
+  (error: unknown): null => {
+    if (!isUnreadable(error)) throw error;
+    env.log.warn("skipped an unreadable entry of the recycle bin", { error: errorMessage(error) });
+    return null;
+  };

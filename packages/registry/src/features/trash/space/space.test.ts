@@ -7,6 +7,7 @@ import type { BlobLocation } from "../../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { overriding } from "../../../blobs/overriding.ts";
 import { commitBlob } from "../../../content/blobs/blob-links.ts";
+import { addWork } from "../../../content/gc/work-queue.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { normalizeTrashSetting } from "../../../core/trash-period.ts";
 import {
@@ -23,9 +24,12 @@ import { createHold, deleteHold } from "../../backup/holds.store.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
 import { createCollector } from "../../gc/collect.job.ts";
 import { createProject } from "../../projects/projects.store.ts";
+import { entryKey } from "../entries/keys.store.ts";
+import { putRecord } from "../entries/records.store.ts";
 import { listOldestEntries } from "../entries/search.store.ts";
-import { readTrashPeriod, saveTrashSettings } from "../period/period.store.ts";
+import { keptMsOf, readTrashPeriod, saveTrashSettings } from "../period/period.store.ts";
 import { createDiskGuard } from "./disk-guard.ts";
+import { listUrgentWork } from "./eviction.store.ts";
 import { expireTrash } from "./expiry.ts";
 import { createUsageCache } from "./usage-cache.ts";
 
@@ -61,6 +65,7 @@ function createWorld({ env, store, read }: MetaWorld, signal: AbortSignal) {
     by,
     push,
     guard,
+    otherGuard: createDiskGuard(env, { store, blobs: disk }, signal),
     collecting: createCollector(env, { store, blobs: disk }, { graceMs }).run(signal),
     usage: createUsageCache(env, store, signal),
     expire: () => expireTrash(env, store, { graceMs, signal }),
@@ -138,10 +143,7 @@ check(
     const { store, read, discard, expire } = world;
     await discard("library/a");
     value(await saveTrashSettings(store, { retentionMs: null }));
-    assert.deepEqual(await read((at) => readTrashPeriod(at, null)), {
-      periodMs: 0,
-      source: "upgrade",
-    });
+    assert.equal((await read((at) => readTrashPeriod(at, null))).periodMs, 0);
     assert.equal(await expire(), 0);
     value(await saveTrashSettings(store, { retentionMs: 0 }));
     assert.equal(await expire(), 1);
@@ -205,3 +207,43 @@ check(
     assert.equal((await world.guard.blobs.space())?.freeBytes, totalBytes / 10);
   },
 );
+
+check("two processes together evict no more than one would", async (world) => {
+  const names = [..."abcdefghijklmnopqrstuvwx"];
+  for (const name of names) await world.discard(`library/${name}`);
+  const late = world.env.clock.sleep(3).then(world.otherGuard.keepReserve);
+  await Promise.all([world.guard.keepReserve(), late]);
+  assert.deepEqual(await world.listed(), names.slice(6));
+});
+
+test("later deletions do not hide the work that an eviction waits for", () =>
+  withMeta({}, async ({ store, read }) => {
+    const items = [{ kind: "blob", digest: testImage("a").digest }] as const;
+    for (let row = 0; row < 140; row += 1) {
+      await store.transact(async (at) =>
+        addWork(at, "condemned", { atMs: 0, items, isUrgent: row === 70 }),
+      );
+    }
+    assert.equal((await read((at) => listUrgentWork(at, "condemned", 0n))).length, 1);
+  }));
+
+check("a start without the flag keeps the longer period for earlier entries", async (world) => {
+  const dayMs = 86_400_000;
+  const { nowMs } = world.by();
+  for (const retentionMs of [30 * dayMs, null, null])
+    value(await saveTrashSettings(world.store, { retentionMs }));
+  const period = await world.read((at) => readTrashPeriod(at, null));
+  assert.equal(keptMsOf(period, nowMs - dayMs), 30 * dayMs);
+  assert.equal(keptMsOf(period, nowMs + dayMs), 7 * dayMs);
+});
+
+check("an unreadable entry blocks neither eviction nor expiry", async (world) => {
+  for (const name of "abcdefghijklmnopqrs") await world.discard(`brief/${name}`);
+  const [oldest] = await world.read((reader) => listOldestEntries(reader, { limit: 1 }));
+  assert.ok(oldest);
+  await world.store.transact(async (at) => at.put(entryKey(oldest), Buffer.from("\x01{")));
+  await world.guard.keepReserve();
+  await world.env.clock.sleep(10_000);
+  assert.equal(await world.expire(), 17);
+  await world.store.transact(async (at) => putRecord(at, entryKey(oldest), oldest));
+});
