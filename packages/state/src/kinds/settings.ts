@@ -1,6 +1,11 @@
 // The system settings, and read-only mode, which a plan must order around its other changes.
 
-import { absentItems, combinationFault, defaultConfiguration, parseTrashPeriod } from "@sampan/registry/checks";
+import {
+  absentItems,
+  combinationFault,
+  defaultConfiguration,
+  parseTrashPeriod,
+} from "@sampan/registry/checks";
 import { call } from "../api.ts";
 import type { Settings } from "../document/document.ts";
 import { bytesOf, sizeText } from "../document/scalars.ts";

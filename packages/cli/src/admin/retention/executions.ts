@@ -49,10 +49,11 @@ function resultOf(counts: Task | Execution, isDryRun: boolean | undefined): stri
   // Harbor does not report these counts.
   if (artifacts === undefined) return "";
   const what = `${counted(artifacts, "artifact")} and ${counted(tags, "tag")}`;
+  const now = binarySize(bytes - (counts.trash_bytes ?? 0));
   const later = counts.trash_bytes
     ? ` now and ${binarySize(counts.trash_bytes)} when they leave the recycle bin`
     : "";
-  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${binarySize(bytes - (counts.trash_bytes ?? 0))}${later}`;
+  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${now}${later}`;
 }
 
 export function summaryOf(execution: Execution): string {
