@@ -27,6 +27,7 @@ const storeDependentTests = [
   "registry/src/distribution/races",
   "registry/src/distribution/artifacts",
   "registry/src/events/purge",
+  "registry/src/features/tag-history",
 ].join(" ");
 
 /** @type {(...names: string[]) => string} */
@@ -161,6 +162,7 @@ const suites = [
   {
     name: "test-on-cluster",
     command: `env SAMPAN_TEST_STORE=cluster npm test -- ${storeDependentTests}`,
+    soak: "registry/src/features/trash",
   },
   // The OCI conformance suite is built from its Go module, and skipped if Go is not installed.
   { name: "conformance", command: `npm run --silent conformance${hasGo() ? " -- --require" : ""}` },
@@ -170,7 +172,7 @@ const suites = [
   {
     name: "postgres",
     command: "npm run --silent postgres --",
-    ci: "registry/src/distribution/races",
+    ci: "registry/src/distribution/races registry/src/features/tag-history",
     soak: "packages/registry",
   },
 
