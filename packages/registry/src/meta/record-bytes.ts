@@ -231,3 +231,13 @@ function parseJson(bytes: Uint8Array): { readonly v?: unknown } {
 export function isUnreadable(error: unknown): boolean {
   return errorCode(error) === "corrupt" || errorCode(error) === "format-newer";
 }
+
+/** Returns null if the record is unreadable. */
+export function unlessUnreadable<Value>(decode: () => Value): Value | null {
+  try {
+    return decode();
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    return null;
+  }
+}

@@ -1,6 +1,7 @@
 // The recycle bin, which Harbor's API does not have. The routes are under /projects/{project}:
 //
 //   GET    /trash?FILTER&page=&page_size=   ApiTrashEntry[], newest first
+//   GET    /trash?FILTER&purge=true         the same, but all that a purge with this filter removes
 //   GET    /trash/entries/{id}              ApiTrashEntry
 //   DELETE /trash/entries/{id}              ApiPurged
 //   DELETE /trash?FILTER or ?all=true       ApiPurged
@@ -36,6 +37,8 @@ export const trashFilterSchema = {
     search: { type: "string", minLength: 1, maxLength: 512 },
     cause: { type: "string", enum: causeTypes },
     execution_id: { type: "integer", minimum: 1, maximum: 0xffff_ffff },
+    /** Selects the deletions that another registry pushed or, if false, the others. */
+    remote: { type: "boolean" },
   },
 } as const;
 export type ApiTrashFilter = XStatic<typeof trashFilterSchema>;
@@ -119,7 +122,7 @@ export const purgedSchema = {
   properties: {
     /** The entries that were removed from the recycle bin. */
     entries: integer,
-    /** Layers and configs that stay in the blob store. */
+    /** Layers, configs and manifests that stay stored. */
     held: { type: "array", items: heldBlobSchema },
     held_count: integer,
     /** False if there were too many blobs to check them all, so that more may be held. */

@@ -369,12 +369,13 @@ export async function condemnBlobLinks(
   store: Store,
   range: Range,
   nowMs: number,
+  isUrgent = false,
 ): Promise<Result<null, CommitFailure>> {
   let start = range.start;
   for (;;) {
     const from = { ...range, start };
     const page = await runTransaction<Key | null, never>(store, async (transaction) =>
-      ok(await condemnLinksPage(transaction, from, nowMs)),
+      ok(await condemnLinksPage(transaction, from, nowMs, isUrgent)),
     );
     if (!page.ok) return page;
     if (page.value === null) return ok(null);
@@ -387,6 +388,7 @@ export async function condemnLinksPage(
   transaction: Transaction,
   range: Range,
   nowMs: number,
+  isUrgent = false,
 ): Promise<Key | null> {
   const entries = await transaction.scan(range, { limit: linksPage });
   const items: WorkItem[] = [];
@@ -396,12 +398,12 @@ export async function condemnLinksPage(
     const segments = readKey(key);
     const of = { repository: segments.text() as RepositoryName, digest: segments.digest() };
     const link = decodeBlobLink(value);
-    if (link.state.type === "condemned") continue;
+    if (link.state.type === "condemned" && !isUrgent) continue;
     condemnLink(transaction, of, link);
     items.push({ kind: "link", ...of });
     atMs = Math.max(atMs, link.linkedMs);
   }
-  addWork(transaction, "freed", { atMs, items });
+  addWork(transaction, "freed", { atMs, items, isUrgent });
   const last = entries.length < linksPage ? undefined : entries.at(-1);
   return last === undefined ? null : keyAfter(last.key);
 }

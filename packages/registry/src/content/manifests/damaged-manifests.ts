@@ -22,7 +22,7 @@ import {
   repositoryReferrersRange,
   tagKey,
 } from "../../meta/keys.ts";
-import { isUnreadable } from "../../meta/record-bytes.ts";
+import { isUnreadable, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { decodeBlobLink } from "../blobs/blob-records.ts";
 import { manifestCleanups } from "../cleanup.ts";
 import { repushKey } from "../gc/gc-keys.ts";
@@ -37,16 +37,6 @@ import { deletePushTime } from "./push-times.ts";
 const rowsPerStep = 32;
 /** The most references to one digest that a step checks. */
 const referencesMax = 64;
-
-/** Returns null if the record is unreadable. */
-export function unlessUnreadable<Value>(decode: () => Value): Value | null {
-  try {
-    return decode();
-  } catch (error) {
-    if (!isUnreadable(error)) throw error;
-    return null;
-  }
-}
 
 /** Deletes the manifest or, if it has many tags, a page of them. */
 export async function dropManifest(

@@ -297,11 +297,11 @@ function digestIn(manifestKey: Key): Digest {
 /** Returns null after the last page. */
 async function condemnLinks(
   transaction: Transaction,
-  { repository, nowMs }: RepositoryDeletion,
+  { repository, nowMs, isPermanent }: RepositoryDeletion,
   from: string | null,
 ): Promise<Position | null> {
   const all = blobLinksRange({ repository });
   const range: Range = from === null ? all : { ...all, start: Buffer.from(from, "hex") };
-  const next = await condemnLinksPage(transaction, range, nowMs);
+  const next = await condemnLinksPage(transaction, range, nowMs, isPermanent);
   return next === null ? null : { phase: "links", from: Buffer.from(next).toString("hex") };
 }

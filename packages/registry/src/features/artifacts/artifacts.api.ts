@@ -231,7 +231,7 @@ async function remove(
     const name = repositoryIn(projectIn(request), request.params.repository);
     const digest = parseDigest(request.params.reference);
     if (!isPermanent || name === null || !digest.ok) return source.error;
-    const filter = { path: pathOf(name), digest: digest.value, orChild: true };
+    const filter = { path: pathOf(name), digest: digest.value };
     return purgeReply(context, request, filter, { ifNone: source.error });
   }
   const { repository, digest } = source.value;
@@ -240,11 +240,13 @@ async function remove(
   const onFreed = (freed: readonly Digest[]) => {
     if (blobs.size <= checkedBlobsMax) for (const blob of freed) blobs.add(blob);
   };
-  const deletion = { repository, digest, ...by, isPermanent, onFreed };
+  const manifests: Digest[] = [];
+  const onDeleted = (manifest: { readonly digest: Digest }) => manifests.push(manifest.digest);
+  const deletion = { repository, digest, ...by, isPermanent, onFreed, onDeleted };
   const deleted = await deleteArtifact(context.store, deletion);
   if (deleted.ok && isPermanent) {
-    const filter = { path: pathOf(repository), digest, orChild: true };
-    return purgeReply(context, request, filter, { blobs });
+    const filter = { path: pathOf(repository), digest };
+    return purgeReply(context, request, filter, { blobs, manifests });
   }
   if (deleted.ok) return reply(200, null);
   switch (deleted.error.code) {

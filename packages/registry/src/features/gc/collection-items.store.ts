@@ -15,7 +15,7 @@ import { type BlobUses, readBlobUses } from "../../content/blobs/blob-uses.ts";
 import { adoptBlobs } from "../../content/blobs/optional-blobs.ts";
 import { encodeWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
 import { type ContentRecord, decodeContent } from "../../content/manifests/content-records.ts";
-import { unlessUnreadable } from "../../content/manifests/damaged-manifests.ts";
+import { unlessUnreadable } from "../../meta/record-bytes.ts";
 import { getGroups } from "../../meta/groups.ts";
 import { blobKey, blobLinkKey, contentKey, referencesRange } from "../../meta/keys.ts";
 

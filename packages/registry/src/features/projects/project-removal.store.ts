@@ -177,6 +177,7 @@ export async function deleteProject(
     store,
     blobLinksRange({ project: what.name }),
     env.clock.now(),
+    what.isPermanent,
   );
   if (!unlinked.ok) return unlinked;
   const prepared = await what.onEmptied?.();

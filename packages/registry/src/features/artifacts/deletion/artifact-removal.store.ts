@@ -35,7 +35,7 @@ import {
 } from "../../../content/tags/accessory-tags.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
 import { collectionKey, manifestKey } from "../../../meta/keys.ts";
-import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
+import { type CommitFailure, isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
 import { markNow } from "../../gc/mark-phase.store.ts";
 import { isManifestNeeded } from "../../gc/untagged.store.ts";
 import {
@@ -208,7 +208,10 @@ async function deleteOne(
     run.onFreed?.(blobs);
     if (isPending) run.queue.push(of);
     // Pulls and mounts stop finding the blobs before the deletion is acknowledged.
-    await markNow(store, work, origin.nowMs);
+    await markNow(store, work, origin.nowMs).catch((error: unknown) => {
+      // The deletion has committed, and the collector marks what is left.
+      if (!isStoreFailure(error)) throw error;
+    });
   }
   return deleted;
 }

@@ -33,6 +33,7 @@ import {
   findEntry,
   listingKeys,
   memberRoles,
+  membersOf,
   putRecord,
   rowsIn,
   type TrashEntry,
@@ -197,10 +198,12 @@ async function mergeTagEntries(writer: EntryWriter, spareKeys: number): Promise<
     if (other.kind !== "tag" || !isSameOrigin(other, entry) || keys > spareKeys) break;
     if (entry.deletedMs - other.deletedMs > mergeWindowMs) break;
     // A signature that was deleted in between is only in the older entry.
-    if (other.accessoryCount !== entry.accessoryCount) break;
+    for await (const member of membersOf(transaction, other)) {
+      if (!(await isMember(writer, member.digest))) return moved;
+    }
     for await (const tag of entryTagsOf(transaction, other, null)) {
       if ((await transaction.get(entryTagKey(entry, tag.digest, tag.tag))) !== null) continue;
-      if (await isMember(writer, tag.digest)) putEntryTag(writer, tag);
+      putEntryTag(writer, tag);
       if (tag.digest === digest) moved += 1;
     }
     unlistEntry(transaction, other);

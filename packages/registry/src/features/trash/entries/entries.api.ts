@@ -1,5 +1,6 @@
 // Lists, shows and purges the entries of a project's recycle bin (schema/trash.ts).
 
+import { entriesToPurge } from "./purge.store.ts";
 import { arrayOf } from "../../../schema/api.ts";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
@@ -54,7 +55,10 @@ type EntryRequest = ApiRequest<XStatic<typeof entryParams>>;
 
 const filters = trashFilterSchema.properties;
 const { page, page_size } = pageQuery;
-const listQuery = { type: "object", properties: { ...filters, page, page_size } } as const;
+const listQuery = {
+  type: "object",
+  properties: { ...filters, page, page_size, purge: { type: "boolean" } },
+} as const;
 /** A purge takes only the filters that match exactly. */
 const { search: _, ...exactFilters } = filters;
 const purgeQuery = {
@@ -102,7 +106,7 @@ export const entryRoutes: readonly Route[] = [
 
 function list(
   context: Context,
-  request: ApiRequest<unknown, ApiTrashFilter & PageQuery>,
+  request: ApiRequest<unknown, XStatic<typeof listQuery> & PageQuery>,
 ): Promise<ApiReply> {
   const { url, query } = request;
   const project = projectIn(request);
@@ -110,7 +114,9 @@ function list(
     const filter = await filterOf(reader, project, query);
     if (!filter.ok) return filter.error;
     if (filter.value === null) return pagedReply(url, query, { total: 0, body: [] });
-    const { entries, total } = await readPage(reader, filter.value, query);
+    const { entries, total } = query.purge
+      ? await pageIn(entriesToPurge(context.store, filter.value, { project: project.name }), query)
+      : await readPage(reader, filter.value, query);
     return pagedReply(url, query, { total, body: await apiEntries(reader, project, entries) });
   });
 }
@@ -126,13 +132,19 @@ async function readPage(reader: Snapshot, filter: EntryFilter, query: ApiTrashFi
     const { keys } = await reader.count(range, { skip: end - limit, limit });
     return { entries: (await readEntries(reader, keys)).reverse(), total };
   }
+  return pageIn(entriesOf(reader, filter), query);
+}
+
+/** Counts an entry once, even if it is yielded again. */
+async function pageIn(all: AsyncIterable<TrashEntry>, { page, page_size: size }: PageQuery) {
   const entries: TrashEntry[] = [];
-  let total = 0;
-  for await (const entry of entriesOf(reader, filter)) {
-    if (total >= skip && entries.length < query.page_size) entries.push(entry);
-    if (++total === listedMax) break;
+  const ids = new Set<string>();
+  for await (const entry of all) {
+    if (ids.has(entry.id)) continue;
+    if (ids.size >= (page - 1) * size && entries.length < size) entries.push(entry);
+    if (ids.add(entry.id).size === listedMax) break;
   }
-  return { entries, total };
+  return { entries, total: ids.size };
 }
 
 function show(context: Context, request: EntryRequest): Promise<ApiReply> {
@@ -206,6 +218,7 @@ async function filterOf(
     cause,
     executionId,
     search,
+    isRemote: query.remote,
     orChild: true,
   };
   if (query.digest === undefined) return ok(filter);

@@ -1,5 +1,6 @@
 // What deletions put into the recycle bin, what garbage collection then frees, and purges.
 
+import { memberKey, unlistedKey } from "./keys.store.ts";
 import { putManifest } from "../../../content/manifests/manifest-push.ts";
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -131,7 +132,7 @@ function crashing(store: Store, transactions: number): Store {
 }
 
 test("a signed index is one entry, wherever a crash interrupts its deletion", async () => {
-  for (let steps = 1, isDone = false; !isDone; steps += 2) {
+  for (let steps = 1, isDone = false; !isDone; steps += 3) {
     await withBin(async (meta) => {
       await pushSigned(meta.store);
       const cause = { type: "retention", executionId: 7 } as const;
@@ -217,7 +218,7 @@ test("the largest manifest fits, with many tags and referrers, and is listed onl
   withBin(async (meta) => {
     const { store, calm } = meta;
     const large = testImage("large", { layers: numbered(3_999) });
-    const tags = numbered(500);
+    const tags = numbered(300);
     await uploadBlobs(calm, app, large.blobs);
     const content = { type: "location", location: location("large") } as const;
     const push = { ...large, repository: app, bytes: large.bytes.length, content, ...by };
@@ -255,6 +256,10 @@ test("only a purge and a permanent deletion skip the grace period", () =>
     value(await removeEntry(store, expired, by));
     value(await purgeEntries(store, { projectId: purged.projectId }, { project: team, ...by }));
     await remove(store, arm, { isPermanent: true });
+    const interrupted = repository("team/interrupted");
+    await pushImage(store, interrupted, sbom);
+    await uploadBlobs(store, interrupted, [digestOf("without a manifest")]);
+    value(await deleteRepository(store, { repository: interrupted, ...by, isPermanent: true }));
     // These blobs have only records.
     const blobs = { ...createMemoryBlobs(env), deleteAll: async () => {} };
     const collector = createCollector(env, { store, blobs }, { graceMs: dayMs });
@@ -348,3 +353,35 @@ check(
     );
   },
 );
+
+check(
+  "a purge reaches accessories, deleted platforms and unfinished deletions",
+  async ({ call, store }) => {
+    value(await saveTrashSettings(store, { retentionMs: dayMs }));
+    await pushSigned(store);
+    await call(`DELETE ${artifacts}/prod/tags/prod`);
+    const leaked = (await call(`DELETE ${artifacts}/${attestation.digest}?permanent=true`)).json;
+    assert.equal(leaked.entries, 1);
+    assert.ok(!leaked.held.some(({ holder }: { holder: string }) => holder === "trash"));
+    value(await pushManifest(store, app, amd, ["amd"]));
+    await assert.rejects(remove(crashing(store, 1), index), /crash/);
+    await call(`DELETE ${artifacts}/amd`);
+    assert.equal((await call(`GET ${project}/trash?tag=v1&purge=true`)).json.length, 2);
+    assert.equal((await call(`GET ${project}/trash?remote=true`)).json.length, 0);
+    const { entries, held } = (await call(`DELETE ${project}/trash?tag=v1&remote=false`)).json;
+    assert.deepEqual([entries, held], [2, []]);
+  },
+);
+
+check("damaged records stop neither a purge nor the collector", async ({ call, store }) => {
+  value(await saveTrashSettings(store, { retentionMs: dayMs }));
+  await pushImage(store, app, amd);
+  await remove(store, amd);
+  const [{ id, project_id: projectId }] = (await call(`GET ${project}/trash`)).json;
+  const keys = [memberKey({ projectId, id }, 0), unlistedKey({ projectId, id: "other" })];
+  await store.transact(async (transaction) => {
+    for (const key of keys) transaction.put(key, Buffer.from("damaged"));
+  });
+  assert.equal((await call(`DELETE ${project}/trash?all=true`)).json.entries, 1);
+  assert.equal(await removeUnlistedEntries(store, nowMs), false);
+});

@@ -1,5 +1,9 @@
 // What `permanent=true` adds to the deletion of an artifact, a repository or a project.
 
+import { listPendingDeletions } from "../../artifacts/deletion/pending-deletions.store.ts";
+import { resumeDeletion } from "../../artifacts/deletion/artifact-removal.store.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { isUnreadable } from "../../../meta/record-bytes.ts";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
@@ -18,7 +22,7 @@ import {
   reply,
 } from "../../../management/route.ts";
 import { blobLinksRange, readKey } from "../../../meta/keys.ts";
-import { checkedBlobsMax, purgeEntries } from "./purge.store.ts";
+import { checkedBlobsMax, type Purge, purgeEntries } from "./purge.store.ts";
 import { repositoryOf } from "./records.store.ts";
 import type { EntryFilter } from "./search.store.ts";
 
@@ -43,22 +47,36 @@ export async function denyPermanent(
   return failed("forbidden", `only an administrator of project ${name} can delete permanently`);
 }
 
+const pendingMax = 256;
+
 /** Purges the entries. Returns `ifNone`, if it is given, when no entry matches. */
 export async function purgeReply(
   { env, store }: Context,
   request: ApiRequest,
   filter: Omit<EntryFilter, "projectId">,
-  { blobs = [], ifNone }: { readonly blobs?: Iterable<Digest>; readonly ifNone?: ApiReply } = {},
+  { ifNone, ...deleted }: Pick<Purge, "blobs" | "manifests"> & { readonly ifNone?: ApiReply } = {},
 ): Promise<ApiReply> {
   const project = projectIn(request);
   const { id: projectId, name } = project;
   const { path } = filter;
-  // A repository deletion that is still running would add entries after the purge.
+  // A deletion that is still running would add entries after the purge.
   const finished = await (path === undefined
     ? finishProjectDeletions(store, name)
     : finishDeletion(store, repositoryOf(project, { projectId, path })));
   if (!finished.ok) return commitFailed(finished.error);
-  const purge = { project: name, actor: actorOf(request.identity), nowMs: env.clock.now(), blobs };
+  for (const pending of await withSnapshot(store, (at) => listPendingDeletions(at, pendingMax))) {
+    if (!pending.repository.startsWith(`${name}/`)) continue;
+    const resumed = await resumeDeletion(store, pending).catch((error: unknown) => {
+      if (!isUnreadable(error)) throw error;
+    });
+    if (resumed?.ok === false) return commitFailed(resumed.error);
+  }
+  const purge = {
+    project: name,
+    actor: actorOf(request.identity),
+    nowMs: env.clock.now(),
+    ...deleted,
+  };
   const purged = await purgeEntries(store, { ...filter, projectId }, purge);
   if (!purged.ok) return commitFailed(purged.error);
   return purged.value.entries === 0 && ifNone !== undefined ? ifNone : reply(200, purged.value);

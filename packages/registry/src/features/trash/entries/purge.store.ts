@@ -1,18 +1,30 @@
 // Purges entries for good, as for a leaked secret, and reports the blobs that stay anyway.
 
+import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { listBlobRepositories } from "../../../content/blobs/blob-links.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { createOutbox } from "../../../events/outbox.ts";
-import { projectReferencesRange, readKey, referencesRange } from "../../../meta/keys.ts";
+import {
+  manifestKey,
+  projectReferencesRange,
+  readKey,
+  referencesRange,
+} from "../../../meta/keys.ts";
 import type { CommitFailure } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { type ApiHeldBlob, type ApiPurged, trashItemsMax } from "../../../schema/trash.ts";
 import { holderOf } from "./keys.store.ts";
-import { findEntry, membersOf, repositoryOf, type TrashEntry } from "./records.store.ts";
-import { removeEntry } from "./removal.store.ts";
+import {
+  findEntry,
+  membersOf,
+  repositoryOf,
+  type TrashEntry,
+  type TrashMember,
+} from "./records.store.ts";
+import { removeEntry, removeUnlistedEntries } from "./removal.store.ts";
 import { type EntryFilter, listEntries } from "./search.store.ts";
 
 export interface Purge {
@@ -24,6 +36,8 @@ export interface Purge {
   readonly nowMs: number;
   /** Further blobs to report on: those of a permanent deletion. */
   readonly blobs?: Iterable<Digest>;
+  /** The manifests that a permanent deletion has removed from the repository. Their entries go too. */
+  readonly manifests?: readonly Digest[];
 }
 
 /** The most blobs that a report covers. */
@@ -32,30 +46,71 @@ const entriesPage = 64;
 const linksMax = 256;
 
 /**
- * Purges the matching entries. With each go the other entries of its repository that have its artifact,
- * also as a child, because they hold the same bytes.
+ * Yields what a purge removes, some entries more than once. Besides the matching entries, these are the
+ * others of the repository that hold the same bytes: those that have the artifact in any role, and those
+ * of its deleted children.
  */
+export async function* entriesToPurge(
+  store: Store,
+  filter: EntryFilter,
+  { project, manifests = [] }: Pick<Purge, "project" | "manifests">,
+): AsyncGenerator<TrashEntry> {
+  const { projectId } = filter;
+  const anyRole = { orChild: true, orAccessory: true };
+  for await (const match of pagedEntries(store, { ...filter, ...anyRole })) {
+    const { path } = match;
+    const { digest = match.digest } = filter;
+    const children: Digest[] = [];
+    if (digest === match.digest && match.childCount > 0) {
+      await eachMember(store, match, async (member, reader) => {
+        const link = manifestKey(repositoryOf({ name: project }, match), member.digest);
+        if (member.role === "child" && (await reader.get(link)) === null)
+          children.push(member.digest);
+      });
+    }
+    // The match comes last, so that a purge that is repeated after a failure finds the rest.
+    for (const child of children) yield* pagedEntries(store, { projectId, path, digest: child });
+    for await (const other of pagedEntries(store, { projectId, path, digest, ...anyRole })) {
+      if (other.id !== match.id) yield other;
+    }
+    yield match;
+  }
+  for (const digest of manifests)
+    yield* pagedEntries(store, { projectId, path: filter.path, digest });
+}
+
+/** Stops at a damaged member, which must not prevent the purge. */
+function eachMember(
+  store: Store,
+  entry: TrashEntry,
+  visit: (member: TrashMember, reader: Reader) => Promise<void> | void,
+): Promise<void> {
+  return withSnapshot(store, async (reader) => {
+    for await (const member of membersOf(reader, entry)) await visit(member, reader);
+  }).catch((error: unknown) => {
+    if (!isUnreadable(error)) throw error;
+  });
+}
+
 export async function purgeEntries(
   store: Store,
   filter: EntryFilter,
   purge: Purge,
 ): Promise<Result<ApiPurged, CommitFailure>> {
   const { projectId } = filter;
-  const blobs = new Set(purge.blobs);
+  const blobs = new Set([...(purge.blobs ?? []), ...(purge.manifests ?? [])]);
   let entries = 0;
-  for await (const { path, digest } of pagedEntries(store, filter)) {
-    for await (const entry of pagedEntries(store, { projectId, path, digest, orChild: true })) {
-      await withSnapshot(store, async (reader) => {
-        for await (const member of membersOf(reader, entry)) {
-          if (blobs.size > checkedBlobsMax) break;
-          for (const blob of member.blobs) blobs.add(blob);
-        }
-      });
-      const removed = await purgeEntry(store, entry, purge);
-      if (!removed.ok) return removed;
-      if (removed.value) entries += 1;
-    }
+  for await (const entry of entriesToPurge(store, filter, purge)) {
+    await eachMember(store, entry, (member) => {
+      if (blobs.size > checkedBlobsMax) return;
+      for (const blob of [...member.blobs, member.digest]) blobs.add(blob);
+    });
+    const removed = await purgeEntry(store, entry, purge);
+    if (!removed.ok) return removed;
+    if (removed.value) entries += 1;
   }
+  const isPurged = (entry: TrashEntry) => entry.projectId === projectId && blobs.has(entry.digest);
+  while (await removeUnlistedEntries(store, purge.nowMs, isPurged));
   const held: ApiHeldBlob[] = [];
   await withSnapshot(store, async (reader) => {
     for (const digest of [...blobs].slice(0, checkedBlobsMax)) {
@@ -105,19 +160,21 @@ async function findHolder(
 ): Promise<ApiHeldBlob | null> {
   const first = { limit: 1, keysOnly: true };
   const unnamed = { digest, repository: null, manifest: null };
-  const [any] = await reader.scan(referencesRange(digest, "blob", null), first);
+  const [layer] = await reader.scan(referencesRange(digest, "blob", null), first);
+  const kind = layer === undefined ? "content" : "blob";
+  const any = layer ?? (await reader.scan(referencesRange(digest, kind, null), first))[0];
   if (any === undefined) {
     const linking = await listBlobRepositories(reader, digest, linksMax);
     const repository = linking.find((name) => name.startsWith(`${project.name}/`)) ?? null;
     return linking.length === 0 ? null : { ...unnamed, holder: "upload", repository };
   }
-  const [own] = await reader.scan(projectReferencesRange(digest, "blob", project.name), first);
+  const [own] = await reader.scan(projectReferencesRange(digest, kind, project.name), first);
   const segments = readKey((own ?? any).key);
   segments.digest();
   segments.u8();
   const repository = segments.text();
   if (own !== undefined)
-    return { digest, holder: "artifact", repository, manifest: segments.digest() };
+    return { digest, holder: "artifact", repository, manifest: layer ? segments.digest() : digest };
   const holder = holderOf(repository);
   if (holder === null) return { ...unnamed, holder: "artifact" };
   const entry = holder.projectId === project.id ? await findEntry(reader, holder) : null;

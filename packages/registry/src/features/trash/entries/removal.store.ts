@@ -1,6 +1,7 @@
 // Removes an entry from the recycle bin, after a restore, a purge or its expiry. The first transaction
 // unlists it, so a listed entry is always whole. An entry of ordinary size needs no second one.
 
+import { unlessUnreadable } from "../../../meta/record-bytes.ts";
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { repositoryDeletionKey } from "../../../content/gc/gc-keys.ts";
@@ -98,14 +99,19 @@ async function removeRows(
   for await (const { key, value } of rowsIn(transaction, entryTagsRange(entry, null))) {
     if (keys >= stepKeys) return false;
     transaction.delete(key);
-    transaction.delete(indexKey(byTag(entry, decodeRecord<TrashTag>(value).tag), entry.id));
+    const copy = unlessUnreadable(() => decodeRecord<TrashTag>(value));
+    if (copy !== null) transaction.delete(indexKey(byTag(entry, copy.tag), entry.id));
     keys += 2;
   }
   for await (const { key, value } of rowsIn(transaction, membersRange(entry))) {
     if (keys >= stepKeys) return false;
-    const member = decodeRecord<TrashMember>(value);
+    const member = unlessUnreadable(() => decodeRecord<TrashMember>(value));
+    transaction.delete(key);
+    keys += 1;
+    // The references of a damaged member are unknown, so its content stays.
+    if (member === null) continue;
     const indexed = indexKey(byDigest(entry, member.digest), entry.id);
-    const rows = [key, indexed, ...holdKeys(entry, member)];
+    const rows = [indexed, ...holdKeys(entry, member)];
     for (const row of rows) transaction.delete(row);
     keys += rows.length;
     freed.push({ kind: "content", digest: member.digest });
@@ -134,19 +140,28 @@ async function isInDeletion(reader: Reader, entry: TrashEntry): Promise<boolean>
 const abandonedMs = 60 * 60_000;
 const unlistedPage = 256;
 
-/** Removes a page of unlisted entries. Returns true if it removed any. */
-export async function removeUnlistedEntries(store: Store, nowMs: number): Promise<boolean> {
+/**
+ * Removes a page of unlisted entries: those that `isPurged` selects, urgently, or else all that no
+ * deletion is writing. Returns true if it removed any.
+ */
+export async function removeUnlistedEntries(
+  store: Store,
+  nowMs: number,
+  isPurged?: (entry: TrashEntry) => boolean,
+): Promise<boolean> {
   const due = await withSnapshot(store, async (reader) => {
     const entries: TrashEntry[] = [];
     for await (const { value } of rowsIn(reader, unlistedRange(null))) {
-      const { entry, walk } = decodeRecord<UnlistedEntry>(value);
+      const { entry, walk } = unlessUnreadable(() => decodeRecord<UnlistedEntry>(value)) ?? {};
+      if (entry === undefined || isPurged?.(entry) === false) continue;
       const isRecent = nowMs - entry.deletedMs < abandonedMs;
-      if (walk !== undefined && (isRecent || (await isInDeletion(reader, entry)))) continue;
+      if (!isPurged && walk !== undefined && (isRecent || (await isInDeletion(reader, entry))))
+        continue;
       if (entries.push(entry) === unlistedPage) break;
     }
     return entries;
   });
-  const how = { nowMs, onlyUnlisted: true };
+  const how = { nowMs, onlyUnlisted: true, isUrgent: isPurged !== undefined };
   for (const entry of due) if (!(await removeEntry(store, entry, how)).ok) return false;
   return due.length > 0;
 }

@@ -35,9 +35,11 @@ export interface EntryFilter {
   /** The digest of the artifact itself or, with `orChild`, also of one of its children. */
   readonly digest?: Digest | undefined;
   readonly orChild?: boolean;
+  readonly orAccessory?: boolean;
   /** A part of `PATH:TAG` in lower case, or the start of the digest. */
   readonly search?: string | undefined;
   readonly cause?: CauseType | undefined;
+  readonly isRemote?: boolean | undefined;
   readonly executionId?: number | undefined;
 }
 
@@ -139,10 +141,12 @@ async function matches(reader: Reader, entry: TrashEntry, filter: EntryFilter): 
   const { executionId = entry.cause.executionId } = filter;
   if (path !== entry.path || cause !== entry.cause.type) return false;
   if (executionId !== entry.cause.executionId) return false;
+  if (filter.isRemote === !entry.cause.isRemote) return false;
   if (digest !== entry.digest) {
-    if (filter.orChild !== true || entry.childCount === 0) return false;
+    if (filter.orChild !== true) return false;
     const role = await reader.get(indexKey(byDigest(entry, digest), entry.id));
-    if (role?.[0] !== memberRoles.indexOf("child")) return false;
+    if (role === null || (role[0] !== memberRoles.indexOf("child") && !filter.orAccessory))
+      return false;
   }
   if (filter.search !== undefined && !(await hasText(reader, entry, filter.search))) return false;
   return tag === undefined || (await reader.get(entryTagKey(entry, entry.digest, tag))) !== null;
