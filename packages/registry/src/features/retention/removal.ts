@@ -2,7 +2,7 @@
 // deleting transaction checks again that the policy and the artifact are as they were when evaluated.
 
 import type { Env } from "@sampan/env";
-import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import {
   decodeManifest,
@@ -53,6 +53,8 @@ export interface Removal extends RetentionDeps, RunParameters {
   readonly related: ReadonlySet<Digest> | null;
   /** The manifests that a dry run would have deleted so far. */
   readonly gone: Set<string>;
+  /** The work of garbage collection that hides the blobs of the deleted manifests. */
+  readonly unmarked: Key[];
   /** The blobs of the deleted manifests, with their sizes. */
   readonly sizes: Map<Digest, number>;
 }
@@ -148,6 +150,7 @@ export async function removeArtifact(removal: Removal, candidate: Candidate): Pr
       if (pullsCount) await lockPulls(transaction, root);
       return hasChanged(transaction, root, { before: candidate, pullsCount });
     },
+    unmarked: removal.unmarked,
     isChildKept: childKeeper(removal, candidate),
     onDeleted: () => {
       isDeleted = true;

@@ -9,6 +9,7 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { Cause } from "../../core/cause.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { markNow } from "../gc/mark-phase.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
 import { hasTrash } from "../trash/entries/capture.store.ts";
@@ -107,9 +108,14 @@ export async function applyRules(
       loss,
       evaluated,
       sizes: new Map(),
+      unmarked: [],
     };
     try {
       await removeAll(removal, { all: [...unretained], retained }, progress);
+      // The collector has done most of it meanwhile.
+      while (removal.unmarked.length > 0 && !run.signal.aborted) {
+        await markNow(run.store, removal.unmarked.splice(-readsTogether), run.env.clock.now());
+      }
     } finally {
       // A run that was stopped has only a few seconds to end.
       if (!run.signal.aborted) await countFreed(removal, progress);

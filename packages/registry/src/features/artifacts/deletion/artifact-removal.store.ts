@@ -75,6 +75,8 @@ export interface ArtifactDeletion extends ManifestOf, DeletionOrigin {
   readonly isChildKept?: IsChildKept;
   /** Called for the artifact and for each dependant once it is deleted. */
   readonly onDeleted?: (manifest: ManifestOf) => void;
+  /** Set by a job that deletes many artifacts. It collects the work, to pass it to `markNow` in batches. */
+  readonly unmarked?: Key[];
   /** Called with the blobs of the same manifests. */
   readonly onFreed?: (blobs: readonly Digest[]) => void;
 }
@@ -117,6 +119,7 @@ export async function deleteArtifact(
     store,
     origin: originOf(what),
     onFreed: what.onFreed,
+    unmarked: what.unmarked,
     keepSinceMs,
     onDeleted,
     isChildKept,
@@ -159,6 +162,7 @@ interface Run {
   readonly store: Store;
   readonly origin: DeletionOrigin;
   readonly onFreed?: ArtifactDeletion["onFreed"];
+  readonly unmarked?: Key[] | undefined;
   readonly keepSinceMs: number | null;
   readonly onDeleted: (manifest: ManifestOf) => void;
   readonly isChildKept?: IsChildKept | undefined;
@@ -184,11 +188,7 @@ async function deleteOne(
   const onUnlink = async (transaction: Transaction, outline: Outline): Promise<void> => {
     const { children, optionalBlobs = [] } = outline;
     blobs = [...outline.blobs, ...optionalBlobs];
-    if (
-      !run.isResumed &&
-      blobs.length > 0 &&
-      (origin.isPermanent || (await hasTrash(transaction, repository)))
-    ) {
+    if (blobs.length > 0 && (origin.isPermanent || (await hasTrash(transaction, repository)))) {
       work.push(collectionKey("freed", transaction.startTs));
     }
     if (origin.isPermanent && !isDependant)
@@ -207,6 +207,7 @@ async function deleteOne(
     run.onDeleted(of);
     run.onFreed?.(blobs);
     if (isPending) run.queue.push(of);
+    run.unmarked?.push(...work.splice(0));
     // Pulls and mounts stop finding the blobs before the deletion is acknowledged.
     await markNow(store, work, origin.nowMs).catch((error: unknown) => {
       // The deletion has committed, and the collector marks what is left.
