@@ -117,6 +117,8 @@ export const slowTests = [
   "packages/registry/src/features/signing/gate.test.ts",
   "packages/registry/src/features/signing/signers.api.test.ts",
   "packages/registry/src/features/system/job-service.api.test.ts",
+  "packages/registry/src/features/tag-history/tag-history.test.ts",
+  "packages/registry/src/features/trash/entries/entries.test.ts",
   "packages/registry/src/features/trash/restore/restore.test.ts",
   "packages/registry/src/features/users/account-searches.test.ts",
   "packages/registry/src/features/users/disabled-users.test.ts",

@@ -73,6 +73,24 @@ function worstOf(outcomes: readonly Fetched<null>[]): Fetched<null> {
   return failures.find(({ error }) => error.code !== "quota-exceeded") ?? failures[0] ?? ok(null);
 }
 
+async function storeBlobs(
+  downloads: BlobDownloads,
+  { repository, parts }: Pending,
+  queue: Descriptor[],
+): Promise<Fetched<null>> {
+  let outcome: Fetched<null> = ok(null);
+  const work = async (): Promise<void> => {
+    for (let blob = queue.shift(); blob !== undefined && outcome.ok; blob = queue.shift()) {
+      const download = downloads.fetch(repository, blob.digest, blob.size);
+      parts.push(download);
+      const stored = await download.stored;
+      outcome = worstOf([outcome, stored]);
+    }
+  };
+  await Promise.all(Array.from({ length: blobsTogether }, work));
+  return outcome;
+}
+
 export function createManifestFills(
   env: Env,
   deps: CacheDeps & { readonly downloads: BlobDownloads },
@@ -86,23 +104,6 @@ export function createManifestFills(
     sizeCalculation: ({ bytes }) => bytes.length,
   });
   let pendingBytes = 0;
-
-  async function storeBlobs(
-    { repository, parts }: Pending,
-    queue: Descriptor[],
-  ): Promise<Fetched<null>> {
-    let outcome: Fetched<null> = ok(null);
-    const work = async (): Promise<void> => {
-      for (let blob = queue.shift(); blob !== undefined && outcome.ok; blob = queue.shift()) {
-        const download = downloads.fetch(repository, blob.digest, blob.size);
-        parts.push(download);
-        const stored = await download.stored;
-        outcome = worstOf([outcome, stored]);
-      }
-    };
-    await Promise.all(Array.from({ length: blobsTogether }, work));
-    return outcome;
-  }
 
   async function storeChildren(pending: Pending): Promise<Fetched<null>> {
     const { repository, manifest, tag, parts } = pending;
@@ -129,7 +130,7 @@ export function createManifestFills(
     );
     const complete = worstOf([
       fits,
-      await storeBlobs(pending, wanted),
+      await storeBlobs(downloads, pending, wanted),
       await storeChildren(pending),
     ]);
     return complete.ok ? commitManifest(pending).catch(storageThrew) : complete;
