@@ -27,7 +27,7 @@ export interface Selection {
   readonly execution?: Cause | undefined;
   readonly atMs?: number | undefined;
   readonly overwrite: boolean;
-  /** The time of the plan that the user saw, or else of the request. What is pushed or deleted later stays so. */
+  /** The time of the confirmed plan, or else of the request. What is pushed or deleted later stays so. */
   readonly askedMs: number;
 }
 
