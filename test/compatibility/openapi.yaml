@@ -2275,8 +2275,55 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - in: query
+          name: permanent
+          required: false
+          schema:
+            type: boolean
       responses:
         2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  complete:
+                    type: boolean
+                  entries:
+                    type: integer
+                  held:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        holder:
+                          enum:
+                            - artifact
+                            - trash
+                            - upload
+                          type: string
+                        manifest:
+                          type:
+                            - string
+                            - "null"
+                        repository:
+                          type:
+                            - string
+                            - "null"
+                      required:
+                        - digest
+                        - holder
+                        - repository
+                        - manifest
+                      type: object
+                    type: array
+                  held_count:
+                    type: integer
+                required:
+                  - entries
+                  - held
+                  - held_count
+                  - complete
+                type: object
           description: Success.
         default:
           content:
@@ -4789,8 +4836,55 @@ paths:
           schema:
             maxLength: 1024
             type: string
+        - in: query
+          name: permanent
+          required: false
+          schema:
+            type: boolean
       responses:
         2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  complete:
+                    type: boolean
+                  entries:
+                    type: integer
+                  held:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        holder:
+                          enum:
+                            - artifact
+                            - trash
+                            - upload
+                          type: string
+                        manifest:
+                          type:
+                            - string
+                            - "null"
+                        repository:
+                          type:
+                            - string
+                            - "null"
+                      required:
+                        - digest
+                        - holder
+                        - repository
+                        - manifest
+                      type: object
+                    type: array
+                  held_count:
+                    type: integer
+                required:
+                  - entries
+                  - held
+                  - held_count
+                  - complete
+                type: object
           description: Success.
         default:
           content:
@@ -5407,8 +5501,55 @@ paths:
           schema:
             maxLength: 1024
             type: string
+        - in: query
+          name: permanent
+          required: false
+          schema:
+            type: boolean
       responses:
         2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  complete:
+                    type: boolean
+                  entries:
+                    type: integer
+                  held:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        holder:
+                          enum:
+                            - artifact
+                            - trash
+                            - upload
+                          type: string
+                        manifest:
+                          type:
+                            - string
+                            - "null"
+                        repository:
+                          type:
+                            - string
+                            - "null"
+                      required:
+                        - digest
+                        - holder
+                        - repository
+                        - manifest
+                      type: object
+                    type: array
+                  held_count:
+                    type: integer
+                required:
+                  - entries
+                  - held
+                  - held_count
+                  - complete
+                type: object
           description: Success.
         default:
           content:
@@ -7223,6 +7364,198 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/projects/{project}/repositories/{repository}/tags/{tag}/history:
+    get:
+      description: Requires project permission `tag:list`.
+      operationId: sampanListTagHistory
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: repository
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: path
+          name: tag
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: at
+          required: false
+          schema:
+            maxLength: 64
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    action:
+                      enum:
+                        - created
+                        - moved
+                        - deleted
+                        - set
+                      type: string
+                    artifact:
+                      enum:
+                        - present
+                        - trash
+                        - gone
+                        - null
+                      type:
+                        - string
+                        - "null"
+                    cause:
+                      properties:
+                        execution_id:
+                          type: integer
+                        remote:
+                          type: boolean
+                        type:
+                          type: string
+                      required:
+                        - type
+                      type:
+                        - object
+                        - "null"
+                    digest:
+                      type:
+                        - string
+                        - "null"
+                    previous_digest:
+                      type:
+                        - string
+                        - "null"
+                    time:
+                      format: date-time
+                      type: string
+                    user:
+                      type:
+                        - string
+                        - "null"
+                  required:
+                    - time
+                    - action
+                    - digest
+                    - previous_digest
+                    - user
+                    - cause
+                    - artifact
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/repositories/{repository}/tags/{tag}/rollback:
+    post:
+      description: Requires project permission `repository:push`.
+      operationId: sampanRollbackTag
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: repository
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: path
+          name: tag
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                digest:
+                  maxLength: 255
+                  type: string
+                expected_digest:
+                  maxLength: 255
+                  type: string
+                time:
+                  maxLength: 64
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  changed:
+                    type: boolean
+                  digest:
+                    type: string
+                  previous_digest:
+                    type:
+                      - string
+                      - "null"
+                  repository:
+                    type: string
+                  restored:
+                    type: boolean
+                  tag:
+                    type: string
+                  warnings:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - repository
+                  - tag
+                  - digest
+                  - previous_digest
+                  - changed
+                  - restored
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/projects/{project}/rule-matches:
     get:
       description: Requires project permission `tag-retention:read`.
@@ -7847,6 +8180,712 @@ paths:
                     type: integer
                 required:
                   - repo_count
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/trash:
+    delete:
+      description: Requires project permission `project:delete`.
+      operationId: sampanPurgeTrash
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: repository
+          required: false
+          schema:
+            maxLength: 255
+            minLength: 1
+            type: string
+        - in: query
+          name: tag
+          required: false
+          schema:
+            maxLength: 128
+            minLength: 1
+            type: string
+        - in: query
+          name: digest
+          required: false
+          schema:
+            maxLength: 135
+            minLength: 1
+            type: string
+        - in: query
+          name: cause
+          required: false
+          schema:
+            enum:
+              - push
+              - user
+              - copy
+              - retention
+              - replication
+              - gc
+              - repository-deletion
+              - project-deletion
+              - proxy-cache
+              - import
+              - restore
+              - rollback
+            type: string
+        - in: query
+          name: execution_id
+          required: false
+          schema:
+            maximum: 4294967295
+            minimum: 1
+            type: integer
+        - in: query
+          name: remote
+          required: false
+          schema:
+            type: boolean
+        - in: query
+          name: all
+          required: false
+          schema:
+            type: boolean
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  complete:
+                    type: boolean
+                  entries:
+                    type: integer
+                  held:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        holder:
+                          enum:
+                            - artifact
+                            - trash
+                            - upload
+                          type: string
+                        manifest:
+                          type:
+                            - string
+                            - "null"
+                        repository:
+                          type:
+                            - string
+                            - "null"
+                      required:
+                        - digest
+                        - holder
+                        - repository
+                        - manifest
+                      type: object
+                    type: array
+                  held_count:
+                    type: integer
+                required:
+                  - entries
+                  - held
+                  - held_count
+                  - complete
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    get:
+      description: Requires project permission `repository:push`.
+      operationId: sampanListTrash
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: repository
+          required: false
+          schema:
+            maxLength: 255
+            minLength: 1
+            type: string
+        - in: query
+          name: tag
+          required: false
+          schema:
+            maxLength: 128
+            minLength: 1
+            type: string
+        - in: query
+          name: digest
+          required: false
+          schema:
+            maxLength: 135
+            minLength: 1
+            type: string
+        - in: query
+          name: search
+          required: false
+          schema:
+            maxLength: 512
+            minLength: 1
+            type: string
+        - in: query
+          name: cause
+          required: false
+          schema:
+            enum:
+              - push
+              - user
+              - copy
+              - retention
+              - replication
+              - gc
+              - repository-deletion
+              - project-deletion
+              - proxy-cache
+              - import
+              - restore
+              - rollback
+            type: string
+        - in: query
+          name: execution_id
+          required: false
+          schema:
+            maximum: 4294967295
+            minimum: 1
+            type: integer
+        - in: query
+          name: remote
+          required: false
+          schema:
+            type: boolean
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: purge
+          required: false
+          schema:
+            type: boolean
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    accessory_count:
+                      type: integer
+                    artifact_type:
+                      type:
+                        - string
+                        - "null"
+                    cause:
+                      properties:
+                        execution_id:
+                          type: integer
+                        remote:
+                          type: boolean
+                        type:
+                          enum:
+                            - push
+                            - user
+                            - copy
+                            - retention
+                            - replication
+                            - gc
+                            - repository-deletion
+                            - project-deletion
+                            - proxy-cache
+                            - import
+                            - restore
+                            - rollback
+                          type: string
+                      required:
+                        - type
+                      type: object
+                    child_count:
+                      type: integer
+                    deletion_time:
+                      format: date-time
+                      type: string
+                    digest:
+                      type: string
+                    expiry_time:
+                      format: date-time
+                      type: string
+                    id:
+                      type: string
+                    kind:
+                      enum:
+                        - artifact
+                        - tag
+                      type: string
+                    labels:
+                      items:
+                        type: string
+                      type: array
+                    media_type:
+                      type: string
+                    present:
+                      type: boolean
+                    project_id:
+                      type: integer
+                    pull_time:
+                      type:
+                        - string
+                        - "null"
+                    push_time:
+                      format: date-time
+                      type: string
+                    repository:
+                      type: string
+                    size:
+                      type: integer
+                    tag_count:
+                      type: integer
+                    tags:
+                      items:
+                        type: string
+                      type: array
+                    user:
+                      type: string
+                  required:
+                    - id
+                    - kind
+                    - project_id
+                    - repository
+                    - digest
+                    - tags
+                    - tag_count
+                    - media_type
+                    - artifact_type
+                    - size
+                    - child_count
+                    - accessory_count
+                    - labels
+                    - push_time
+                    - pull_time
+                    - deletion_time
+                    - expiry_time
+                    - user
+                    - cause
+                    - present
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/trash/entries/{id}:
+    delete:
+      description: Requires project permission `project:delete`.
+      operationId: sampanPurgeTrashEntry
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: id
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  complete:
+                    type: boolean
+                  entries:
+                    type: integer
+                  held:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        holder:
+                          enum:
+                            - artifact
+                            - trash
+                            - upload
+                          type: string
+                        manifest:
+                          type:
+                            - string
+                            - "null"
+                        repository:
+                          type:
+                            - string
+                            - "null"
+                      required:
+                        - digest
+                        - holder
+                        - repository
+                        - manifest
+                      type: object
+                    type: array
+                  held_count:
+                    type: integer
+                required:
+                  - entries
+                  - held
+                  - held_count
+                  - complete
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    get:
+      description: Requires project permission `repository:push`.
+      operationId: sampanGetTrashEntry
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: id
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  accessory_count:
+                    type: integer
+                  artifact_type:
+                    type:
+                      - string
+                      - "null"
+                  cause:
+                    properties:
+                      execution_id:
+                        type: integer
+                      remote:
+                        type: boolean
+                      type:
+                        enum:
+                          - push
+                          - user
+                          - copy
+                          - retention
+                          - replication
+                          - gc
+                          - repository-deletion
+                          - project-deletion
+                          - proxy-cache
+                          - import
+                          - restore
+                          - rollback
+                        type: string
+                    required:
+                      - type
+                    type: object
+                  child_count:
+                    type: integer
+                  deletion_time:
+                    format: date-time
+                    type: string
+                  digest:
+                    type: string
+                  expiry_time:
+                    format: date-time
+                    type: string
+                  id:
+                    type: string
+                  kind:
+                    enum:
+                      - artifact
+                      - tag
+                    type: string
+                  labels:
+                    items:
+                      type: string
+                    type: array
+                  media_type:
+                    type: string
+                  present:
+                    type: boolean
+                  project_id:
+                    type: integer
+                  pull_time:
+                    type:
+                      - string
+                      - "null"
+                  push_time:
+                    format: date-time
+                    type: string
+                  repository:
+                    type: string
+                  size:
+                    type: integer
+                  tag_count:
+                    type: integer
+                  tags:
+                    items:
+                      type: string
+                    type: array
+                  user:
+                    type: string
+                required:
+                  - id
+                  - kind
+                  - project_id
+                  - repository
+                  - digest
+                  - tags
+                  - tag_count
+                  - media_type
+                  - artifact_type
+                  - size
+                  - child_count
+                  - accessory_count
+                  - labels
+                  - push_time
+                  - pull_time
+                  - deletion_time
+                  - expiry_time
+                  - user
+                  - cause
+                  - present
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/trash/period:
+    get:
+      description: Requires project permission `artifact:list`.
+      operationId: sampanGetTrashPeriod
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  retention:
+                    type: string
+                  retention_seconds:
+                    type: number
+                  retention_source:
+                    enum:
+                      - proxy_cache
+                      - project
+                      - system
+                      - server
+                      - upgrade
+                      - gc_grace
+                      - default
+                    type: string
+                  system_retention:
+                    type: string
+                required:
+                  - retention
+                  - retention_seconds
+                  - retention_source
+                  - system_retention
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/trash/restore:
+    post:
+      description: Requires project permission `repository:push`.
+      operationId: sampanRestoreTrashEntry
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                id:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                overwrite:
+                  type: boolean
+                reference:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                repository:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  conflicts:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        tag:
+                          type: string
+                      required:
+                        - tag
+                        - digest
+                      type: object
+                    type: array
+                  digest:
+                    type: string
+                  repository:
+                    type: string
+                  tags:
+                    items:
+                      type: string
+                    type: array
+                  warnings:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - repository
+                  - digest
+                  - tags
+                  - conflicts
+                  - warnings
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/trash/status:
+    get:
+      description: Requires project permission `repository:push`.
+      operationId: sampanGetTrashStatus
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  complete:
+                    type: boolean
+                  entries:
+                    type: integer
+                  reclaimable_size:
+                    type: integer
+                  retention:
+                    type: string
+                  retention_seconds:
+                    type: number
+                  retention_source:
+                    enum:
+                      - proxy_cache
+                      - project
+                      - system
+                      - server
+                      - upgrade
+                      - gc_grace
+                      - default
+                    type: string
+                  size:
+                    type: integer
+                  system_retention:
+                    type: string
+                required:
+                  - retention
+                  - retention_seconds
+                  - retention_source
+                  - system_retention
+                  - entries
+                  - size
+                  - reclaimable_size
+                  - complete
                 type: object
           description: Success.
         default:
@@ -11141,6 +12180,673 @@ paths:
       security:
         - {}
         - password: []
+  /api/v2.0/restores:
+    get:
+      description: Requires system permission `configuration:update`, or project permission `repository:push` for a project's resource.
+      operationId: sampanListRestores
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: project
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    counts:
+                      properties:
+                        artifacts:
+                          type: integer
+                        conflicts:
+                          type: integer
+                        deleted_artifacts:
+                          type: integer
+                        deleted_tags:
+                          type: integer
+                        failed:
+                          type: integer
+                        tags:
+                          type: integer
+                      required:
+                        - artifacts
+                        - tags
+                        - deleted_artifacts
+                        - deleted_tags
+                        - conflicts
+                        - failed
+                      type: object
+                    end_time:
+                      format: date-time
+                      type: string
+                    id:
+                      type: integer
+                    message:
+                      type: string
+                    operator:
+                      type: string
+                    problems:
+                      items:
+                        properties:
+                          action:
+                            enum:
+                              - restore
+                              - tag
+                              - untag
+                              - delete
+                            type: string
+                          conflicts:
+                            items:
+                              properties:
+                                digest:
+                                  type: string
+                                tag:
+                                  type: string
+                              required:
+                                - tag
+                                - digest
+                              type: object
+                            type: array
+                          digest:
+                            type: string
+                          problem:
+                            type: string
+                          repository:
+                            type: string
+                          tags:
+                            items:
+                              type: string
+                            type: array
+                        required:
+                          - action
+                          - repository
+                          - digest
+                          - tags
+                          - conflicts
+                        type: object
+                      type: array
+                    request:
+                      properties:
+                        at:
+                          format: date-time
+                          type: string
+                        overwrite:
+                          type: boolean
+                        planned_at:
+                          format: date-time
+                          type: string
+                        project:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        remote:
+                          type: boolean
+                        replication_execution:
+                          maximum: 4294967295
+                          minimum: 1
+                          type: integer
+                        repository:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        retention_execution:
+                          maximum: 4294967295
+                          minimum: 1
+                          type: integer
+                      type: object
+                    start_time:
+                      format: date-time
+                      type: string
+                    status:
+                      enum:
+                        - Pending
+                        - Running
+                        - Success
+                        - Error
+                        - Stopped
+                      type: string
+                    warnings:
+                      items:
+                        type: string
+                      type: array
+                  required:
+                    - id
+                    - request
+                    - operator
+                    - status
+                    - message
+                    - start_time
+                    - counts
+                    - problems
+                    - warnings
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires system permission `configuration:update`, or project permission `repository:push` for a project's resource.
+      operationId: sampanStartRestore
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                at:
+                  format: date-time
+                  type: string
+                overwrite:
+                  type: boolean
+                planned_at:
+                  format: date-time
+                  type: string
+                project:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                remote:
+                  type: boolean
+                replication_execution:
+                  maximum: 4294967295
+                  minimum: 1
+                  type: integer
+                repository:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                retention_execution:
+                  maximum: 4294967295
+                  minimum: 1
+                  type: integer
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  counts:
+                    properties:
+                      artifacts:
+                        type: integer
+                      conflicts:
+                        type: integer
+                      deleted_artifacts:
+                        type: integer
+                      deleted_tags:
+                        type: integer
+                      failed:
+                        type: integer
+                      tags:
+                        type: integer
+                    required:
+                      - artifacts
+                      - tags
+                      - deleted_artifacts
+                      - deleted_tags
+                      - conflicts
+                      - failed
+                    type: object
+                  end_time:
+                    format: date-time
+                    type: string
+                  id:
+                    type: integer
+                  message:
+                    type: string
+                  operator:
+                    type: string
+                  problems:
+                    items:
+                      properties:
+                        action:
+                          enum:
+                            - restore
+                            - tag
+                            - untag
+                            - delete
+                          type: string
+                        conflicts:
+                          items:
+                            properties:
+                              digest:
+                                type: string
+                              tag:
+                                type: string
+                            required:
+                              - tag
+                              - digest
+                            type: object
+                          type: array
+                        digest:
+                          type: string
+                        problem:
+                          type: string
+                        repository:
+                          type: string
+                        tags:
+                          items:
+                            type: string
+                          type: array
+                      required:
+                        - action
+                        - repository
+                        - digest
+                        - tags
+                        - conflicts
+                      type: object
+                    type: array
+                  request:
+                    properties:
+                      at:
+                        format: date-time
+                        type: string
+                      overwrite:
+                        type: boolean
+                      planned_at:
+                        format: date-time
+                        type: string
+                      project:
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                      remote:
+                        type: boolean
+                      replication_execution:
+                        maximum: 4294967295
+                        minimum: 1
+                        type: integer
+                      repository:
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                      retention_execution:
+                        maximum: 4294967295
+                        minimum: 1
+                        type: integer
+                    type: object
+                  start_time:
+                    format: date-time
+                    type: string
+                  status:
+                    enum:
+                      - Pending
+                      - Running
+                      - Success
+                      - Error
+                      - Stopped
+                    type: string
+                  warnings:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - id
+                  - request
+                  - operator
+                  - status
+                  - message
+                  - start_time
+                  - counts
+                  - problems
+                  - warnings
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/restores/plan:
+    post:
+      description: Requires system permission `configuration:update`, or project permission `repository:push` for a project's resource.
+      operationId: sampanPlanRestore
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                at:
+                  format: date-time
+                  type: string
+                overwrite:
+                  type: boolean
+                planned_at:
+                  format: date-time
+                  type: string
+                project:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                remote:
+                  type: boolean
+                replication_execution:
+                  maximum: 4294967295
+                  minimum: 1
+                  type: integer
+                repository:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                retention_execution:
+                  maximum: 4294967295
+                  minimum: 1
+                  type: integer
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  counts:
+                    properties:
+                      artifacts:
+                        type: integer
+                      conflicts:
+                        type: integer
+                      deleted_artifacts:
+                        type: integer
+                      deleted_tags:
+                        type: integer
+                      failed:
+                        type: integer
+                      tags:
+                        type: integer
+                    required:
+                      - artifacts
+                      - tags
+                      - deleted_artifacts
+                      - deleted_tags
+                      - conflicts
+                      - failed
+                    type: object
+                  planned_at:
+                    format: date-time
+                    type: string
+                  steps:
+                    items:
+                      properties:
+                        action:
+                          enum:
+                            - restore
+                            - tag
+                            - untag
+                            - delete
+                          type: string
+                        conflicts:
+                          items:
+                            properties:
+                              digest:
+                                type: string
+                              tag:
+                                type: string
+                            required:
+                              - tag
+                              - digest
+                            type: object
+                          type: array
+                        digest:
+                          type: string
+                        problem:
+                          type: string
+                        repository:
+                          type: string
+                        tags:
+                          items:
+                            type: string
+                          type: array
+                      required:
+                        - action
+                        - repository
+                        - digest
+                        - tags
+                        - conflicts
+                      type: object
+                    type: array
+                  total:
+                    type: integer
+                  warnings:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - counts
+                  - total
+                  - steps
+                  - warnings
+                  - planned_at
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/restores/{restore}:
+    get:
+      description: Requires system permission `configuration:update`, or project permission `repository:push` for a project's resource.
+      operationId: sampanGetRestore
+      parameters:
+        - in: path
+          name: restore
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  counts:
+                    properties:
+                      artifacts:
+                        type: integer
+                      conflicts:
+                        type: integer
+                      deleted_artifacts:
+                        type: integer
+                      deleted_tags:
+                        type: integer
+                      failed:
+                        type: integer
+                      tags:
+                        type: integer
+                    required:
+                      - artifacts
+                      - tags
+                      - deleted_artifacts
+                      - deleted_tags
+                      - conflicts
+                      - failed
+                    type: object
+                  end_time:
+                    format: date-time
+                    type: string
+                  id:
+                    type: integer
+                  message:
+                    type: string
+                  operator:
+                    type: string
+                  problems:
+                    items:
+                      properties:
+                        action:
+                          enum:
+                            - restore
+                            - tag
+                            - untag
+                            - delete
+                          type: string
+                        conflicts:
+                          items:
+                            properties:
+                              digest:
+                                type: string
+                              tag:
+                                type: string
+                            required:
+                              - tag
+                              - digest
+                            type: object
+                          type: array
+                        digest:
+                          type: string
+                        problem:
+                          type: string
+                        repository:
+                          type: string
+                        tags:
+                          items:
+                            type: string
+                          type: array
+                      required:
+                        - action
+                        - repository
+                        - digest
+                        - tags
+                        - conflicts
+                      type: object
+                    type: array
+                  request:
+                    properties:
+                      at:
+                        format: date-time
+                        type: string
+                      overwrite:
+                        type: boolean
+                      planned_at:
+                        format: date-time
+                        type: string
+                      project:
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                      remote:
+                        type: boolean
+                      replication_execution:
+                        maximum: 4294967295
+                        minimum: 1
+                        type: integer
+                      repository:
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                      retention_execution:
+                        maximum: 4294967295
+                        minimum: 1
+                        type: integer
+                    type: object
+                  start_time:
+                    format: date-time
+                    type: string
+                  status:
+                    enum:
+                      - Pending
+                      - Running
+                      - Success
+                      - Error
+                      - Stopped
+                    type: string
+                  warnings:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - id
+                  - request
+                  - operator
+                  - status
+                  - message
+                  - start_time
+                  - counts
+                  - problems
+                  - warnings
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/restores/{restore}/log:
+    get:
+      description: Requires system permission `configuration:update`, or project permission `repository:push` for a project's resource.
+      operationId: sampanGetRestoreLog
+      parameters:
+        - in: path
+          name: restore
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/restores/{restore}/stop:
+    post:
+      description: Requires system permission `configuration:update`, or project permission `repository:push` for a project's resource.
+      operationId: sampanStopRestore
+      parameters:
+        - in: path
+          name: restore
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/retentions:
     post:
       description: Requires project permission `tag-retention:create`.
@@ -11759,6 +13465,8 @@ paths:
                       type: string
                     total:
                       type: integer
+                    trash_bytes:
+                      type: integer
                     trigger:
                       type: string
                   required:
@@ -11908,6 +13616,8 @@ paths:
                     status_code:
                       type: integer
                     total:
+                      type: integer
+                    trash_bytes:
                       type: integer
                   required:
                     - id
@@ -16573,6 +18283,100 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/trash/period:
+    get:
+      description: Requires system permission `garbage-collection:read`.
+      operationId: sampanGetSystemTrashPeriod
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  retention:
+                    type: string
+                  retention_seconds:
+                    type: number
+                  retention_source:
+                    enum:
+                      - proxy_cache
+                      - project
+                      - system
+                      - server
+                      - upgrade
+                      - gc_grace
+                      - default
+                    type: string
+                  system_retention:
+                    type: string
+                required:
+                  - retention
+                  - retention_seconds
+                  - retention_source
+                  - system_retention
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/trash/status:
+    get:
+      description: Requires system permission `garbage-collection:read`.
+      operationId: sampanGetSystemTrashStatus
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  complete:
+                    type: boolean
+                  entries:
+                    type: integer
+                  reclaimable_size:
+                    type: integer
+                  retention:
+                    type: string
+                  retention_seconds:
+                    type: number
+                  retention_source:
+                    enum:
+                      - proxy_cache
+                      - project
+                      - system
+                      - server
+                      - upgrade
+                      - gc_grace
+                      - default
+                    type: string
+                  size:
+                    type: integer
+                  system_retention:
+                    type: string
+                required:
+                  - retention
+                  - retention_seconds
+                  - retention_source
+                  - system_retention
+                  - entries
+                  - size
+                  - reclaimable_size
+                  - complete
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/systeminfo:
     get:
       description: Requires no login; the response depends on the caller's permissions.
@@ -16671,6 +18475,304 @@ paths:
                     type: array
                 required:
                   - storage
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/trash/projects:
+    get:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanListDeletedProjects
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    deleted_by:
+                      type: string
+                    deletion_time:
+                      format: date-time
+                      type: string
+                    expiry_time:
+                      format: date-time
+                      type: string
+                    name:
+                      type: string
+                    name_taken:
+                      type: boolean
+                    project_id:
+                      type: integer
+                  required:
+                    - project_id
+                    - name
+                    - deleted_by
+                    - deletion_time
+                    - expiry_time
+                    - name_taken
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/trash/projects/{id}:
+    delete:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanPurgeProject
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  complete:
+                    type: boolean
+                  entries:
+                    type: integer
+                  held:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        holder:
+                          enum:
+                            - artifact
+                            - trash
+                            - upload
+                          type: string
+                        manifest:
+                          type:
+                            - string
+                            - "null"
+                        repository:
+                          type:
+                            - string
+                            - "null"
+                      required:
+                        - digest
+                        - holder
+                        - repository
+                        - manifest
+                      type: object
+                    type: array
+                  held_count:
+                    type: integer
+                required:
+                  - entries
+                  - held
+                  - held_count
+                  - complete
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/trash/projects/{id}/restore:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanRestoreProject
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: integer
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                name:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  job:
+                    properties:
+                      counts:
+                        properties:
+                          artifacts:
+                            type: integer
+                          conflicts:
+                            type: integer
+                          deleted_artifacts:
+                            type: integer
+                          deleted_tags:
+                            type: integer
+                          failed:
+                            type: integer
+                          tags:
+                            type: integer
+                        required:
+                          - artifacts
+                          - tags
+                          - deleted_artifacts
+                          - deleted_tags
+                          - conflicts
+                          - failed
+                        type: object
+                      end_time:
+                        format: date-time
+                        type: string
+                      id:
+                        type: integer
+                      message:
+                        type: string
+                      operator:
+                        type: string
+                      problems:
+                        items:
+                          properties:
+                            action:
+                              enum:
+                                - restore
+                                - tag
+                                - untag
+                                - delete
+                              type: string
+                            conflicts:
+                              items:
+                                properties:
+                                  digest:
+                                    type: string
+                                  tag:
+                                    type: string
+                                required:
+                                  - tag
+                                  - digest
+                                type: object
+                              type: array
+                            digest:
+                              type: string
+                            problem:
+                              type: string
+                            repository:
+                              type: string
+                            tags:
+                              items:
+                                type: string
+                              type: array
+                          required:
+                            - action
+                            - repository
+                            - digest
+                            - tags
+                            - conflicts
+                          type: object
+                        type: array
+                      request:
+                        properties:
+                          at:
+                            format: date-time
+                            type: string
+                          overwrite:
+                            type: boolean
+                          planned_at:
+                            format: date-time
+                            type: string
+                          project:
+                            maxLength: 255
+                            minLength: 1
+                            type: string
+                          remote:
+                            type: boolean
+                          replication_execution:
+                            maximum: 4294967295
+                            minimum: 1
+                            type: integer
+                          repository:
+                            maxLength: 255
+                            minLength: 1
+                            type: string
+                          retention_execution:
+                            maximum: 4294967295
+                            minimum: 1
+                            type: integer
+                        type: object
+                      start_time:
+                        format: date-time
+                        type: string
+                      status:
+                        enum:
+                          - Pending
+                          - Running
+                          - Success
+                          - Error
+                          - Stopped
+                        type: string
+                      warnings:
+                        items:
+                          type: string
+                        type: array
+                    required:
+                      - id
+                      - request
+                      - operator
+                      - status
+                      - message
+                      - start_time
+                      - counts
+                      - problems
+                      - warnings
+                    type: object
+                  name:
+                    type: string
+                  project_id:
+                    type: integer
+                  warnings:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - project_id
+                  - name
+                  - job
+                  - warnings
                 type: object
           description: Success.
         default:

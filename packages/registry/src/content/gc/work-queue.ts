@@ -42,11 +42,7 @@ export interface WorkRow {
 type Work = Pick<WorkRow, "atMs" | "items" | "isUrgent">;
 
 /** Queues work. Call it at most once per stage in a transaction. */
-export function addWork(
-  transaction: Transaction,
-  stage: CollectionStage,
-  work: Work,
-): void {
+export function addWork(transaction: Transaction, stage: CollectionStage, work: Work): void {
   if (work.items.length === 0) return;
   transaction.put(collectionKey(stage, transaction.startTs), encodeWork(work));
 }

@@ -8,7 +8,6 @@
 //   once it is gone. A deletion therefore never removes what was pushed after it.
 // - An unreadable record does not stop the deletion (damaged-manifests.ts).
 
-import { isUnreadable } from "../../meta/record-bytes.ts";
 import { isDeepStrictEqual } from "node:util";
 import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
@@ -27,7 +26,7 @@ import {
   repositoryKey,
 } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, isUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { condemnLinksPage } from "../blobs/blob-links.ts";
 import { repositoryDeletionKey, repositoryDeletionsRange } from "../gc/gc-keys.ts";

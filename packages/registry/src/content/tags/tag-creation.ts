@@ -61,7 +61,13 @@ export async function createTag(
     const tagVersion = nextTagVersion(tagStateOf(null, tombstone), nowMs);
     putTag(transaction, what, { digest, mediaType, bytes, pushedMs: nowMs, tagVersion });
     const projectId = decodeProject(project).id;
-    recordTagChange(transaction, { ...what, projectId, previous: null, cause: byUser, atMs: nowMs });
+    recordTagChange(transaction, {
+      ...what,
+      projectId,
+      previous: null,
+      cause: byUser,
+      atMs: nowMs,
+    });
     if (tombstone !== null) transaction.delete(tombstoneKey(what));
     // A child of an index is listed from now on.
     const isAccessory = outline !== null && decodeOutline(outline).isAccessory;

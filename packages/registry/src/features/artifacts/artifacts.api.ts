@@ -1,6 +1,5 @@
 // The routes that list, get and delete artifacts. Lists default to the newest push first.
 
-import { purgedSchema } from "../../schema/trash.ts";
 import { err, ok, type Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import { type Digest, parseDigest } from "@sampan/oci/model";
@@ -20,6 +19,7 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../management/rout
 import { projectIn, projectParams, read, reply } from "../../management/route.ts";
 import { type Page, sortedPage } from "../../management/sorted-page.ts";
 import { arrayOf, artifactSchema } from "../../schema/index.ts";
+import { purgedSchema } from "../../schema/trash.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { reportTypeOf } from "../scanning/reports/scan-overview.api.ts";
 import type { Verdicts } from "../signing/verdicts.ts";

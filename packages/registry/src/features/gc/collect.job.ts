@@ -8,7 +8,6 @@
 // Any number of processes may run it: their transactions conflict, and one of them commits. It pauses
 // in read-only mode.
 
-import { isUnreadable } from "../../meta/record-bytes.ts";
 import { type Counter, type Env, errorMessage } from "@sampan/env";
 import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
@@ -17,6 +16,7 @@ import type { BlobStore } from "../../blobs/blobs.ts";
 import { listWork, listWorkKeys, readWork, type WorkRow } from "../../content/gc/work-queue.ts";
 import { isPaused } from "../../jobs/queues.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
+import { isUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { resumeDeletion } from "../artifacts/deletion/artifact-removal.store.ts";
 import { listPendingDeletions } from "../artifacts/deletion/pending-deletions.store.ts";

@@ -15,9 +15,9 @@ import { type BlobUses, readBlobUses } from "../../content/blobs/blob-uses.ts";
 import { adoptBlobs } from "../../content/blobs/optional-blobs.ts";
 import { encodeWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
 import { type ContentRecord, decodeContent } from "../../content/manifests/content-records.ts";
-import { unlessUnreadable } from "../../meta/record-bytes.ts";
 import { getGroups } from "../../meta/groups.ts";
 import { blobKey, blobLinkKey, contentKey, referencesRange } from "../../meta/keys.ts";
+import { unlessUnreadable } from "../../meta/record-bytes.ts";
 
 /**
  * Items per transaction. Each costs one or two reads, one scan and three writes, during which

@@ -1,6 +1,5 @@
 // The repository routes. Lists cover one project, or all projects that the caller may see.
 
-import { purgedSchema } from "../../../schema/trash.ts";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../../auth/auth.ts";
@@ -16,6 +15,7 @@ import { projectIn, projectParams, read, reply } from "../../../management/route
 import { isoTime } from "../../../management/time.ts";
 import type { ApiRepository, ApiRepositoryUpdate } from "../../../schema/index.ts";
 import { arrayOf, repositorySchema, repositoryUpdateSchema } from "../../../schema/index.ts";
+import { purgedSchema } from "../../../schema/trash.ts";
 import { seenProjects } from "../../projects/projects.api.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import { startRepositoryDeletion } from "../../projects/repository-deletions.job.ts";

@@ -1,7 +1,5 @@
 // Lists, shows and purges the entries of a project's recycle bin (schema/trash.ts).
 
-import { entriesToPurge } from "./purge.store.ts";
-import { arrayOf } from "../../../schema/api.ts";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
@@ -20,6 +18,7 @@ import {
 } from "../../../management/route.ts";
 import { isoTime } from "../../../management/time.ts";
 import { manifestKey } from "../../../meta/keys.ts";
+import { arrayOf } from "../../../schema/api.ts";
 import { changeCauseOf } from "../../../schema/tag-history.ts";
 import {
   type ApiTrashEntry,
@@ -34,6 +33,7 @@ import type { Project } from "../../projects/projects.store.ts";
 import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
 import { entriesRange, entryTagsRange } from "./keys.store.ts";
 import { purgeAccess, purgeReply } from "./permanent.api.ts";
+import { entriesToPurge } from "./purge.store.ts";
 import {
   decodeRecord,
   findEntry,

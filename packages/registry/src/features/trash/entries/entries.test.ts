@@ -1,12 +1,11 @@
 // What deletions put into the recycle bin, what garbage collection then frees, and purges.
 
-import { memberKey, unlistedKey } from "./keys.store.ts";
-import { putManifest } from "../../../content/manifests/manifest-push.ts";
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { findBlob, mountBlob } from "../../../content/blobs/blob-links.ts";
+import { putManifest } from "../../../content/manifests/manifest-push.ts";
 import { deleteTag } from "../../../content/manifests/manifest-removal.ts";
 import { check } from "../../../management/testing/api-world.ts";
 import { auditEntries } from "../../../management/testing/audit-entries.ts";
@@ -24,6 +23,7 @@ import { entriesOf } from "../../../meta/testing/invariants.ts";
 import {
   digestOf,
   failure,
+  location,
   type MetaWorld,
   nowMs,
   pushImage,
@@ -35,7 +35,6 @@ import {
   testIndex,
   undeterminedOnce,
   uploadBlobs,
-  location,
   value,
   withMeta,
 } from "../../../meta/testing/meta-world.ts";
@@ -50,6 +49,7 @@ import { createCollector } from "../../gc/collect.job.ts";
 import { deleteUntagged, estimateUntagged } from "../../gc/untagged.ts";
 import { deleteRepository } from "../../projects/project-removal.store.ts";
 import { saveTrashSettings } from "../period/period.store.ts";
+import { memberKey, unlistedKey } from "./keys.store.ts";
 import { purgeEntries } from "./purge.store.ts";
 import { entryTagsOf, findDeletedDescription, membersOf } from "./records.store.ts";
 import { removeEntry, removeUnlistedEntries } from "./removal.store.ts";

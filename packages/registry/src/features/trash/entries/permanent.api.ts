@@ -1,9 +1,5 @@
 // What `permanent=true` adds to the deletion of an artifact, a repository or a project.
 
-import { listPendingDeletions } from "../../artifacts/deletion/pending-deletions.store.ts";
-import { resumeDeletion } from "../../artifacts/deletion/artifact-removal.store.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
-import { isUnreadable } from "../../../meta/record-bytes.ts";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
@@ -22,6 +18,10 @@ import {
   reply,
 } from "../../../management/route.ts";
 import { blobLinksRange, readKey } from "../../../meta/keys.ts";
+import { isUnreadable } from "../../../meta/record-bytes.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { resumeDeletion } from "../../artifacts/deletion/artifact-removal.store.ts";
+import { listPendingDeletions } from "../../artifacts/deletion/pending-deletions.store.ts";
 import { checkedBlobsMax, type Purge, purgeEntries } from "./purge.store.ts";
 import { repositoryOf } from "./records.store.ts";
 import type { EntryFilter } from "./search.store.ts";

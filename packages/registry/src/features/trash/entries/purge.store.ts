@@ -1,6 +1,5 @@
 // Purges entries for good, as for a leaked secret, and reports the blobs that stay anyway.
 
-import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
@@ -14,6 +13,7 @@ import {
   referencesRange,
 } from "../../../meta/keys.ts";
 import type { CommitFailure } from "../../../meta/outcome.ts";
+import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { type ApiHeldBlob, type ApiPurged, trashItemsMax } from "../../../schema/trash.ts";
 import { holderOf } from "./keys.store.ts";

@@ -1,13 +1,13 @@
 // Removes an entry from the recycle bin, after a restore, a purge or its expiry. The first transaction
 // unlists it, so a listed entry is always whole. An entry of ordinary size needs no second one.
 
-import { unlessUnreadable } from "../../../meta/record-bytes.ts";
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { repositoryDeletionKey } from "../../../content/gc/gc-keys.ts";
 import { addWork, type WorkItem } from "../../../content/gc/work-queue.ts";
 import { under } from "../../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
+import { unlessUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
 import {

@@ -2,8 +2,8 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import type { Key, Reader, Store } from "@sampan/kv/txn";
-import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { keyAfter } from "../../../meta/keys.ts";
+import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
