@@ -112,10 +112,7 @@ export async function applyRules(
     };
     try {
       await removeAll(removal, { all: [...unretained], retained }, progress);
-      // The collector has done most of it meanwhile.
-      while (removal.unmarked.length > 0 && !run.signal.aborted) {
-        await markNow(run.store, removal.unmarked.splice(-readsTogether), run.env.clock.now());
-      }
+      await hideBlobs(removal);
     } finally {
       // A run that was stopped has only a few seconds to end.
       if (!run.signal.aborted) await countFreed(removal, progress);
@@ -251,9 +248,17 @@ async function removeArtifacts(
       if (verdict === "REFERENCED") referenced.push(each);
       else await progress.decided(each[1], verdict, true);
     }
+    if (run.unmarked.length >= readsTogether) await hideBlobs(run);
     if ((start + together) % readsTogether === 0) await pause(run);
   }
   return referenced;
+}
+
+/** Makes the blobs of the deleted artifacts unavailable, unless the collector already has. */
+async function hideBlobs({ env, store, signal, unmarked }: Run & Removal): Promise<void> {
+  while (unmarked.length > 0 && !signal.aborted) {
+    await markNow(store, unmarked.splice(-readsTogether), env.clock.now());
+  }
 }
 
 async function countFreed(run: Run & Removal, progress: Progress): Promise<void> {
