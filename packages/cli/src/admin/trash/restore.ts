@@ -16,13 +16,15 @@ import { warn } from "../../ignored-flags.ts";
 import { rejectUnused } from "../../input.ts";
 import { printJson, printTable } from "../../output.ts";
 import { stateOf, warnIfPaused } from "../client/executions.ts";
-import { artifactPath, parseArtifact } from "../client/names.ts";
+import { findIn } from "../client/lists.ts";
+import { artifactPath, parseArtifact, parseRepository, repositoryPath } from "../client/names.ts";
 import { api } from "../client/paths.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
 import { parseTime, wholeSeconds } from "../client/times.ts";
 import { type Call, verb } from "../client/verb.ts";
 import { counted } from "../retention/policy.ts";
 import { noWaitOption, timeoutOption, type WaitOptions, waitFor } from "../scanning/wait.ts";
+import { findStatus, periodText } from "./notices.ts";
 import {
   deletedProjectOption,
   executionOptions,
@@ -120,6 +122,11 @@ async function restoreEntry(call: Call<Options>, target: Target, text?: string):
   if (answer.status === 409 && answer.text.includes("overwrite")) {
     throw new CommandFailure(`${call.server.refused(answer).message}\n${overwriteHint}`);
   }
+  if (answer.status === 404) {
+    throw new CommandFailure(
+      call.server.refused(answer).message + (await whyMissing(call, project)),
+    );
+  }
   if (answer.status !== 200) throw call.server.refused(answer);
   const restored = answer.body as ApiRestored;
   printDone(call, { text: `restored ${nameOf(restored)}`, json: restored });
@@ -155,8 +162,15 @@ async function restoreMany(call: Call<Options>, request: ApiRestoreRequest): Pro
   if (plan.total === 0 && request.at === undefined && !options.dryRun) {
     throw new CommandFailure(
       "nothing to restore: the recycle bin has no entry of that deletion; " +
-        "see `sampan trash list`, or pass --at TIME",
+        "see `sampan trash list`, or pass --at TIME" +
+        (await whyMissing(call, request.project)),
     );
+  }
+  if (plan.total === 0 && request.repository !== undefined) {
+    const path = repositoryPath(parseRepository(request.repository, server.url));
+    if ((await server.ask("GET", path)).status === 404) {
+      throw new CommandFailure(`nothing to restore: repository ${request.repository} not found`);
+    }
   }
   if (options.json && (options.dryRun || plan.total === 0)) return printJson(terminal, plan);
   if (plan.total === 0) return terminal.out("nothing to restore\n");
@@ -170,6 +184,21 @@ async function restoreMany(call: Call<Options>, request: ApiRestoreRequest): Pro
   const confirmed = { ...request, planned_at: plan.planned_at };
   const job = (await server.demand("POST", api`/restores`, confirmed)).body as ApiRestoreJob;
   await follow(call, job, plan.warnings);
+}
+
+/** Returns a line with a leading newline on why the bin may lack an entry, or an empty string. */
+async function whyMissing(call: Call, project: string | undefined): Promise<string> {
+  if (project === undefined) return "";
+  const bin = await findStatus(call, project);
+  if (bin?.retention_seconds === 0) return `\nthe recycle bin is ${periodText(call, bin)}`;
+  const path = api`/trash/projects`;
+  if ((await call.server.ask("GET", path)).status !== 200) return "";
+  const older = await findIn<ApiDeletedProject>(call.server, path, (it) => it.name === project);
+  if (older === null) return "";
+  return (
+    `\na deleted project was also named ${project}; restore it with ` +
+    `\`sampan trash restore --deleted-project ${older.project_id} --as NAME\``
+  );
 }
 
 async function restoreProject(call: Call<Options>, deleted: ApiDeletedProject): Promise<void> {

@@ -43,6 +43,8 @@ test("each kind of deletion is undone by the command that it prints", async (con
     "Success",
   );
   deepEqual(await tags(), ["a", "b", "c"]);
+  await sampan(`trash restore team/app --at ${before} --yes`, /^nothing to restore\n/);
+  await sampan(`trash restore team/ap --at ${before} --yes`, /team\/ap not found/, failure);
 
   const access = [
     ["repository", "push"],
@@ -85,6 +87,7 @@ test("each kind of deletion is undone by the command that it prints", async (con
   await sampan("project delete team --yes");
   await sampan("project create team");
   await sampan("trash status team", /7d \(the default\)\n +content +empty/);
+  await sampan("trash restore team --yes", /--deleted-project 2 --as NAME/, failure);
   await sampan("trash restore --deleted-project 2 --yes", /pass --as NAME/, failure);
   await sampan("trash restore --deleted-project 2 --as old --yes");
   await sampan("tag list old/app -q", /^[bc]\n[bc]\n$/);
@@ -94,6 +97,7 @@ test("a backup has the bin, the history and the periods", async (context) => {
   const { sampan, url } = await startAdminSession(context, { SAMPAN_GC_GRACE: "2h" });
   const directory = await createDirectory(context);
   await sampan("trash status", /off \(the server sets gcGrace; turn it on with/);
+  await sampan("trash restore library/app:a", /the recycle bin is off/, failure);
   await sampan("config set trash_retention 7", /has no unit/, failure);
   await sampan("project update library --trash-retention 72h", /is now 3d/);
   const file = join(directory, "sampan.yaml");
