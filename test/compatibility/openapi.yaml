@@ -13456,6 +13456,8 @@ paths:
                       type: integer
                     retained:
                       type: integer
+                    spared:
+                      type: integer
                     start_time:
                       format: date-time
                       type: string
@@ -13607,6 +13609,8 @@ paths:
                     repository:
                       type: string
                     retained:
+                      type: integer
+                    spared:
                       type: integer
                     start_time:
                       format: date-time

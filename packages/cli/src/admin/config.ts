@@ -6,11 +6,12 @@ import { expectParsed } from "../input.ts";
 import { readPassword } from "./client/credentials.ts";
 import { printRows } from "./client/lists.ts";
 import { api } from "./client/paths.ts";
-import { printDone } from "./client/results.ts";
+import { printDone, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { limitSize, parseLimit } from "./client/sizes.ts";
 import { parseWholeUnits } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
+import { confirmPeriod } from "./trash/notices.ts";
 
 type Value = string | number | boolean;
 
@@ -58,10 +59,11 @@ const get = verb({
   },
 });
 
-const set = verb({
+const set = verb<{ yes?: boolean }>({
   name: "set",
   words: { ...nameWord, "<VALUE>": "the new value" },
   description: "Change a setting.",
+  options: [yesOption],
   examples: [
     "sampan config set self_registration false",
     "sampan config set storage_per_project 10GiB",
@@ -72,6 +74,7 @@ const set = verb({
       throw new CommandFailure(message, 2);
     }
     const value = valueLike(await readSetting(call.server, name), text);
+    if (name === "trash_retention") await confirmPeriod(call, text);
     await call.server.demand("PUT", api`/configurations`, { [name]: value });
     const shown = name === "storage_per_project" ? limitSize(Number(value)) : value;
     printDone(call, { text: `set ${name} to ${shown}`, json: { name, value } });

@@ -105,6 +105,8 @@ const counts = {
   freed_bytes: integer,
   /** The part of it that is freed only when they leave the recycle bin. Absent if there is none. */
   trash_bytes: integer,
+  /** The part of `retained` that stays only because it was restored recently. Absent if there is none. */
+  spared: integer,
 } as const;
 
 export const retentionExecutionSchema = {

@@ -19,6 +19,7 @@ import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
 import { findRegistry } from "../registry.ts";
 import {
+  confirmPeriod,
   type DeleteOptions,
   deletionPath,
   periodIn,
@@ -126,7 +127,7 @@ const show = verb({
   },
 });
 
-const update = verb<{ public?: boolean; private?: boolean } & Settings>({
+const update = verb<{ public?: boolean; private?: boolean; yes?: boolean } & Settings>({
   name: "update",
   words: projectWord,
   description:
@@ -136,6 +137,7 @@ const update = verb<{ public?: boolean; private?: boolean } & Settings>({
     { flags: "--private", means: "allow only members to pull" },
     periodOption,
     ...proxyOptions,
+    yesOption,
   ],
   notes: `A shorter period also applies to what is in the recycle bin; off empties it.
 To change the storage quota, use: sampan quota set`,
@@ -154,6 +156,7 @@ To change the storage quota, use: sampan quota set`,
     if (hasSettings && !(await readProject(server, name)).registry_id) {
       throw new CommandFailure(`${name} is not a proxy cache project, so nothing was changed`);
     }
+    if (options.trashRetention) await confirmPeriod(call, options.trashRetention, name);
     const metadata = isPublic === undefined ? settings : { public: String(isPublic), ...settings };
     await server.demand("PUT", api`/projects/${name}`, { metadata });
     const lines = [

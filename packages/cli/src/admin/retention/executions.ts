@@ -53,7 +53,10 @@ function resultOf(counts: Task | Execution, isDryRun: boolean | undefined): stri
   const later = counts.trash_bytes
     ? ` now and ${binarySize(counts.trash_bytes)} when they leave the recycle bin`
     : "";
-  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${now}${later}`;
+  const spared = counts.spared
+    ? `; spared ${counts.spared} that no rule retains, for seven days from their restore`
+    : "";
+  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${now}${later}${spared}`;
 }
 
 export function summaryOf(execution: Execution): string {

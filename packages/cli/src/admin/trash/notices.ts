@@ -1,5 +1,6 @@
 // What other commands print about the recycle bin, and `--permanent`.
 
+import { parseBoolean, parseDuration } from "@sampan/env/parse";
 import {
   type ApiPurged,
   type ApiTrashPeriod,
@@ -10,6 +11,7 @@ import { CommandFailure } from "../../failure.ts";
 import { warn } from "../../ignored-flags.ts";
 import { programName } from "../../program-name.ts";
 import { api, withQuery } from "../client/paths.ts";
+import { confirm } from "../client/results.ts";
 import type { ApiResponse } from "../client/server-client.ts";
 import { binarySize } from "../client/sizes.ts";
 import type { Call, VerbOption } from "../client/verb.ts";
@@ -45,6 +47,25 @@ export async function rejectIfDeleted(call: Call<DeleteOptions>, path: string, n
 export async function findStatus({ server }: Call, project?: string) {
   const status = (await server.ask("GET", statusPath(project))).body as ApiTrashStatus | null;
   return typeof status?.retention === "string" ? status : null;
+}
+
+/** Asks before a shorter period, which also applies to the existing entries. */
+export async function confirmPeriod(call: Call<DeleteOptions>, text: string, project?: string) {
+  const status = await findStatus(call, project);
+  if (status === null || status.entries === 0) return;
+  const period = /^(default|inherit)$/i.test(text.trim()) ? status.system_retention : text;
+  const periodMs = periodMsOf(period);
+  if (periodMs === null || periodMs >= (periodMsOf(status.retention) ?? 0)) return;
+  const lost = periodMs === 0 ? "them" : `those that are older than ${period}`;
+  await confirm(call, `The recycle bin has ${entryCount(status.entries)}. This purges ${lost}.`);
+}
+
+/** Returns null for text that only the server can judge. */
+function periodMsOf(text: string): number | null {
+  const isOn = parseBoolean(text);
+  if (isOn.ok && !isOn.value) return 0;
+  const duration = parseDuration(text);
+  return duration.ok ? duration.value : null;
 }
 
 export const statusPath = (project?: string): string =>

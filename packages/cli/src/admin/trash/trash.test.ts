@@ -30,10 +30,13 @@ test("each kind of deletion is undone by the command that it prints", async (con
     deepEqual(await tags(), ["a", "b", "c"], line);
   }
 
+  await sampan("retention run team --yes", /spared 2 that no rule retains/);
   const before = new Date().toISOString();
   await sampan("artifact delete team/app:a", /You can undo this for 14d/, usage);
   await sampan("artifact delete team/app:a --yes");
   await sampan("gc status", /^recycle bin: 1 entry, /m);
+  await sampan("project update team --trash-retention 3m", /older than 3m. Pass --yes/, usage);
+  await sampan("config set trash_retention off", /This purges them. Pass --yes/, usage);
   const listed = await sampan("trash list", /^team\/app +a .* admin +user /m);
   await sampan(`trash restore ${/sha256:(\w{12})/.exec(listed)?.[1]}`, /with the tag a\n/);
   await sampan("artifact delete team/app:b --yes");
@@ -66,7 +69,7 @@ test("each kind of deletion is undone by the command that it prints", async (con
   await sampan("artifact delete team/app:a --yes");
   await sampan("trash purge team/app:tmp", /2 entries/, usage);
   await sampan("trash restore team/app:a", /^restored/, robot);
-  await sampan("project update team --trash-retention off", /project:delete/, {
+  await sampan("project update team --trash-retention off --yes", /project:delete/, {
     ...robot,
     ...failure,
   });

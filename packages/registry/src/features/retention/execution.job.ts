@@ -171,6 +171,7 @@ async function runTask(
     },
     async decided(items, verdict, isWhole) {
       for (const item of items) log.add(item, verdict);
+      if (verdict === "RESTORED") counts.spared = (counts.spared ?? 0) + items.length;
       if (verdict === "ERR") errors += 1;
       if (verdict !== "DEL" || items[0] === undefined) return;
       const tags = items.flatMap((item) => item.tags);
@@ -224,6 +225,7 @@ function sum(a: Counts, b: Counts): Counts {
     deletedArtifacts: a.deletedArtifacts + b.deletedArtifacts,
     deletedTags: a.deletedTags + b.deletedTags,
     freedBytes: a.freedBytes + b.freedBytes,
+    spared: (a.spared ?? 0) + (b.spared ?? 0),
     trashBytes: (a.trashBytes ?? 0) + (b.trashBytes ?? 0),
   };
 }

@@ -170,6 +170,7 @@ function apiResult(counts: Counts, { startMs, endMs }: Task | Execution) {
     deleted_artifacts: counts.deletedArtifacts,
     deleted_tags: counts.deletedTags,
     freed_bytes: counts.freedBytes + (counts.trashBytes ?? 0),
+    ...(counts.spared ? { spared: counts.spared } : {}),
     ...(counts.trashBytes ? { trash_bytes: counts.trashBytes } : {}),
   };
 }

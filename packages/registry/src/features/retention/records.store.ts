@@ -37,6 +37,8 @@ export interface Counts {
   readonly freedBytes: number;
   /** The bytes that only the recycle bin still holds. */
   readonly trashBytes?: number;
+  /** The part of `retained` that stays only because it was restored recently. */
+  readonly spared?: number;
 }
 
 export const noCounts: Counts = {

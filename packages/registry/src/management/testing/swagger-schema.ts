@@ -3,7 +3,13 @@
 
 export type Schema = Readonly<Record<string, unknown>>;
 
-const retentionCounts = ["deleted_artifacts", "deleted_tags", "freed_bytes", "trash_bytes"];
+const retentionCounts = [
+  "deleted_artifacts",
+  "deleted_tags",
+  "freed_bytes",
+  "trash_bytes",
+  "spared",
+];
 
 /** Sampan's extra fields in Harbor's objects. Harbor's generated clients ignore unknown fields. */
 const ownFields: Readonly<Record<string, readonly string[]>> = {
