@@ -34,7 +34,7 @@ export interface Cosign {
   signKeyless(reference: string, form: CosignForm): Promise<void>;
   attest(reference: string, keys: KeyFiles): Promise<void>;
   /** Throws unless the image has a valid signature by the key. */
-  verify(reference: string, keys: KeyFiles): Promise<void>;
+  verify(reference: string, keys: KeyFiles, form?: CosignForm): Promise<void>;
 }
 
 const formFlags: Readonly<Record<CosignForm, readonly string[]>> = {
@@ -92,9 +92,11 @@ export async function startCosign(bench: Bench): Promise<Cosign> {
       ];
       await cosign(["attest", ...noLog, ...predicate, "--key", privateKey, reference]);
     },
-    verify(reference, { publicKey }) {
+    verify(reference, { publicKey }, form) {
       const offline = ["--insecure-ignore-tlog", "--trusted-root", trustedRoot];
-      return cosign(["verify", ...offline, "--key", publicKey, reference]);
+      // Without this flag, cosign looks for a legacy signature only under its tag.
+      const referrers = form === "legacy referrer" ? ["--experimental-oci11"] : [];
+      return cosign(["verify", ...offline, ...referrers, "--key", publicKey, reference]);
     },
   };
 }

@@ -78,7 +78,10 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
   const signed = cosignForms.map((form, n) => ({ ...imageAt(`app-${n}:v1`), form }));
   const unsigned = imageAt("app-0:draft");
   for (const image of [...signed, unsigned]) await push(image);
-  for (const { reference, form } of signed) await cosign.sign(reference, form, keys);
+  for (const { reference, form } of signed) {
+    await cosign.sign(reference, form, keys);
+    await cosign.verify(reference, keys, form);
+  }
 
   // podman has pulled nothing before the restore, so it must download every layer.
   let printed = "";
@@ -105,7 +108,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
       name: `brings back every platform and the cosign ${image.form}`,
       run: async () => {
         await expectPulled(image);
-        await cosign.verify(image.reference, keys);
+        await cosign.verify(image.reference, keys, image.form);
       },
     })),
     { name: "leaves an unsigned image refused", run: () => expectRefused(unsigned, /unsigned/) },
