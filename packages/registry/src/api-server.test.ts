@@ -1,6 +1,7 @@
 // The management API over real HTTP, as Harbor's clients use it.
 
 import assert from "node:assert/strict";
+import { mock } from "node:test";
 import { decodeJwt } from "jose";
 import { adminPassword, basic } from "./auth/testing/auth-world.ts";
 import { createSequencer } from "./events/sequencer.ts";
@@ -426,11 +427,13 @@ check("no other registries are known, which harbor-cli asks first of all", async
 
 check("what fails inside is said in the log, not to the caller", async ({ call, store, lines }) => {
   await call(`GET ${projects}`);
-  await store.close();
-  const answer = await call(`GET ${projects}`);
+  const broken = mock.method(store, "snapshot", () => Promise.reject(new Error("a secret")));
+  const answer = await call(`GET ${projects}`).finally(() => broken.mock.restore());
   assert.equal(codeOf(answer), "500 UNKNOWN");
-  assert.doesNotMatch(answer.text, /clos/);
+  assert.doesNotMatch(answer.text, /secret/);
   assert.match(lines.join(""), /request failed/);
+  await store.close();
+  assert.equal((await call(`GET ${projects}`)).status, 503);
 });
 
 check("routes that change something are for users, and each is there once", async () => {

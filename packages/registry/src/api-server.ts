@@ -315,7 +315,8 @@ function failureOf(env: Env, error: unknown, request: FastifyRequest): ApiReply 
     return failed("unsupported-media-type", "the request's Content-Type is not supported");
   }
   if (isClientError(error)) return failed("bad-request", errorMessage(error));
-  if (code === "unavailable") {
+  // The store closes under a request that outlasts the server's shutdown.
+  if (code === "unavailable" || code === "closed") {
     env.log.warn("the metadata store is unavailable", {
       request: request.id,
       error: errorMessage(error),

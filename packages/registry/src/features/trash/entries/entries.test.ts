@@ -201,7 +201,7 @@ test("an entry stays whole when a child that it shared is deleted and expires", 
     assert.deepEqual(await contents(meta), [signed]);
   }));
 
-test("a deleted image's own blobs cannot be pulled or mounted, but a push under way can use them", () =>
+test("a deleted image's own blobs cannot be pulled or mounted, but a push in progress can use them", () =>
   withBin(async ({ store, read }) => {
     for (const image of [amd, arm]) await pushImage(store, app, image);
     await remove(store, amd);
