@@ -117,7 +117,8 @@ export interface LocalPlacementDriver {
   close(): Promise<void>;
 }
 
-const attachMsMax = 2_000;
+/** A store attaches once it leads a region. An election takes up to 2 s, and may be repeated. */
+const attachMsMax = 10_000;
 const attachPollMs = 20;
 
 /** Returns the ID of the backup whose restore has left its mark among the barriers, or null. */

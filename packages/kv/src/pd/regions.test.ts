@@ -169,3 +169,13 @@ test("stores split regions at the requested keys, and a rejection is reported", 
     ]);
   });
 });
+
+test("a split waits for a new region's election, even if that is repeated", async () => {
+  await withPd(async (world) => {
+    await world.pd.report([whole], 1);
+    const splitting = world.ask(SplitRegions, { splitKeys: [Buffer.from("f")] });
+    await world.simulated.env.clock.sleep(4_500);
+    world.pd.attach(1, { place: null, split: () => world.pd.report(parts, 1) });
+    assert.equal((await splitting).finishedPercentage, 100n);
+  });
+});
