@@ -270,12 +270,15 @@ function breaking(registry: Handler): Handler {
 }
 
 test("a copy goes on when each download breaks off and each upload is disturbed", async () => {
-  let count = 0;
-  const fault = ({ method }: Received): Answer | "cut" | null => {
+  // Uploads run at the same time, so with a shared count one of them could get every fault.
+  const counts = new Map<string, number>();
+  const fault = ({ method, target }: Received): Answer | "cut" | null => {
     if (method !== "PUT" && method !== "POST") return null;
-    count += 1;
-    if (count % 5 === 0) return "cut";
-    return count % 3 === 0 ? { status: 503 } : null;
+    const content = target.replace(/.*digest=/, "");
+    const count = (counts.get(content) ?? 0) + 1;
+    counts.set(content, count);
+    if (count === 1) return "cut";
+    return count === 2 ? { status: 503 } : null;
   };
   await withWorld({ source: breaking, target: { fault } }, async ({ copy, target }) => {
     const copied = await copy();
