@@ -134,6 +134,7 @@ export const slowTests = [
   "packages/registry/src/management/authorization.test.ts",
   "packages/registry/src/management/delegation.test.ts",
   "packages/registry/src/management/permission-matrix.test.ts",
+  "packages/registry/src/management/repository-limits.test.ts",
   "packages/registry/src/management/query.test.ts",
   "packages/registry/src/management/response-limits.test.ts",
   "packages/registry/src/management/unapplied.test.ts",

@@ -6,6 +6,8 @@ import { Readable } from "node:stream";
 import { type Env, errorCode, errorMessage, ok, type Result } from "@sampan/env";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { fastify } from "fastify";
+import { noRepositories } from "./core/repository-limit.ts";
+import { decodeAgain } from "./features/artifacts/path-params.api.ts";
 import { warnOfUnapplied } from "./features/system/unapplied.api.ts";
 import { noteUserOf } from "./http/access-log.ts";
 import { isCrossSite } from "./http/cross-site.ts";
@@ -274,21 +276,22 @@ async function admit(
     isRevalidation,
   }: { readonly request: FastifyRequest; readonly isRevalidation: boolean },
 ): Promise<Result<Admitted, ApiReply>> {
-  if (access === "open") return ok({ identity: { type: "anonymous" }, project: null });
+  const outside = { project: null, repositories: noRepositories };
+  if (access === "open") return ok({ identity: { type: "anonymous" }, ...outside });
   const identified = await identifyCaller(context, request, isRevalidation);
   if (!identified.ok) return identified;
   const identity = identified.value;
+  const { project: named = "", repository } = request.params as Record<string, string | undefined>;
   const authorized = await authorize(context, access, {
     identity,
-    project: projectParam(request.params),
+    project: String(named),
+    repository: repository === undefined ? undefined : `${named}/${decodeAgain(repository)}`,
     isName: parseBoolean(request.headers["x-is-resource-name"]),
   });
-  return authorized.ok ? ok({ identity, project: authorized.value }) : authorized;
-}
-
-function projectParam(params: unknown): string {
-  const isThere = typeof params === "object" && params !== null && "project" in params;
-  return isThere ? String(params.project) : "";
+  if (!authorized.ok) return authorized;
+  if (authorized.value === null) return ok({ identity, ...outside });
+  const { repositories, ...project } = authorized.value;
+  return ok({ identity, project, repositories });
 }
 
 function send(reply: FastifyReply, answer: ApiReply): FastifyReply {

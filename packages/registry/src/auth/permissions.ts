@@ -3,12 +3,19 @@
 
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import type { ProjectPermission } from "../core/permission.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { projectOf } from "../core/project-name.ts";
 import type { RepositoryAction, Subject } from "../core/rbac.ts";
-import { mayUseRepository } from "../core/rbac.ts";
+import {
+  type AskedProject,
+  mayUseRepository,
+  type RoleGrant,
+  repositoriesFor,
+} from "../core/rbac.ts";
+import type { RepositoryFilter } from "../core/repository-limit.ts";
 import type { Scope } from "../core/scope.ts";
-import { findRole, listRoles } from "../features/members/roles.store.ts";
+import { findGrants, listRoles, withPermissions } from "../features/members/roles.store.ts";
 import { findProject } from "../features/projects/projects.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { Identity } from "./identity.ts";
@@ -48,12 +55,12 @@ async function mayUseByProject(
   return withSnapshot(store, async (snapshot) => {
     const project = await findProject(snapshot, name);
     const subject = await subjectIn(snapshot, identity, name);
-    return actions.every((action) => mayUseRepository(subject, project, action));
+    return actions.every((action) => mayUseRepository(subject, project, action, repository));
   });
 }
 
 /**
- * Returns the RBAC subject of an identity, with its role in `project` unless that is null. A
+ * Returns the RBAC subject of an identity, with its grants in `project` unless that is null. A
  * registry token counts as anonymous here, because it carries its own grants.
  */
 export async function subjectIn(
@@ -66,8 +73,8 @@ export async function subjectIn(
       const { limit } = identity;
       const admin = identity.admin || limit?.admin === true;
       const isAsked = project !== null && !admin;
-      const role = isAsked ? await findRole(reader, identity, project) : null;
-      const subject = { type: "user", admin, role } as const;
+      const held = isAsked ? await findGrants(reader, identity, project) : [];
+      const subject = { type: "user", admin, grants: held } as const;
       return limit === undefined ? subject : { ...subject, limit };
     }
     case "robot":
@@ -85,9 +92,20 @@ export async function subjectsIn(
 ): Promise<(project: ProjectName) => Subject> {
   const subject = await subjectIn(reader, identity, null);
   if (subject.type !== "user" || subject.admin || identity.type !== "user") return () => subject;
-  const memberships = await listRoles(reader, identity);
-  const roles = new Map(memberships.map(({ project, role }) => [project, role]));
-  return (project) => ({ ...subject, role: roles.get(project) ?? null });
+  const memberships = await withPermissions(reader, await listRoles(reader, identity));
+  const byProject = new Map<ProjectName, RoleGrant[]>();
+  for (const each of memberships)
+    byProject.set(each.project, [...(byProject.get(each.project) ?? []), each]);
+  return (project) => ({ ...subject, grants: byProject.get(project) ?? [] });
+}
+
+export async function allowedRepositories(
+  reader: Reader,
+  identity: Identity,
+  project: AskedProject,
+  permission: ProjectPermission,
+): Promise<RepositoryFilter> {
+  return repositoriesFor(await subjectIn(reader, identity, project.name), project, permission);
 }
 
 /** Any authenticated account may list the catalog, which shows only what that account may pull. */
@@ -113,7 +131,8 @@ export async function withinPermissions(
     const name = projectOf(entry.name as RepositoryName);
     const project = name === null ? null : await findProject(reader, name);
     const subject = await subjectIn(reader, person, name);
-    const may = (action: string) => mayUseRepository(subject, project, action as RepositoryAction);
+    const may = (action: string) =>
+      mayUseRepository(subject, project, action as RepositoryAction, entry.name);
     within.push({ ...entry, actions: entry.actions.filter(may) });
   }
   return within;

@@ -4,7 +4,8 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { ProjectPermission } from "../core/permission.ts";
 import type { ProjectName } from "../core/project-name.ts";
-import { mayInProject } from "../core/rbac.ts";
+import { repositoriesFor, type Subject } from "../core/rbac.ts";
+import { anyOf, type RepositoryFilter } from "../core/repository-limit.ts";
 import { listRoles } from "../features/members/roles.store.ts";
 import {
   findProjectNames,
@@ -20,24 +21,53 @@ const projectsTogether = 1_000;
 /** The result is cut off at about this many projects. */
 const visibleMax = 100_000;
 
-/** Returns the projects in which the caller has any of the permissions, sorted by name. */
+export interface ReachableProject extends Project {
+  readonly repositories: RepositoryFilter;
+}
+
+/** Returns the repositories that count in a project's totals and appear in lists across projects. */
+export function seenRepositories(subject: Subject, project: Project): RepositoryFilter {
+  const having = (permission: ProjectPermission) => repositoriesFor(subject, project, permission);
+  const listed = anyOf([having("repository:list"), having("repository:pull")]);
+  // As in Harbor, reading the project is enough for a robot.
+  return listed.none && subject.type === "robot" ? having("project:read") : listed;
+}
+
+/** Like `reachableProjects`, without the projects in which the caller is limited. */
 export async function visibleProjects(
   reader: Reader,
   identity: Identity,
   permissions: readonly ProjectPermission[],
 ): Promise<Project[]> {
+  return (await reachableProjects(reader, identity, permissions)).filter(
+    (each) => each.repositories.all,
+  );
+}
+
+/**
+ * Returns the projects in which the caller has any of the permissions, sorted by name. Whatever is shown
+ * of a project's content must pass its `repositories`.
+ */
+export async function reachableProjects(
+  reader: Reader,
+  identity: Identity,
+  permissions: readonly ProjectPermission[],
+): Promise<ReachableProject[]> {
   const subjectOf = await subjectsIn(reader, identity);
-  const isSeen = (project: Project) =>
-    permissions.some((permission) => mayInProject(subjectOf(project.name), project, permission));
+  const reached = (project: Project) => {
+    const subject = subjectOf(project.name);
+    const repositories = anyOf(permissions.map((each) => repositoriesFor(subject, project, each)));
+    return repositories.none ? [] : { ...project, repositories };
+  };
   const own = await ownProjects(reader, identity);
   if (own !== null) {
     const names = [...new Set([...own, ...(await listPublicProjects(reader))])].sort();
-    return (await findProjects(reader, names.slice(0, visibleMax))).filter(isSeen);
+    return (await findProjects(reader, names.slice(0, visibleMax))).flatMap(reached);
   }
-  const visible: Project[] = [];
+  const visible: ReachableProject[] = [];
   for (let after: string | null = null; visible.length < visibleMax; ) {
     const page = await listProjects(reader, { after, limit: projectsTogether });
-    visible.push(...page.projects.filter(isSeen));
+    visible.push(...page.projects.flatMap(reached));
     if (!page.more) break;
     after = page.projects.at(-1)?.name ?? null;
   }

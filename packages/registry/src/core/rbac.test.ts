@@ -9,6 +9,7 @@ import {
   mayInProject,
   mayInSystem,
   mayUseRepository,
+  permissionsOfRole,
   type RobotGrant,
   type Role,
   repositoryActions,
@@ -21,8 +22,12 @@ import {
 const team = { id: 1, name: "team" as ProjectName, public: false };
 const open = { id: 2, name: "open" as ProjectName, public: true };
 const anonymous: Subject = { type: "anonymous" };
-const admin: Subject = { type: "user", admin: true, role: null };
-const member = (role: Role | null): Subject => ({ type: "user", admin: false, role });
+const admin: Subject = { type: "user", admin: true, grants: [] };
+const member = (role: Role | null): Subject => ({
+  type: "user",
+  admin: false,
+  grants: role ? [{ permissions: permissionsOfRole(role) }] : [],
+});
 const robot = (...grants: RobotGrant[]): Subject => ({ type: "robot", grants });
 
 test("administrators may do everything, also in a project that is not there", () => {

@@ -9,6 +9,12 @@ import {
   type SystemPermission,
 } from "./permission.ts";
 import type { ProjectName } from "./project-name.ts";
+import {
+  allRepositories,
+  filterOf,
+  noRepositories,
+  type RepositoryFilter,
+} from "./repository-limit.ts";
 
 /** Roles by the numbers that Harbor's clients send. */
 export const roleIds = {
@@ -25,6 +31,13 @@ export const roles = Object.keys(roleIds) as readonly Role[];
 export function roleOfId(id: number): Role | null {
   return roles.find((role) => roleIds[role] === id) ?? null;
 }
+
+/** The name of a built-in role, or the id of a custom one. */
+export type MemberRole = Role | number;
+
+export const memberRoleOf = (id: number): MemberRole => roleOfId(id) ?? id;
+export const idOfRole = (role: MemberRole): number =>
+  typeof role === "number" ? role : roleIds[role];
 
 type Table = Readonly<Partial<Record<ProjectResource, string>>>;
 
@@ -106,6 +119,34 @@ const ofPublic: ReadonlySet<ProjectPermission> = permissionsOf<ProjectResource>(
   accessory: "list",
 });
 
+/**
+ * The only permissions that a grant gives if it is limited to repositories. The others read or change
+ * the project as a whole.
+ */
+export const limitablePermissions: ReadonlySet<ProjectPermission> = permissionsOf<ProjectResource>({
+  repository: "create read update delete list pull push",
+  artifact: "create read delete list",
+  "artifact-addition": "read",
+  "artifact-label": "create delete",
+  tag: "create delete list",
+  accessory: "list",
+  scan: "create read stop",
+  sbom: "create read stop",
+  "export-cve": "create read list",
+  log: "list",
+  robot: "create read update delete list",
+  project: "read",
+  label: "read list",
+  scanner: "read",
+});
+
+/** What one membership gives a user, directly or through a group. */
+export interface RoleGrant {
+  readonly permissions: ReadonlySet<ProjectPermission>;
+  /** The limit (repository-limit.ts). Absent for the whole project. */
+  readonly repositories?: readonly string[] | undefined;
+}
+
 /** A robot's permissions in one project, in all projects or at system level. */
 export type RobotGrant =
   | {
@@ -113,8 +154,13 @@ export type RobotGrant =
       /** The project's id, so that the grant does not cover a later project with the same name. */
       readonly project: number | "*";
       readonly permissions: readonly ProjectPermission[];
+      readonly repositories?: readonly string[] | undefined;
     }
   | { readonly kind: "system"; readonly permissions: readonly SystemPermission[] };
+
+export function isLimited(grant: RobotGrant): boolean {
+  return grant.kind === "project" && grant.repositories !== undefined;
+}
 
 /** The caller, reduced to what an authorization decision needs. */
 export type Subject =
@@ -123,10 +169,8 @@ export type Subject =
       readonly type: "user";
       /** System administrator. */
       readonly admin: boolean;
-      /**
-       * The role in the project being checked. Null for a non-member, or if no project is involved.
-       */
-      readonly role: Role | null;
+      /** The grants in the project being checked. Empty if no project is involved. */
+      readonly grants: readonly RoleGrant[];
       readonly limit?: Limit;
     }
   | { readonly type: "robot"; readonly grants: readonly RobotGrant[] };
@@ -146,35 +190,43 @@ export interface AskedProject {
 }
 
 /**
- * `project` is null if it does not exist. Only a subject with the permission in every project
- * learns that.
+ * Returns the repositories in which the subject has the permission: the union over the grants that have
+ * it. `project` is null if it does not exist; only grants for every project count then.
  */
+export function repositoriesFor(
+  subject: Subject,
+  project: AskedProject | null,
+  permission: ProjectPermission,
+): RepositoryFilter {
+  if (project?.public && ofPublic.has(permission)) return allRepositories;
+  if (subject.type === "anonymous") return noRepositories;
+  const limits: (readonly string[] | undefined)[] = [];
+  if (subject.type === "user") {
+    if (subject.limit && !isWithin(subject.limit, project, permission)) return noRepositories;
+    if (subject.admin) return allRepositories;
+    for (const grant of project === null ? [] : subject.grants) {
+      if (grant.permissions.has(permission)) limits.push(grant.repositories);
+    }
+  } else {
+    for (const grant of subject.grants) {
+      const applies =
+        grant.kind === "project" && (grant.project === "*" || grant.project === project?.id);
+      if (applies && given(grant.permissions, permission)) limits.push(grant.repositories);
+    }
+  }
+  if (!limits.every((limit) => limit !== undefined)) return allRepositories;
+  return limitablePermissions.has(permission)
+    ? filterOf([...new Set(limits.flat())])
+    : noRepositories;
+}
+
+/** Returns true if the permission holds for the whole project, so a limited grant does not count. */
 export function mayInProject(
   subject: Subject,
   project: AskedProject | null,
   permission: ProjectPermission,
 ): boolean {
-  if (subject.type === "user" && subject.limit !== undefined) {
-    const { limit, ...user } = subject;
-    const asks: Subject = isWithin(limit, project, permission) ? user : { type: "anonymous" };
-    return mayInProject(asks, project, permission);
-  }
-  if (subject.type === "user" && subject.admin) return true;
-  if (project === null) return mayInEveryProject(subject, permission);
-  if (project.public && ofPublic.has(permission)) return true;
-  switch (subject.type) {
-    case "anonymous":
-      return false;
-    case "user":
-      return subject.role !== null && ofRole[subject.role].has(permission);
-    case "robot":
-      return subject.grants.some(
-        (grant) =>
-          grant.kind === "project" &&
-          (grant.project === "*" || grant.project === project.id) &&
-          given(grant.permissions, permission),
-      );
-  }
+  return repositoriesFor(subject, project, permission).all;
 }
 
 function isWithin(
@@ -190,16 +242,6 @@ function isWithin(
 function given(permissions: readonly ProjectPermission[], permission: ProjectPermission): boolean {
   if (permissions.includes(permission)) return true;
   return permission === "repository:pull" && permissions.includes("repository:push");
-}
-
-/** Returns true if the subject has the permission in all projects, including future ones. */
-export function mayInEveryProject(subject: Subject, permission: ProjectPermission): boolean {
-  if (subject.type === "user") return subject.admin && subject.limit === undefined;
-  if (subject.type === "anonymous") return false;
-  return subject.grants.some(
-    (grant) =>
-      grant.kind === "project" && grant.project === "*" && given(grant.permissions, permission),
-  );
 }
 
 export function mayInSystem(subject: Subject, permission: SystemPermission): boolean {
@@ -232,10 +274,15 @@ const repositoryPermissions: Readonly<Record<RepositoryAction, readonly ProjectP
   delete: ["repository:delete", "artifact:delete"],
 };
 
+/** Without `repository`, a full name, the action must be allowed in the whole project. */
 export function mayUseRepository(
   subject: Subject,
   project: AskedProject | null,
   action: RepositoryAction,
+  repository?: string,
 ): boolean {
-  return repositoryPermissions[action].some((needed) => mayInProject(subject, project, needed));
+  return repositoryPermissions[action].some((needed) => {
+    const allowed = repositoriesFor(subject, project, needed);
+    return repository === undefined ? allowed.all : allowed.has(repository);
+  });
 }

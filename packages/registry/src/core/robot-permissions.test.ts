@@ -3,7 +3,13 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { ProjectName } from "./project-name.ts";
-import { mayInProject, permissionsOfRole, type RobotGrant, type Subject } from "./rbac.ts";
+import {
+  mayInProject,
+  permissionsOfRole,
+  type RobotGrant,
+  type Role,
+  type Subject,
+} from "./rbac.ts";
 import {
   missingFor,
   missingForRole,
@@ -13,7 +19,8 @@ import {
 
 const team = { id: 1, name: "team" as ProjectName, public: false };
 const other = { id: 2, name: "other" as ProjectName, public: false };
-const head: Subject = { type: "user", admin: false, role: "projectAdmin" };
+const whole = (role: Role) => ({ permissions: permissionsOfRole(role) });
+const head: Subject = { type: "user", admin: false, grants: [whole("projectAdmin")] };
 
 test("a project administrator may give all that there is in the project", () => {
   for (const permission of projectCatalogue) {
@@ -40,17 +47,18 @@ function check(sentence: string, subject: Subject, given: readonly (keyof typeof
 
 const robot = (...grants: RobotGrant[]): Subject => ({ type: "robot", grants });
 
-check("an administrator gives everything", { type: "user", admin: true, role: null }, [
+check("an administrator gives everything", { type: "user", admin: true, grants: [] }, [
   "inTeam",
   "inOther",
   "everywhere",
   "system",
 ]);
-check("a developer gives what it has", { type: "user", admin: false, role: "developer" }, [
-  "inTeam",
-  "inOther",
-]);
-check("a guest gives no push", { type: "user", admin: false, role: "guest" }, []);
+check(
+  "a developer gives what it has",
+  { type: "user", admin: false, grants: [whole("developer")] },
+  ["inTeam", "inOther"],
+);
+check("a guest gives no push", { type: "user", admin: false, grants: [whole("guest")] }, []);
 check("a robot of one project gives there", robot({ ...inTeam, project: team.id }), ["inTeam"]);
 check("a robot of all projects gives in each", robot({ ...everywhere, project: "*" }), [
   "inTeam",
@@ -62,10 +70,10 @@ check("a robot of the system gives nothing in projects", robot(system), ["system
 test("a robot can grant only roles whose permissions it has", () => {
   const guest = [...permissionsOfRole("guest")];
   const maker = robot({ kind: "project", project: team.id, permissions: guest });
-  assert.equal(missingForRole(maker, team, "guest"), null);
-  assert.equal(missingForRole(maker, team, "limitedGuest"), null);
-  assert.equal(missingForRole(maker, team, "developer"), "repository:update");
-  assert.equal(missingForRole(maker, other, "guest"), "project:read");
+  assert.equal(missingForRole(maker, team, whole("guest")), null);
+  assert.equal(missingForRole(maker, team, whole("limitedGuest")), null);
+  assert.equal(missingForRole(maker, team, whole("developer")), "repository:update");
+  assert.equal(missingForRole(maker, other, whole("guest")), "project:read");
   const all = robot({ kind: "project", project: "*", permissions: [...projectCatalogue] });
-  assert.equal(missingForRole(all, team, "projectAdmin"), null);
+  assert.equal(missingForRole(all, team, whole("projectAdmin")), null);
 });

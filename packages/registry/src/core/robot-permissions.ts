@@ -10,14 +10,14 @@ import {
 } from "./permission.ts";
 import {
   type AskedProject,
-  mayInEveryProject,
-  mayInProject,
+  limitablePermissions,
   mayInSystem,
-  permissionsOfRole,
   type RobotGrant,
-  type Role,
+  type RoleGrant,
+  repositoriesFor,
   type Subject,
 } from "./rbac.ts";
+import { coversLimit, type RepositoryFilter } from "./repository-limit.ts";
 
 export const systemCatalogue: ReadonlySet<SystemPermission> = permissionsOf<SystemResource>({
   "audit-log": "list",
@@ -74,6 +74,7 @@ export type WantedGrant =
       readonly kind: "project";
       readonly project: AskedProject | null;
       readonly permissions: readonly ProjectPermission[];
+      readonly repositories?: readonly string[] | undefined;
     };
 
 /**
@@ -85,24 +86,27 @@ export function missingFor(subject: Subject, grant: WantedGrant): string | null 
     return grant.permissions.find((permission) => !mayInSystem(subject, permission)) ?? null;
   }
   const project = grant.project === null ? null : closed(grant.project);
+  const isToken = subject.type === "user" && subject.limit !== undefined;
+  if (project === null && isToken) return grant.permissions[0] ?? null;
   const has = (permission: ProjectPermission) =>
-    project === null
-      ? mayInEveryProject(subject, permission)
-      : mayInProject(subject, project, permission);
+    coversLimit(repositoriesFor(subject, project, permission), grant.repositories);
   return grant.permissions.find((permission) => !has(permission)) ?? null;
 }
 
-/**
- * Like `missingFor`, for a role that a robot assigns to a user. A user who may assign roles already
- * has all of their permissions.
- */
-export function missingForRole(subject: Subject, project: AskedProject, role: Role): string | null {
-  if (subject.type !== "robot") return null;
-  const ofRobots = [...permissionsOfRole(role)].filter((one) => projectCatalogue.has(one));
-  return ofRobots.find((one) => !mayInProject(subject, closed(project), one)) ?? null;
+/** Like `missingFor`, for a member's role. A robot needs only the permissions that robots can have. */
+export function missingForRole(
+  subject: Subject,
+  project: AskedProject,
+  grant: RoleGrant,
+): string | null {
+  const { repositories } = grant;
+  const permissions = [...grant.permissions]
+    .filter((one) => subject.type !== "robot" || projectCatalogue.has(one))
+    .filter((one) => repositories === undefined || limitablePermissions.has(one));
+  return missingFor(subject, { kind: "project", project, permissions, repositories });
 }
 
-/** Returns true if `after` contains a permission that `before` does not contain. */
+/** Returns true if `after` contains a permission or a repository that `before` does not contain. */
 export function addsPermissions(
   before: readonly RobotGrant[],
   after: readonly RobotGrant[],
@@ -116,8 +120,35 @@ export function addsPermissions(
         : [],
     );
     const inProject: Subject = { type: "robot", grants: applicable };
-    return grant.permissions.some((permission) => !mayInEveryProject(inProject, permission));
+    return missingFor(inProject, { ...grant, project: null }) !== null;
   });
+}
+
+type ProjectGrant = Extract<RobotGrant, { kind: "project" }>;
+
+/**
+ * Returns the limit of a grant that was saved without one, as Harbor's clients do: that of the most
+ * similar earlier grants. Returns an empty list for no limit, and null if those grants disagree.
+ */
+export function inheritedLimit(
+  before: readonly RobotGrant[],
+  grant: ProjectGrant,
+): readonly string[] | null {
+  const textOf = (list: readonly string[] = []) => list.toSorted().join(" ");
+  const earlier = before.filter((old) => old.kind === "project");
+  const overlapping = earlier.filter((old) => old.project === "*" || grant.project === "*");
+  const ofProject = earlier.filter((old) => old.project === grant.project);
+  const equal = ofProject.filter((old) => textOf(old.permissions) === textOf(grant.permissions));
+  const similar = [equal, ofProject].find((found) => found.length > 0) ?? overlapping;
+  const limit = similar[0]?.repositories ?? [];
+  return similar.every((old) => textOf(old.repositories) === textOf(limit)) ? limit : null;
+}
+
+/** Returns true if a caller with this filter for a robot permission may apply it to these grants. */
+export function isWithinLimit(grants: readonly RobotGrant[], filter: RepositoryFilter): boolean {
+  const isCovered = (grant: RobotGrant) =>
+    grant.kind === "project" && coversLimit(filter, grant.repositories);
+  return filter.all || (grants.length > 0 && grants.every(isCovered));
 }
 
 /**

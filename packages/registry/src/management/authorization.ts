@@ -1,14 +1,14 @@
 // Authorizes management API requests. A denial reveals nothing: an existing private project and a
-// missing one get the same response.
+// missing one get the same response, and so do the repositories outside a limit.
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Identity } from "../auth/auth.ts";
 import { subjectIn } from "../auth/permissions.ts";
-import type { ProjectPermission } from "../core/permission.ts";
+import type { ReachableProject } from "../auth/visible-projects.ts";
 import { parseProjectName } from "../core/project-name.ts";
-import { mayInProject, mayInSystem } from "../core/rbac.ts";
+import { mayInSystem, repositoriesFor } from "../core/rbac.ts";
 import { findProject, findProjectById, type Project } from "../features/projects/projects.store.ts";
 import { failed, unauthorized } from "./failure.ts";
 import type { Access, ApiReply, Context } from "./route.ts";
@@ -23,6 +23,8 @@ export interface Asked {
   readonly project: string | number;
   /** The `X-Is-Resource-Name` header: the parameter is a name even if it consists of digits. */
   readonly isName: boolean;
+  /** The full name of the only repository that the request concerns. */
+  readonly repository?: string | undefined;
 }
 
 /** Returns the project in the path, or null if the route's access is not project-level. */
@@ -30,10 +32,10 @@ export async function authorize(
   context: Context,
   access: Exclude<Access, "open">,
   asked: Asked,
-): Promise<Result<Project | null, ApiReply>> {
+): Promise<Result<ReachableProject | null, ApiReply>> {
   if (access === "anyone" || (typeof access === "object" && "ofProject" in access)) return ok(null);
   if (typeof access === "object" && "project" in access) {
-    return read(context, (reader) => authorizeInProject(reader, access.project, asked));
+    return read(context, (reader) => authorizeInProject(reader, access, asked));
   }
   const { identity } = asked;
   if (identity.type !== "user" && identity.type !== "robot") {
@@ -42,7 +44,7 @@ export async function authorize(
   if (access === "user") return ok(null);
   const subject =
     identity.type === "user"
-      ? { ...identity, role: null }
+      ? { ...identity, grants: [] }
       : { ...identity, type: "robot" as const };
   if (mayInSystem(subject, access.system)) return ok(null);
   return err(failed("forbidden", `${identity.name} lacks the permission ${access.system}`));
@@ -50,20 +52,23 @@ export async function authorize(
 
 async function authorizeInProject(
   reader: Reader,
-  permission: ProjectPermission,
+  { project: permission, filtered }: Extract<Access, { project: unknown }>,
   asked: Asked,
-): Promise<Result<Project, ApiReply>> {
-  const { identity } = asked;
+): Promise<Result<ReachableProject, ApiReply>> {
+  const { identity, repository } = asked;
   const project = await findAsked(reader, asked);
   const subject = await subjectIn(reader, identity, project?.name ?? null);
-  if (mayInProject(subject, project, permission)) {
-    if (project !== null) return ok(project);
+  const repositories = repositoriesFor(subject, project, permission);
+  const isInLimit =
+    repository === undefined ? filtered && !repositories.none : repositories.has(repository);
+  if (repositories.all || isInLimit) {
+    if (project !== null) return ok({ ...project, repositories });
     return err(failed("not-found", `project ${asked.project} not found`));
   }
   if (subject.type === "anonymous") return err(unauthorized("authentication required"));
-  return err(
-    failed("forbidden", `you lack the permission ${permission} in project ${asked.project}`),
-  );
+  const lack = `you lack the permission ${permission} in project ${asked.project}`;
+  const except = repositories.none ? "" : `, except for ${repositories.patterns.join(", ")}`;
+  return err(failed("forbidden", lack + except));
 }
 
 /** Digits are tried as an id first, as Harbor's clients expect. */

@@ -1,14 +1,16 @@
-// Limits on what a token or a robot can hand out. A credential that expires must not be
+// Limits on what a caller can hand out. A credential that expires must not be
 // exchanged for one that lasts longer: a robot, a password or a new administrator. The exception is
 // a robot that was given `user:create` or `user:update`: it can manage users who administer nothing.
-// Permissions that are given to robots and members are checked in robot-grants.ts and members.ts.
+// No caller gives a member more than it has; robot-grants.api.ts checks the same for robots.
 
 import type { Reader } from "@sampan/kv/txn";
 import { actorOf, type Identity } from "../auth/auth.ts";
 import { usesOidcToken } from "../auth/identity.ts";
 import { isAdmin, subjectIn } from "../auth/permissions.ts";
+import { type AskedProject, isLimited, mayInProject, type RoleGrant } from "../core/rbac.ts";
 import { missingForRole } from "../core/robot-permissions.ts";
-import { listRoles } from "../features/members/roles.store.ts";
+import type { Assignment } from "../features/members/members.store.ts";
+import { findPermissions, listRoles, withPermissions } from "../features/members/roles.store.ts";
 import { findProjects } from "../features/projects/projects.store.ts";
 import { expiryOf, type Robot } from "../features/robots/robots.store.ts";
 import type { User } from "../features/users/users.store.ts";
@@ -110,15 +112,53 @@ export async function denyTakeover(
   const subject = await subjectIn(reader, identity, null);
   const memberships = await listRoles(reader, user);
   if (memberships.length > membershipsCheckedMax) return denied;
-  const roles = new Map(memberships.map(({ project, role }) => [project, role]));
-  for (const project of await findProjects(reader, [...roles.keys()])) {
-    const role = roles.get(project.name);
-    if (role !== undefined && missingForRole(subject, project, role) !== null) return denied;
+  const grants = await withPermissions(reader, memberships);
+  const names = new Set(grants.map(({ project }) => project));
+  for (const project of await findProjects(reader, [...names])) {
+    const held = grants.filter((grant) => grant.project === project.name);
+    if (held.some((grant) => missingForRole(subject, project, grant) !== null)) return denied;
   }
-  return memberships.some(({ role }) => role === "projectAdmin")
+  return grants.some(administers)
     ? denyIfExpiring(identity, "set the password of a project administrator")
     : null;
 }
 
 /** Only an administrator can set the password of a user with more memberships than this. */
 const membershipsCheckedMax = 1_000;
+
+/** Returns true if the role can make lasting credentials, itself or through another member. */
+function administers({ permissions }: RoleGrant): boolean {
+  return [...permissions].some((permission) => /^(robot|member):(create|update)$/.test(permission));
+}
+
+/** Returns a 403 reply if the caller cannot give a member that role and limit, and null otherwise. */
+export async function denyAssignment(
+  reader: Reader,
+  identity: Identity,
+  project: AskedProject,
+  { role, repositories }: Assignment,
+): Promise<ApiReply | null> {
+  const limit = repositories?.length ? repositories : undefined;
+  const grant = { permissions: await findPermissions(reader, role), repositories: limit };
+  const missing = missingForRole(await subjectIn(reader, identity, project.name), project, grant);
+  if (missing === null) {
+    return administers(grant) ? denyIfExpiring(identity, "appoint a project administrator") : null;
+  }
+  const where = `in project ${project.name}${limit ? ` for ${limit.join(", ")}` : ""}`;
+  const message = `${actorOf(identity)} lacks the permission ${missing} ${where}`;
+  return failed("forbidden", `cannot grant the role ${role}: ${message}`);
+}
+
+/** Returns a 403 reply if making the project public would let the caller pull more than it can. */
+export async function denyPublishing(
+  reader: Reader,
+  identity: Identity,
+  project: AskedProject,
+): Promise<ApiReply | null> {
+  const subject = await subjectIn(reader, identity, project.name);
+  if (mayInProject(subject, project, "repository:pull")) return null;
+  // As in Harbor, a robot that provisions projects needs no access to their content.
+  if (subject.type === "robot" && !subject.grants.some(isLimited)) return null;
+  const cause = `${actorOf(identity)} cannot pull from all of its repositories`;
+  return failed("forbidden", `cannot make project ${project.name} public: ${cause}`);
+}

@@ -4,7 +4,13 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
-import { makePeople, makeRobot, makeTargets, withRegistry } from "./testing/matrix-world.ts";
+import {
+  makeLimitedUser,
+  makePeople,
+  makeRobot,
+  makeTargets,
+  withRegistry,
+} from "./testing/matrix-world.ts";
 import { callers, type MatrixRow, readMatrix } from "./testing/permission-matrix.ts";
 import {
   operations,
@@ -44,6 +50,31 @@ test("each caller is answered as the table says", () =>
           const where = `${row.name}, ${caller} in ${project.name}`;
           wrong.push(`${where}: ${answer} instead of ${expected[index]}`);
         }
+      }
+    }
+    assert.deepEqual(wrong, []);
+  }));
+
+test("a limited member has its role in its repositories, and is a non-member elsewhere", () =>
+  withRegistry(async (world) => {
+    const inside = await makeLimitedUser(world, ["app", "none"]);
+    const outside = await makeLimitedUser(world, ["other/**"]);
+    const wrong: string[] = [];
+    for (const project of [world.team, world.library]) {
+      const targets = await makeTargets(world, project);
+      for (const row of rows) {
+        const results = project.public ? row.public : row.private;
+        if (results === null) continue;
+        const request = requestOf(row, targets);
+        const check = async (login: string, isMember: boolean) => {
+          const answer = await world.ask(request, login);
+          const expected = results[callers.indexOf(isMember ? "projectAdmin" : "user")];
+          if (answer !== expected)
+            wrong.push(`${row.name} in ${project.name}: ${answer}, not ${expected}`);
+        };
+        await check(outside, row.isFiltered);
+        if (/(\/repositories|^\/v2\/\w+)\/(app|none)\b/.test(request.path))
+          await check(inside, true);
       }
     }
     assert.deepEqual(wrong, []);

@@ -6,7 +6,9 @@ import type { Readable } from "node:stream";
 import { assert, type Env } from "@sampan/env";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import type { Auth, Identity } from "../auth/auth.ts";
+import type { ReachableProject } from "../auth/visible-projects.ts";
 import type { ProjectPermission, SystemPermission } from "../core/permission.ts";
+import type { RepositoryFilter } from "../core/repository-limit.ts";
 import type { Project } from "../features/projects/projects.store.ts";
 import type { NoteUser } from "../http/access-log.ts";
 import type { OriginOf } from "../http/origin.ts";
@@ -22,8 +24,12 @@ export type Access =
   | "user"
   /** A system permission, which administrators have and robots can be granted. */
   | { readonly system: SystemPermission }
-  /** A permission in the project given by the path parameter `project`. */
-  | { readonly project: ProjectPermission }
+  /**
+   * A permission in the project given by the path parameter `project`. A grant that is limited to
+   * repositories counts only if it matches the path parameter `repository`, or if the route is `filtered`:
+   * its handler then shows and changes nothing outside `request.repositories`.
+   */
+  | { readonly project: ProjectPermission; readonly filtered?: true }
   /**
    * The resource is either system-level or in a project, depending on the request. The handler
    * calls `authorize` with the permission that applies. Without `ofSystem`, it is always in a project.
@@ -46,6 +52,8 @@ export interface Admitted {
   readonly identity: Identity;
   /** The project in the path for a project-level route, and null otherwise. */
   readonly project: Project | null;
+  /** The repositories of `project` in which the caller has the route's permission. */
+  readonly repositories: RepositoryFilter;
 }
 
 export interface ApiRequest<Params = unknown, Query = unknown, Body = unknown> extends Admitted {
@@ -129,6 +137,11 @@ export const projectParams = {
 export function projectIn(request: { readonly project: Project | null }): Project {
   assert(request.project !== null, "the route's access is not one inside a project");
   return request.project;
+}
+
+/** Like `projectIn`, together with the repositories that a `filtered` route may touch. */
+export function reachedIn(request: Admitted): ReachableProject {
+  return { ...projectIn(request), repositories: request.repositories };
 }
 
 /** Runs `body` on a snapshot of the store. */

@@ -6,6 +6,7 @@ export { robotSecretWeakness } from "../auth/robot-secrets.ts";
 export { normalizeDn } from "../core/distinguished-name.ts";
 export { isInDoubt, type PatternScope, patternProblem } from "../core/pattern-check.ts";
 export { parseProjectName } from "../core/project-name.ts";
+export { parseRepositoryLimit } from "../core/repository-limit.ts";
 export { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
 export { normalizeTrashSetting, parseTrashPeriod } from "../core/trash-period.ts";
 export {

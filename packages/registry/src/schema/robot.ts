@@ -3,6 +3,16 @@
 import type { XStatic } from "typebox/schema";
 import { time } from "./api.ts";
 
+/**
+ * A Sampan extension: wildcard patterns, without the project, of the only repositories that a member or a
+ * robot can use. In an update, an omitted list stays unchanged and an empty one removes the limit.
+ */
+export const repositoryLimitSchema = {
+  type: "array",
+  maxItems: 50,
+  items: { type: "string", maxLength: 255 },
+} as const;
+
 const robotPermissionSchema = {
   type: "object",
   required: ["kind", "namespace", "access"],
@@ -10,6 +20,7 @@ const robotPermissionSchema = {
     kind: { type: "string", enum: ["system", "project"] },
     /** `/` for the system, a project name, or `*` for all projects. */
     namespace: { type: "string", maxLength: 255 },
+    repositories: repositoryLimitSchema,
     access: {
       type: "array",
       minItems: 1,

@@ -95,6 +95,11 @@ export type ApiCliSecretRequest = XStatic<typeof cliSecretRequestSchema>;
 export const permissionSchema = {
   type: "object",
   required: ["resource", "action"],
-  properties: { resource: { type: "string" }, action: { type: "string" } },
+  properties: {
+    resource: { type: "string" },
+    action: { type: "string" },
+    /** A Sampan extension: the patterns of the only repositories in which the permission holds. */
+    repositories: { type: "array", items: { type: "string" } },
+  },
 } as const;
 export type ApiPermission = XStatic<typeof permissionSchema>;

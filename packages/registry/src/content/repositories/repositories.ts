@@ -8,6 +8,7 @@
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
+import type { RepositoryFilter } from "../../core/repository-limit.ts";
 import { prefixBytes, readKey, repositoriesRange, repositoryKey } from "../../meta/keys.ts";
 import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
 import type { RecordState } from "../../meta/record-state.ts";
@@ -84,9 +85,30 @@ export async function listRepositoryNames(
   return await listLive(reader, page);
 }
 
+export interface FilteredProject {
+  readonly name: ProjectName;
+  readonly repositories: RepositoryFilter;
+}
+
+const filteredTogether = 1_000;
+
+/** Yields the names that pass the filter in lexical order. It reads all names of the project. */
+export async function* filteredNames(
+  reader: Snapshot,
+  { name: project, repositories }: FilteredProject,
+  start: string | null = null,
+): AsyncGenerator<RepositoryName> {
+  for (let after = start; !repositories.none; ) {
+    const { names, more } = await listLive(reader, { project, after, limit: filteredTogether });
+    yield* names.filter(repositories.has);
+    if (!more) return;
+    after = names.at(-1) ?? null;
+  }
+}
+
 export interface RepositoryCount {
   /** Null lists all projects. */
-  readonly projects: readonly ProjectName[] | null;
+  readonly projects: readonly FilteredProject[] | null;
   /** Lists only names that contain this substring, or all if null. */
   readonly part: string | null;
   readonly skip: number;
@@ -114,9 +136,12 @@ export async function pageRepositoryNames(
   reader: Snapshot,
   { projects, part, skip, limit }: RepositoryCount,
 ): Promise<{ readonly names: readonly RepositoryName[]; readonly total: number }> {
-  const ranges = (projects ?? [null]).map((project) => repositoriesRange(project, null));
+  const ranges = (projects ?? [null]).map((project) => ({
+    project,
+    range: repositoriesRange(project?.name ?? null, null),
+  }));
   // The order does not matter for a plain count.
-  if (limit > 0) ranges.sort((a, b) => Buffer.compare(a.start, b.start));
+  if (limit > 0) ranges.sort((a, b) => Buffer.compare(a.range.start, b.range.start));
   const bytes = part === null ? null : Buffer.from(part, "utf8");
   const which = {
     valueStart: liveStart,
@@ -124,7 +149,15 @@ export async function pageRepositoryNames(
   };
   const keys: Uint8Array[] = [];
   let total = 0;
-  for (const range of ranges) {
+  for (const { project, range } of ranges) {
+    if (project !== null && !project.repositories.all) {
+      for await (const name of filteredNames(reader, project)) {
+        if (!name.includes(part ?? "")) continue;
+        if (total >= skip && keys.length < limit) keys.push(repositoryKey(name));
+        total += 1;
+      }
+      continue;
+    }
     const window = { skip: Math.max(0, skip - total), limit: limit - keys.length };
     const counted = await reader.count(range, { ...which, ...window });
     keys.push(...counted.keys);

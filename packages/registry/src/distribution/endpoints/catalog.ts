@@ -6,8 +6,12 @@ import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { Identity } from "../../auth/auth.ts";
 import { isAdmin } from "../../auth/permissions.ts";
-import { visibleProjects } from "../../auth/visible-projects.ts";
-import { listRepositoryNames } from "../../content/repositories/repositories.ts";
+import { reachableProjects } from "../../auth/visible-projects.ts";
+import {
+  type FilteredProject,
+  filteredNames,
+  listRepositoryNames,
+} from "../../content/repositories/repositories.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
@@ -59,8 +63,13 @@ async function listVisible(
   if (limit === 0) return { names, more: false };
   for (const project of await projectsAfter(reader, person, after)) {
     // One extra entry shows whether more follow.
-    const page = { project, after, limit: limit + 1 - names.length };
-    names.push(...(await listRepositoryNames(reader, page)).names);
+    if (project.repositories.all) {
+      const page = { project: project.name, after, limit: limit + 1 - names.length };
+      names.push(...(await listRepositoryNames(reader, page)).names);
+    } else {
+      for await (const name of filteredNames(reader, project, after))
+        if (names.push(name) > limit) break;
+    }
     if (names.length > limit) return { names: names.slice(0, limit), more: true };
   }
   return { names, more: false };
@@ -71,11 +80,10 @@ async function projectsAfter(
   reader: Snapshot,
   person: Identity,
   after: string | null,
-): Promise<ProjectName[]> {
-  const visible = await visibleProjects(reader, person, ["repository:pull"]);
-  const names = visible.map(({ name }) => name);
-  const left = names.filter((name) => after === null || after < endOf(name));
-  return left.sort((one, other) => (`${one}/` < `${other}/` ? -1 : 1));
+): Promise<FilteredProject[]> {
+  const visible = await reachableProjects(reader, person, ["repository:pull"]);
+  const left = visible.filter(({ name }) => after === null || after < endOf(name));
+  return left.sort((one, other) => (`${one.name}/` < `${other.name}/` ? -1 : 1));
 }
 
 /** Sorts after every repository of the project, because no name contains a character after `z`. */

@@ -9,6 +9,7 @@ import {
 } from "../../content/manifests/push-times.ts";
 import { isBeingDeleted } from "../../content/repositories/repository-removal.ts";
 import { findTagged } from "../../content/tags/tags.ts";
+import type { RepositoryFilter } from "../../core/repository-limit.ts";
 import { type Condition, comparatorOf, type Filtered, matcherOf } from "../../management/filter.ts";
 import {
   type Listing,
@@ -82,18 +83,19 @@ export function artifactsOf(
   };
 }
 
-/** Leaves out the repositories that are being deleted. Every page then takes a scan. */
-export function withoutDeletedRepositories(
+/** Leaves out the repositories outside the filter and those being deleted. Every page then takes a scan. */
+export function withinRepositories(
   reader: Snapshot,
   listing: Listing<ListedArtifact>,
+  repositories: RepositoryFilter,
 ): Listing<ListedArtifact> {
   async function* scan(request: ScanRequest): AsyncGenerator<readonly ListedArtifact[]> {
     for await (const batch of scanMatching(listing, request)) {
-      const deleted = new Set<RepositoryName>();
+      const hidden = new Set<RepositoryName>();
       for (const name of new Set(batch.map(({ repository }) => repository))) {
-        if (await isBeingDeleted(reader, name)) deleted.add(name);
+        if (!repositories.has(name) || (await isBeingDeleted(reader, name))) hidden.add(name);
       }
-      yield batch.filter(({ repository }) => !deleted.has(repository));
+      yield batch.filter(({ repository }) => !hidden.has(repository));
     }
   }
   const scanAll = () => scan({ part: null, conditions: [], fields: new Set() });

@@ -34,7 +34,7 @@ import { checkedBlobsMax } from "../trash/entries/purge.store.ts";
 import type { ArtifactOptions, ArtifactReadContext } from "./artifact.api.ts";
 import { artifactOptions, artifactsJson } from "./artifact.api.ts";
 import type { ArtifactDetailsReader } from "./artifact-details.api.ts";
-import { artifactsOf, withoutDeletedRepositories } from "./artifact-listing.api.ts";
+import { artifactsOf, withinRepositories } from "./artifact-listing.api.ts";
 import { deleteArtifact, manifestInUseMessage } from "./deletion/artifact-removal.store.ts";
 import type { ArtifactParams, RepositoryParams } from "./path-params.api.ts";
 import {
@@ -76,7 +76,7 @@ export const artifactRoutes: readonly Route<ArtifactDeps>[] = [
     operation: "listArtifactsOfProject",
     method: "GET",
     path: "/api/v2.0/projects/:project/artifacts",
-    access: { project: "artifact:list" },
+    access: { project: "artifact:list", filtered: true },
     schema: { params: projectParams, query: projectQuery, reply: arrayOf(artifactSchema) },
     handle: listOfProject,
   },
@@ -119,7 +119,7 @@ async function listOfProject(
   request: ApiRequest<unknown, XStatic<typeof projectQuery>>,
   deps: ArtifactDeps,
 ): Promise<ApiReply> {
-  const { query, identity } = request;
+  const { query, identity, repositories } = request;
   // Harbor requires a login for this list, even in a public project.
   if (identity.type === "anonymous") return unauthorized("authentication required");
   const isLatest = query.latest_in_repository === true;
@@ -133,7 +133,8 @@ async function listOfProject(
   }
   return read(context, async (reader) => {
     const all = artifactsOf(reader, { project: name }, id);
-    const listing = isPaused ? withoutDeletedRepositories(reader, all) : all;
+    const listing =
+      isPaused || !repositories.all ? withinRepositories(reader, all, repositories) : all;
     const page = await (isLatest ? listLatest(listing, query) : listed(listing, query));
     return page.ok ? pageReply(context, { ...deps, reader }, page.value, request) : page.error;
   });

@@ -68,7 +68,7 @@ export function repositoryIn(project: Project, encoded: string): RepositoryName 
 }
 
 // The router has decoded once; Harbor's clients encode twice.
-function decodeAgain(encoded: string): string {
+export function decodeAgain(encoded: string): string {
   try {
     return decodeURIComponent(encoded);
   } catch {

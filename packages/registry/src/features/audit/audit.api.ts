@@ -6,10 +6,18 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
-import { actorOf, type Identity } from "../../auth/auth.ts";
+import { actorOf } from "../../auth/auth.ts";
 import { subjectIn } from "../../auth/permissions.ts";
+import { reachableProjects } from "../../auth/visible-projects.ts";
+import type { FilteredProject } from "../../content/repositories/repositories.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { mayInSystem, permissionsOfRole, type RobotGrant } from "../../core/rbac.ts";
+import { mayInSystem } from "../../core/rbac.ts";
+import {
+  allRepositories,
+  coversLimit,
+  limitOf,
+  type RepositoryFilter,
+} from "../../core/repository-limit.ts";
 import { auditTermsOf } from "../../events/audit-terms.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { firstSeqsOf, projectOfEvent } from "../../events/event-index.ts";
@@ -37,8 +45,7 @@ import { projectParams, read, reply } from "../../management/route.ts";
 import type { EventTerm } from "../../meta/keys.ts";
 import type { ApiAuditCheck } from "../../schema/index.ts";
 import { arrayOf, auditCheckSchema, eventSchema, eventTypeSchema } from "../../schema/index.ts";
-import { listRoles } from "../members/roles.store.ts";
-import { findProjectNames, findProjects, listProjects } from "../projects/projects.store.ts";
+import { findProjectNames, findProjects } from "../projects/projects.store.ts";
 import { apiEvent } from "./event.api.ts";
 import type { EventStreams } from "./event-stream.api.ts";
 
@@ -61,7 +68,7 @@ const streamQuery = {
 } as const;
 type StreamQuery = XStatic<typeof streamQuery>;
 
-const ofProject = { project: "log:list" } as const;
+const ofProject = { project: "log:list", filtered: true } as const;
 const params = projectParams;
 
 export interface AuditDeps {
@@ -139,45 +146,39 @@ export const auditRoutes: readonly Route<AuditDeps>[] = [
  * The projects whose events the caller may read, each with its first sequence number
  * (events/event-index.ts). Null means all events.
  */
-type Projects = ReadonlyMap<ProjectName, number> | null;
+type Projects = ReadonlyMap<
+  ProjectName,
+  { firstSeq: number; repositories: RepositoryFilter }
+> | null;
 
-async function projectsOf(reader: Reader, { identity, project }: Admitted): Promise<Projects> {
-  if (project !== null) return firstSeqsOf(reader, [project.name]);
+async function projectsOf(
+  reader: Reader,
+  { identity, project, repositories }: Admitted,
+): Promise<Projects> {
+  if (project !== null) return withFirstSeqs(reader, [{ name: project.name, repositories }]);
   const subject = await subjectIn(reader, identity, null);
   if (mayInSystem(subject, "audit-log:list")) return null;
-  return firstSeqsOf(reader, await readableProjects(reader, identity));
+  const readable = await reachableProjects(reader, identity, ["log:list"]);
+  return withFirstSeqs(reader, readable.slice(0, projectsReadMax));
 }
 
-async function readableProjects(reader: Reader, identity: Identity): Promise<ProjectName[]> {
-  if (identity.type === "robot") return projectsOfRobot(reader, identity.grants);
-  if (identity.type !== "user") return [];
-  const memberships = await listRoles(reader, identity);
-  const within = identity.limit?.projects ?? null;
-  return memberships
-    .filter(({ role }) => permissionsOfRole(role).has("log:list"))
-    .map(({ project }) => project)
-    .filter((project) => within === null || within.includes(project));
-}
-
-async function projectsOfRobot(
+async function withFirstSeqs(
   reader: Reader,
-  grants: readonly RobotGrant[],
-): Promise<ProjectName[]> {
-  const ids = grants.flatMap((grant) =>
-    grant.kind === "project" && grant.permissions.includes("log:list") ? [grant.project] : [],
-  );
-  if (ids.includes("*")) {
-    const { projects } = await listProjects(reader, { after: null, limit: projectsReadMax });
-    return projects.map(({ name }) => name);
-  }
-  const names = await findProjectNames(
+  projects: readonly FilteredProject[],
+): Promise<Projects> {
+  const seqs = await firstSeqsOf(
     reader,
-    ids.filter((id) => id !== "*"),
+    projects.map(({ name }) => name),
   );
-  return [...names.values()];
+  return new Map(
+    projects.map(({ name, repositories }) => [
+      name,
+      { firstSeq: seqs.get(name) ?? Infinity, repositories },
+    ]),
+  );
 }
 
-/** A robot that may read the logs of all projects gets at most this many projects. */
+/** A caller that may read the logs of all projects gets at most this many projects. */
 const projectsReadMax = 10_000;
 
 /** `op_desc` and `op_result` are Harbor's columns; the two before them are the names in a response. */
@@ -295,9 +296,14 @@ async function narrowToProject(
   if (more.length > 0 || condition.type !== "is" || !/^[1-9]\d{0,8}$/.test(condition.value)) {
     return err("project_id in q must be the ID of one project");
   }
-  const names = (await findProjectNames(reader, [Number(condition.value)])).values();
-  const allowed = [...names].filter((name) => readable?.has(name) ?? true);
-  return ok(await firstSeqsOf(reader, allowed));
+  const names = [...(await findProjectNames(reader, [Number(condition.value)])).values()];
+  if (readable !== null) return ok(new Map([...readable].filter(([name]) => names.includes(name))));
+  return ok(
+    await withFirstSeqs(
+      reader,
+      names.map((name) => ({ name, repositories: allRepositories })),
+    ),
+  );
 }
 
 function wantedOf(
@@ -314,7 +320,7 @@ function wantedOf(
   const [only] = projects?.keys() ?? [];
   const isOne = projects?.size === 1 && only !== undefined;
   if (isOne) terms.push({ kind: "project", word: only });
-  const isOpen = projects === null || isOne;
+  const isOpen = projects === null || (isOne && projects.get(only)?.repositories.all === true);
   if (isOpen && others.length === 0) return { terms, holds: null };
   const holds = (event: LogEvent) =>
     (isOpen || isIn(projects, event)) && matches(others, filteredOf(event));
@@ -324,8 +330,13 @@ function wantedOf(
 function isIn(projects: Projects, event: LogEvent): boolean {
   if (projects === null) return true;
   const project = projectOfEvent(event);
-  const first = project === null ? undefined : projects.get(project);
-  return first !== undefined && event.seq >= first;
+  const readable = project === null ? undefined : projects.get(project);
+  if (readable === undefined || event.seq < readable.firstSeq) return false;
+  // An event of the project as a whole may name any repository, or count their bytes.
+  return (
+    readable.repositories.all ||
+    (!("project" in event) && "repository" in event && readable.repositories.has(event.repository))
+  );
 }
 
 /** Like `isIn` for a stream. Drops a project at its deletion, because its name may be reused. */
@@ -333,7 +344,12 @@ function follows(projects: Projects): (event: LogEvent) => boolean {
   const open = projects === null ? null : new Map(projects);
   return (event) => {
     const isOpen = isIn(open, event);
-    if (isOpen && event.type === "project.deleted") open?.delete(event.project);
+    if (
+      event.type === "project.deleted" &&
+      event.seq >= (open?.get(event.project)?.firstSeq ?? 0)
+    ) {
+      open?.delete(event.project);
+    }
     return isOpen && !isExcluded(event);
   };
 }
@@ -441,7 +457,10 @@ async function stream(
 async function covers(reader: Reader, admitted: Admitted, before: Projects): Promise<boolean> {
   const now = await projectsOf(reader, admitted);
   if (now === null || before === null) return now === null;
-  const lost = [...before.keys()].filter((project) => !now.has(project));
+  const lost = [...before].flatMap(([project, { repositories }]) => {
+    const left = now.get(project)?.repositories;
+    return left !== undefined && coversLimit(left, limitOf(repositories)) ? [] : project;
+  });
   return (await findProjects(reader, lost)).length === 0;
 }
 

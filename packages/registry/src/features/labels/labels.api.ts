@@ -107,7 +107,7 @@ async function scopeOf(
   const access =
     projectId === 0
       ? ({ system: `label:${action}` } as const)
-      : ({ project: `label:${action}` } as const);
+      : ({ project: `label:${action}`, filtered: true } as const);
   const { identity } = request;
   const what = { identity, project: projectId, isName: false };
   const project: Result<Project | null, ApiReply> = await authorize(context, access, what);

@@ -5,11 +5,9 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
-import { subjectIn } from "../../auth/permissions.ts";
 import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
-import { type Role, roleIds, roleOfId } from "../../core/rbac.ts";
-import { missingForRole } from "../../core/robot-permissions.ts";
-import { denyIfExpiring } from "../../management/delegation.ts";
+import { idOfRole, type Role, roleIds, roleOfId } from "../../core/rbac.ts";
+import { denyAssignment } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
@@ -167,8 +165,8 @@ function apiMember(
     entity_id: idOf(member),
     entity_name: name,
     entity_type: "userId" in member ? "u" : "g",
-    role_id: roleIds[role],
-    role_name: role,
+    role_id: idOfRole(role),
+    role_name: String(role),
     ...(dn === "" ? {} : { sampan_ldap_group_dn: dn }),
   };
 }
@@ -265,15 +263,7 @@ async function missingRight(
 ): Promise<ApiReply | null> {
   const { identity } = request;
   const project = projectIn(request);
-  const subject = await read(context, (reader) => subjectIn(reader, identity, project.name));
-  const missing = missingForRole(subject, project, role);
-  if (missing === null) {
-    return role === "projectAdmin"
-      ? denyIfExpiring(identity, "appoint a project administrator")
-      : null;
-  }
-  const message = `${actorOf(identity)} lacks the permission ${missing} in project ${project.name}`;
-  return failed("forbidden", `cannot grant the role ${role}: ${message}`);
+  return read(context, (reader) => denyAssignment(reader, identity, project, { role }));
 }
 
 async function get(context: Context, request: ApiRequest<MemberParams>): Promise<ApiReply> {

@@ -9,7 +9,7 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
-import { type Role, roleIds, roleOfId } from "../../core/rbac.ts";
+import { idOfRole, type MemberRole, memberRoleOf } from "../../core/rbac.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { keyAfter, readKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
@@ -32,15 +32,22 @@ import {
 } from "./member-keys.store.ts";
 
 const memberVersion = 1;
+/** A release without limits must refuse a limited member's record, or it would give the whole project. */
+const limitedVersion = 2;
 
 /**
  * Per project, because deleting it removes all its members in one transaction, at two keys each.
  */
 export const membersMax = 2_000;
 
-export interface Member {
+export interface Assignment {
+  readonly role: MemberRole;
+  /** The limit (core/repository-limit.ts). Absent for the whole project. */
+  readonly repositories?: readonly string[] | undefined;
+}
+
+export interface Member extends Assignment {
   readonly userId: number;
-  readonly role: Role;
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;
   readonly updatedMs: number;
@@ -48,21 +55,20 @@ export interface Member {
 
 interface MemberRecord {
   readonly role: number;
+  readonly repositories?: readonly string[];
   readonly createdMs: number;
   readonly updatedMs: number;
 }
 
-function decodeMember(userId: number, bytes: Uint8Array): Member | null {
-  const record = decodeJson<MemberRecord>(bytes, memberVersion);
-  const role = roleOfId(record.role);
-  return role === null
-    ? null
-    : { userId, role, createdMs: record.createdMs, updatedMs: record.updatedMs };
+function decodeMember(userId: number, bytes: Uint8Array): Member {
+  const record = decodeJson<MemberRecord>(bytes, limitedVersion);
+  return { ...record, userId, role: memberRoleOf(record.role) };
 }
 
-/** Decodes the role in either record of a membership. */
-export function decodeRole(bytes: Uint8Array): Role | null {
-  return roleOfId(decodeJson<MemberRecord>(bytes, memberVersion).role);
+/** Decodes either record of a membership. */
+export function decodeAssignment(bytes: Uint8Array): Assignment {
+  const { role, repositories } = decodeJson<MemberRecord>(bytes, limitedVersion);
+  return { role: memberRoleOf(role), ...(repositories && { repositories }) };
 }
 
 export async function findMember(
@@ -78,17 +84,16 @@ export async function findMember(
 /** Returns the members that are users, ordered by id. */
 export async function listMembers(reader: Reader, project: ProjectName): Promise<Member[]> {
   const entries = await reader.scan(membersOfKindRange(project, "user"), { limit: membersMax });
-  return entries.flatMap(({ key, value }) => {
+  return entries.map(({ key, value }) => {
     const segments = readKey(key);
     segments.text();
     segments.u8();
-    return decodeMember(segments.u32(), value) ?? [];
+    return decodeMember(segments.u32(), value);
   });
 }
 
-export interface GroupMember {
+export interface GroupMember extends Assignment {
   readonly groupId: number;
-  readonly role: Role;
 }
 
 /** Returns the members that are groups, ordered by id. */
@@ -97,18 +102,16 @@ export async function listGroupMembers(
   project: ProjectName,
 ): Promise<GroupMember[]> {
   const entries = await reader.scan(membersOfKindRange(project, "group"), { limit: membersMax });
-  return entries.flatMap(({ key, value }) => {
+  return entries.map(({ key, value }) => {
     const segments = readKey(key);
     segments.text();
     segments.u8();
-    const role = decodeRole(value);
-    return role === null ? [] : { groupId: segments.u32(), role };
+    return { groupId: segments.u32(), ...decodeAssignment(value) };
   });
 }
 
-export interface Membership {
+export interface Membership extends Assignment {
   readonly project: ProjectName;
-  readonly role: Role;
 }
 
 /** The most projects that are listed for one user. */
@@ -121,13 +124,12 @@ export async function listMemberships(
   limit = membershipsMax,
 ): Promise<Membership[]> {
   const entries = await reader.scan(memberProjectsRange(userId), { limit });
-  return entries.flatMap(({ key, value }) => {
+  return entries.map(({ key, value }) => {
     const segments = readKey(key);
     segments.u8();
     segments.u32();
     const project = segments.text() as ProjectName;
-    const member = decodeMember(userId, value);
-    return member === null ? [] : { project, role: member.role };
+    return { project, ...decodeAssignment(value) };
   });
 }
 
@@ -156,8 +158,8 @@ export async function listGroupMemberships(
       const segments = readKey(key);
       segments.u8();
       groupId = segments.u32();
-      const role = wanted.has(groupId) ? decodeRole(value) : null;
-      if (role !== null) found.push({ groupId, project: segments.text() as ProjectName, role });
+      if (!wanted.has(groupId)) continue;
+      found.push({ groupId, project: segments.text() as ProjectName, ...decodeAssignment(value) });
     }
     const last = entries[groupPageSize - 1];
     const nextId = ids.find((id) => id >= groupId);
@@ -168,10 +170,9 @@ export async function listGroupMemberships(
   return found.slice(0, limit);
 }
 
-export interface MemberChange {
+export interface MemberChange extends Assignment {
   readonly project: ProjectName;
   readonly userId: number;
-  readonly role: Role;
   readonly actor: string;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
@@ -181,7 +182,7 @@ export type MemberRef = { readonly userId: number } | { readonly groupId: number
 
 /** A change to a user's or a group's membership. */
 type Change = Omit<MemberChange, "userId"> & MemberRef;
-type Removal = Omit<MemberChange, "userId" | "role"> & MemberRef;
+type Removal = Omit<MemberChange, "userId" | keyof Assignment> & MemberRef;
 
 export type MemberFailure =
   | { readonly code: "project-unknown" }
@@ -194,8 +195,12 @@ export type MemberFailure =
 
 /** The transaction must have found or created the project. */
 export function putMember(transaction: Transaction, what: Change, createdMs: number): void {
-  const record: MemberRecord = { role: roleIds[what.role], createdMs, updatedMs: what.nowMs };
-  const value = encodeJson(memberVersion, record);
+  const record: MemberRecord = { role: idOfRole(what.role), createdMs, updatedMs: what.nowMs };
+  const { repositories = [] } = what;
+  const value =
+    repositories.length === 0
+      ? encodeJson(memberVersion, record)
+      : encodeJson(limitedVersion, { ...record, repositories });
   for (const key of keysOf(what)) transaction.put(key, value);
 }
 
@@ -224,6 +229,7 @@ export function addMember(
   });
 }
 
+/** Without `repositories` the limit stays unchanged. An empty list removes it. */
 export function setMemberRole(
   store: Store,
   what: Change,
@@ -231,9 +237,15 @@ export function setMemberRole(
   return runTransaction<null, MemberFailure>(store, async (transaction) => {
     const value = await readMembership(transaction, what);
     if (value === null) return err({ code: "member-unknown" });
-    const { role, createdMs } = decodeJson<MemberRecord>(value, memberVersion);
-    if (role === roleIds[what.role]) return ok(null);
-    putMember(transaction, what, createdMs);
+    const {
+      role,
+      repositories: before = [],
+      createdMs,
+    } = decodeJson<MemberRecord>(value, limitedVersion);
+    const { repositories = before } = what;
+    if (role === idOfRole(what.role) && repositories.join(" ") === before.join(" "))
+      return ok(null);
+    putMember(transaction, { ...what, repositories }, createdMs);
     await addEvent(transaction, what, "update");
     return ok(null);
   });
@@ -253,11 +265,10 @@ export function removeMember(
   });
 }
 
-export interface NamedMember {
+export interface NamedMember extends Assignment {
   readonly name: string;
   /** Empty unless the member is an LDAP group. */
   readonly dn: string;
-  readonly role: Role;
 }
 
 type InProject = MemberRef & { readonly project: ProjectName };
@@ -268,9 +279,8 @@ export async function findNamedMember(
   what: InProject,
 ): Promise<NamedMember | null> {
   const value = await readMembership(reader, what);
-  const role = value === null ? null : decodeRole(value);
-  const entity = role === null ? null : await findEntity(reader, what);
-  return role === null || entity === null ? null : { name: entity.name, dn: entity.dn, role };
+  const entity = value && (await findEntity(reader, what));
+  return value && entity && { name: entity.name, dn: entity.dn, ...decodeAssignment(value) };
 }
 
 async function readMembership(reader: Reader, what: InProject): Promise<Uint8Array | null> {

@@ -2,9 +2,10 @@
 
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
+import { denyPublishing } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, reply } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply } from "../../management/route.ts";
 import { type ApiMetadata, metadataSchema } from "../../schema/index.ts";
 import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
@@ -135,6 +136,12 @@ async function write(
   }
   const problem = filterChangeProblem(metadata, { [key]: value ?? "" });
   if (problem !== null) return failed("bad-request", problem);
+  if (key === "public" && value === "true") {
+    const refused = await read(context, (reader) =>
+      denyPublishing(reader, request.identity, projectIn(request)),
+    );
+    if (refused !== null) return refused;
+  }
   const denied = await denyShorterPeriod(context, request, { [key]: value });
   if (denied !== null) return denied;
   const change = key === "public" ? { public: value === "true" } : { metadata: { [key]: value } };

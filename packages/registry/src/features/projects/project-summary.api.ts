@@ -3,6 +3,7 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Identity } from "../../auth/auth.ts";
 import { subjectIn } from "../../auth/permissions.ts";
+import { seenRepositories } from "../../auth/visible-projects.ts";
 import { mayInProject, type Role } from "../../core/rbac.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { projectIn, projectParams, read, reply } from "../../management/route.ts";
@@ -22,7 +23,7 @@ export const projectSummaryRoutes: readonly Route[] = [
     operation: "getProjectSummary",
     method: "GET",
     path: `${one}/summary`,
-    access: { project: "project:read" },
+    access: { project: "project:read", filtered: true },
     schema: { params: projectParams, reply: projectSummarySchema },
     handle: summary,
   },
@@ -51,7 +52,7 @@ async function summaryOf(
   const seesMembers = mayInProject(subject, project, "member:list");
   const seesQuota = mayInProject(subject, project, "quota:read");
   return {
-    repo_count: await countRepositories(reader, project),
+    repo_count: await countRepositories(reader, project, seenRepositories(subject, project)),
     ...(seesMembers ? await memberCounts(reader, project) : {}),
     ...(seesQuota ? { quota: await quotaOf(reader, project) } : {}),
     ...(await upstreamOf(reader, project)),
@@ -99,7 +100,9 @@ async function quotaOf(reader: Snapshot, { name }: Project) {
 
 async function deletable(context: Context, request: ApiRequest): Promise<ApiReply> {
   const project = projectIn(request);
-  const count = await read(context, (reader) => countRepositories(reader, project));
+  const count = await read(context, (reader) =>
+    countRepositories(reader, project, request.repositories),
+  );
   const body: ApiProjectDeletable =
     count === 0 ? { deletable: true } : { deletable: false, message: hasRepositories(project) };
   return reply(200, body);

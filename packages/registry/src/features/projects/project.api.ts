@@ -2,11 +2,15 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Identity } from "../../auth/auth.ts";
+import { subjectIn } from "../../auth/permissions.ts";
+import { seenRepositories } from "../../auth/visible-projects.ts";
 import { pageRepositories } from "../../content/repositories/repositories.ts";
-import { roleIds } from "../../core/rbac.ts";
+import { idOfRole, type RoleGrant } from "../../core/rbac.ts";
+import type { RepositoryFilter } from "../../core/repository-limit.ts";
 import { isoTime } from "../../management/time.ts";
 import type { ApiProject } from "../../schema/index.ts";
-import { findRoles } from "../members/roles.store.ts";
+import type { Assignment } from "../members/members.store.ts";
+import { findRoles, withPermissions } from "../members/roles.store.ts";
 import { apiAllowlist } from "./allowlist.api.ts";
 import type { Project } from "./projects.store.ts";
 
@@ -18,13 +22,17 @@ export async function apiProjects(
 ): Promise<ApiProject[]> {
   const names = projects.map(({ name }) => name);
   const isUser = identity.type === "user";
-  const roles = isUser ? await findRoles(reader, identity, names) : null;
+  const roles = isUser
+    ? await withPermissions(reader, await findRoles(reader, identity, names))
+    : [];
+  const caller = await subjectIn(reader, identity, null);
   const shown = projects.map(async (project): Promise<ApiProject> => {
-    const role = roles?.get(project.name);
+    const grants = roles.filter((each) => each.project === project.name);
+    const seen = seenRepositories(caller.type === "user" ? { ...caller, grants } : caller, project);
     return {
       ...projectBody(project),
-      repo_count: await countRepositories(reader, project),
-      ...(role === undefined ? {} : roleBody(roleIds[role])),
+      repo_count: await countRepositories(reader, project, seen),
+      ...roleBody(grants),
     };
   });
   return Promise.all(shown);
@@ -50,12 +58,20 @@ export function apiMetadata({ metadata, public: isPublic }: Project) {
   return { ...metadata, public: isPublic ? "true" : "false" } as const;
 }
 
-function roleBody(role: number) {
-  return { current_user_role_id: role, current_user_role_ids: [role] };
+/** Shows the role with the most permissions. */
+function roleBody(grants: readonly (Assignment & RoleGrant)[]) {
+  const [id] = grants
+    .toSorted((a, b) => b.permissions.size - a.permissions.size)
+    .map(({ role }) => idOfRole(role));
+  return id === undefined ? {} : { current_user_role_id: id, current_user_role_ids: [id] };
 }
 
-export async function countRepositories(reader: Snapshot, { name }: Project): Promise<number> {
-  const all = { projects: [name], part: null, skip: 0, limit: 0 };
+export async function countRepositories(
+  reader: Snapshot,
+  { name }: Project,
+  repositories: RepositoryFilter,
+): Promise<number> {
+  const all = { projects: [{ name, repositories }], part: null, skip: 0, limit: 0 };
   return (await pageRepositories(reader, all)).total;
 }
 

@@ -3,11 +3,16 @@
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../auth/auth.ts";
-import { isAdmin } from "../../auth/permissions.ts";
-import { visibleProjects } from "../../auth/visible-projects.ts";
+import { isAdmin, subjectsIn } from "../../auth/permissions.ts";
+import {
+  type ReachableProject,
+  reachableProjects,
+  seenRepositories,
+} from "../../auth/visible-projects.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { mayInSystem } from "../../core/rbac.ts";
 import { formatTrashPeriod } from "../../core/trash-period.ts";
+import { denyPublishing } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { Condition } from "../../management/filter.ts";
 import { jsonList, jsonTexts } from "../../management/json-list.ts";
@@ -91,7 +96,7 @@ export const projectRoutes: readonly Route[] = [
     operation: "getProject",
     method: "GET",
     path: one,
-    access: { project: "project:read" },
+    access: { project: "project:read", filtered: true },
     schema: { params: projectParams, reply: projectSchema },
     handle: get,
   },
@@ -185,8 +190,16 @@ function conditionsOf({ name, owner, public: isPublic }: ListQuery): Condition[]
 /**
  * Returns the projects visible to the caller, by name. A pull-only robot sees those it can pull.
  */
-export function seenProjects(reader: Reader, identity: Identity): Promise<Project[]> {
-  return visibleProjects(reader, identity, ["project:read", "repository:pull"]);
+export async function seenProjects(
+  reader: Reader,
+  identity: Identity,
+): Promise<ReachableProject[]> {
+  const subjectOf = await subjectsIn(reader, identity);
+  const seen = await reachableProjects(reader, identity, ["project:read", "repository:pull"]);
+  return seen.map((each) => ({
+    ...each,
+    repositories: seenRepositories(subjectOf(each.name), each),
+  }));
 }
 
 async function exists(
@@ -283,6 +296,12 @@ async function update(
   const storage = isAdmin(request.identity) ? request.body.storage_limit || null : null;
   const problem = storage === null ? null : storageLimitProblem(storage);
   if (problem !== null) return failed("bad-request", problem);
+  if (settings.value.public === true) {
+    const refused = await read(context, (reader) =>
+      denyPublishing(reader, request.identity, projectIn(request)),
+    );
+    if (refused !== null) return refused;
+  }
   const denied = await denyShorterPeriod(context, request, settings.value.metadata);
   if (denied !== null) return denied;
   const changed = await changeProject(context.store, {

@@ -7,7 +7,7 @@ import { failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { read, reply } from "../../management/route.ts";
 import { type ApiPermissions, permissionsSchema } from "../../schema/index.ts";
-import { listRoles } from "../members/roles.store.ts";
+import { listRoles, withPermissions } from "../members/roles.store.ts";
 
 export const permissionRoutes: readonly Route[] = [
   {
@@ -22,7 +22,7 @@ export const permissionRoutes: readonly Route[] = [
 
 async function get(context: Context, { identity }: ApiRequest): Promise<ApiReply> {
   const forAdmin = isAdmin(identity);
-  if (!forAdmin && !(await isProjectAdmin(context, identity))) {
+  if (!forAdmin && !(await managesRobots(context, identity))) {
     return failed("forbidden", "only system and project administrators can list permissions");
   }
   const project = rowsOf(projectCatalogue);
@@ -32,10 +32,14 @@ async function get(context: Context, { identity }: ApiRequest): Promise<ApiReply
   return reply(200, body);
 }
 
-async function isProjectAdmin(context: Context, identity: Identity): Promise<boolean> {
+async function managesRobots(context: Context, identity: Identity): Promise<boolean> {
   if (identity.type !== "user") return false;
-  const memberships = await read(context, (reader) => listRoles(reader, identity));
-  return memberships.some(({ role }) => role === "projectAdmin");
+  const grants = await read(context, async (reader) =>
+    withPermissions(reader, await listRoles(reader, identity)),
+  );
+  return grants.some(
+    ({ permissions }) => permissions.has("robot:create") || permissions.has("robot:update"),
+  );
 }
 
 function rowsOf(catalogue: ReadonlySet<string>) {

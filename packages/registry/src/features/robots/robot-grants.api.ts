@@ -7,26 +7,36 @@ import { isAdmin, subjectIn } from "../../auth/permissions.ts";
 import type { ProjectPermission, SystemPermission } from "../../core/permission.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import type { RobotGrant } from "../../core/rbac.ts";
-import { missingFor, projectCatalogue, systemCatalogue } from "../../core/robot-permissions.ts";
+import { isLimited, limitablePermissions } from "../../core/rbac.ts";
+import { parseRepositoryLimit } from "../../core/repository-limit.ts";
+import {
+  inheritedLimit,
+  missingFor,
+  projectCatalogue,
+  systemCatalogue,
+} from "../../core/robot-permissions.ts";
 import { failed } from "../../management/failure.ts";
 import type { ApiReply } from "../../management/route.ts";
 import type { ApiRobotPermission } from "../../schema/index.ts";
 import { findProject, type Project } from "../projects/projects.store.ts";
+import type { Robot } from "./robots.store.ts";
 
 export interface Wanted {
   readonly identity: Identity;
   readonly permissions: readonly ApiRobotPermission[];
   /** The robot's project, or null for a system robot. */
   readonly project: Pick<Project, "id"> | null;
+  /** The grants that an update replaces. */
+  readonly before?: readonly RobotGrant[];
 }
 
 export async function readGrants(
   reader: Reader,
-  { identity, permissions, project }: Wanted,
+  { identity, permissions, project, before = [] }: Wanted,
 ): Promise<Result<RobotGrant[], ApiReply>> {
   const grants: RobotGrant[] = [];
   for (const permission of permissions) {
-    const grant = await readGrant(reader, identity, permission);
+    const grant = await readGrant(reader, identity, permission, before);
     if (!grant.ok) return grant;
     grants.push(grant.value);
   }
@@ -38,7 +48,8 @@ export async function readGrants(
 async function readGrant(
   reader: Reader,
   identity: Identity,
-  { kind, namespace, access }: ApiRobotPermission,
+  { kind, namespace, access, repositories }: ApiRobotPermission,
+  before: readonly RobotGrant[],
 ): Promise<Result<RobotGrant, ApiReply>> {
   const permissions = [...new Set(access.map(({ resource, action }) => `${resource}:${action}`))];
   const catalogue: ReadonlySet<string> = kind === "system" ? systemCatalogue : projectCatalogue;
@@ -49,6 +60,8 @@ async function readGrant(
   }
   if (kind === "system") {
     const grant = { kind, permissions: permissions as SystemPermission[] };
+    if (repositories?.length)
+      return err(failed("bad-request", "a system permission cannot be limited to repositories"));
     if (namespace !== "/")
       return err(failed("bad-request", "the namespace of a system permission must be /"));
     const missing = missingFor(await subjectIn(reader, identity, null), grant);
@@ -56,10 +69,58 @@ async function readGrant(
   }
   const project = await findNamespace(reader, namespace);
   if (project === "unknown") return err(unknownProject(identity, namespace));
-  const grant = { kind, project, permissions: permissions as ProjectPermission[] };
-  const missing = missingFor(await subjectIn(reader, identity, project?.name ?? null), grant);
-  if (missing !== null) return err(notOwn(identity, missing, namespace));
-  return ok({ ...grant, project: project?.id ?? "*" });
+  const whole = {
+    kind,
+    project: project?.id ?? "*",
+    permissions: permissions as ProjectPermission[],
+  } as const;
+  const parsed = repositories && parseRepositoryLimit(repositories, project?.name);
+  if (parsed?.ok === false) return err(failed("bad-request", parsed.error));
+  const limit = parsed?.value ?? inheritedLimit(before, whole);
+  if (limit === null) {
+    const remedy = "give repositories in each permission, or [] for all";
+    return err(
+      failed("bad-request", `the robot has several repository limits in ${namespace}; ${remedy}`),
+    );
+  }
+  const grant = limit.length === 0 ? whole : { ...whole, repositories: limit };
+  const missing = missingFor(await subjectIn(reader, identity, project?.name ?? null), {
+    ...grant,
+    project,
+  });
+  if (missing === null) return ok(grant);
+  return err(
+    notOwn(identity, missing, `${namespace} for ${limit.join(", ") || "all repositories"}`),
+  );
+}
+
+/** Returns a 403 reply if the caller would gain a permission by logging in as the robot. */
+export async function denyRobotTakeover(
+  reader: Reader,
+  identity: Identity,
+  robot: Robot,
+): Promise<ApiReply | null> {
+  // Only administrators can update a system robot.
+  if (robot.project === null) return null;
+  const project = { ...robot.project, public: false };
+  const subject = await subjectIn(reader, identity, project.name);
+  for (const grant of robot.grants) {
+    const missing = missingFor(subject, grant.kind === "system" ? grant : { ...grant, project });
+    if (missing === null) continue;
+    const cause = `it has the permission ${missing} where ${actorOf(identity)} does not`;
+    return failed("forbidden", `cannot change robot ${robot.name}: ${cause}`);
+  }
+  return null;
+}
+
+/** Returns a warning for each permission that a limit switches off. */
+export function limitWarnings(grants: readonly RobotGrant[]): string[] {
+  const given = new Set(
+    grants.filter(isLimited).flatMap((grant) => grant.permissions as ProjectPermission[]),
+  );
+  return [...given]
+    .filter((permission) => !limitablePermissions.has(permission))
+    .map((permission) => `${permission}: it concerns the whole project, but the robot is limited`);
 }
 
 /** Returns null for `*`, which means all projects. */

@@ -42,6 +42,7 @@ async function apiPermissions(reader: Reader, { grants }: Robot): Promise<ApiRob
     });
     if (grant.kind === "system") return { kind: "system", namespace: "/", access };
     const namespace = grant.project === "*" ? "*" : names.get(grant.project);
-    return namespace === undefined ? [] : { kind: "project", namespace, access };
+    const limit = grant.repositories && { repositories: [...grant.repositories] };
+    return namespace === undefined ? [] : { kind: "project", namespace, access, ...limit };
   });
 }

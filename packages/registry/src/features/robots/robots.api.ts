@@ -1,5 +1,5 @@
 // The routes of /api/v2.0/robots. A robot belongs to the system or to a project, whose
-// administrators manage it.
+// administrators manage it. A caller with a repository limit manages only the robots within that limit.
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
@@ -7,7 +7,8 @@ import { actorOf } from "../../auth/auth.ts";
 import { robotNameGrammar } from "../../auth/robot-login.ts";
 import { type MadeSecret, makeRobotSecret, robotSecretWeakness } from "../../auth/robot-secrets.ts";
 import type { Action } from "../../core/permission.ts";
-import { addsPermissions } from "../../core/robot-permissions.ts";
+import { allRepositories, type RepositoryFilter } from "../../core/repository-limit.ts";
+import { addsPermissions, isWithinLimit } from "../../core/robot-permissions.ts";
 import { authorize } from "../../management/authorization.ts";
 import { denyIfOutlived, durationDaysWithin } from "../../management/delegation.ts";
 import { authFailed, commitFailed, failed } from "../../management/failure.ts";
@@ -34,7 +35,7 @@ import {
 } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { apiRobot, creatorTypeOf } from "./robot.api.ts";
-import { readGrants } from "./robot-grants.api.ts";
+import { denyRobotTakeover, limitWarnings, readGrants } from "./robot-grants.api.ts";
 import {
   changeRobot,
   createRobot,
@@ -139,7 +140,10 @@ async function list(context: Context, request: ApiRequest<unknown, PageQuery>): 
   if (!owner.ok) return owner.error;
   const conditions = filter.value.filter(({ field }) => field !== "Level" && field !== "ProjectID");
   return read(context, async (reader) => {
-    const robots = await listRobots(reader, owner.value);
+    const { project, repositories } = owner.value;
+    const robots = (await listRobots(reader, project)).filter(({ grants }) =>
+      isWithinLimit(grants, repositories),
+    );
     const found = robots.filter((robot) => matches(conditions, filterFields(robot)));
     const { robot_name_prefix: prefix } = await readConfiguration(reader);
     const page = pageOf(found.sort(comparatorOf(query.sort, sortFields, "name")), query);
@@ -183,30 +187,37 @@ interface RobotScope {
   readonly project: string | number | null;
 }
 
-/** Authorizes the action on the robots of a scope. Returns the project, or null for the system. */
+/** Authorizes the action on the robots of a scope. The project is null for the system. */
 async function authorizeIn(
   context: Context,
   { identity }: Pick<ApiRequest, "identity">,
   { action, project }: RobotScope,
-): Promise<Result<RobotProject | null, ApiReply>> {
+): Promise<Result<{ project: RobotProject | null; repositories: RepositoryFilter }, ApiReply>> {
   const permission = `robot:${action}` as const;
-  const access = project === null ? { system: permission } : { project: permission };
+  const access =
+    project === null ? { system: permission } : { project: permission, filtered: true as const };
   const authorized = await authorize(context, access, {
     identity,
     project: project ?? "",
     isName: true,
   });
-  if (!authorized.ok || authorized.value === null) return authorized;
-  const { id, name } = authorized.value;
-  return ok({ id, name });
+  if (!authorized.ok) return authorized;
+  if (authorized.value === null) return ok({ project: null, repositories: allRepositories });
+  const { id, name, repositories } = authorized.value;
+  return ok({ project: { id, name }, repositories });
 }
 
-/** Returns the robot in the path if the caller may perform the action on it. */
+const beyondLimit = failed(
+  "forbidden",
+  "you can manage only robots that are limited to your own repositories",
+);
+
+/** Returns the robot in the path if the caller may act on it. `managed` is the caller's own limit. */
 export async function findFor(
   context: Context,
   request: ApiRequest<RobotParams>,
   action: Action,
-): Promise<Result<Robot, ApiReply>> {
+): Promise<Result<Robot & { readonly managed: RepositoryFilter }, ApiReply>> {
   const { robot: id } = request.params;
   const robot = await read(context, (reader) => findRobot(reader, id));
   if (robot === null) {
@@ -216,7 +227,14 @@ export async function findFor(
   }
   const project = robot.project?.id ?? null;
   const authorized = await authorizeIn(context, request, { action, project });
-  return authorized.ok ? ok(robot) : authorized;
+  if (!authorized.ok) return authorized;
+  const managed = authorized.value.repositories;
+  if (!isWithinLimit(robot.grants, managed)) return err(beyondLimit);
+  // An update can give the caller the robot's login: a new secret, or a workload identity rule.
+  const denied =
+    action === "update" &&
+    (await read(context, (reader) => denyRobotTakeover(reader, request.identity, robot)));
+  return denied ? err(denied) : ok({ ...robot, managed });
 }
 
 const nameRule =
@@ -242,9 +260,10 @@ async function create(
     return failed("forbidden", "only users and robots can create robots");
   }
   if (!robotNameGrammar.test(body.name)) return failed("bad-request", nameRule);
-  const wanted = { identity, permissions: body.permissions, project: owner.value };
+  const wanted = { identity, permissions: body.permissions, project: owner.value.project };
   const grants = await read(context, (reader) => readGrants(reader, wanted));
   if (!grants.ok) return grants.error;
+  if (!isWithinLimit(grants.value, owner.value.repositories)) return beyondLimit;
   const configuration = await read(context, readConfiguration);
   const by = changeBy(context, request);
   // The default duration is shortened to fit the caller's lifetime. A requested one is never changed.
@@ -259,7 +278,7 @@ async function create(
   const { secret, hash, warnings } = made.value;
   const created = await createRobot(context.store, {
     name: body.name,
-    project: owner.value,
+    project: owner.value.project,
     description: body.description ?? "",
     durationDays,
     disabled: body.disable ?? false,
@@ -269,10 +288,10 @@ async function create(
     ...by,
   });
   if (!created.ok) return robotFailed(created.error);
-  return withWarnings(
-    createdReply(created.value, secret, configuration.robot_name_prefix),
-    warnings,
-  );
+  return withWarnings(createdReply(created.value, secret, configuration.robot_name_prefix), [
+    ...warnings,
+    ...limitWarnings(grants.value),
+  ]);
 }
 
 /** Uses the requested secret unless it is empty or weak. The reply has the secret in either case. */
@@ -310,7 +329,7 @@ async function get(context: Context, request: ApiRequest<RobotParams>): Promise<
   });
 }
 
-/** Replaces the whole robot, as in Harbor. Only an omitted duration stays unchanged. */
+/** Replaces the whole robot, as in Harbor. Only an omitted duration or limit stays unchanged. */
 async function update(
   context: Context,
   request: ApiRequest<RobotParams, unknown, ApiRobotRequest>,
@@ -327,9 +346,15 @@ async function update(
   const durationDays = body.duration ?? robot.durationDays;
   const problem = durationProblem(durationDays);
   if (problem !== null) return failed("bad-request", problem);
-  const wanted = { identity, permissions: body.permissions, project: robot.project };
+  const wanted = {
+    identity,
+    permissions: body.permissions,
+    project: robot.project,
+    before: robot.grants,
+  };
   const grants = await read(context, (reader) => readGrants(reader, wanted));
   if (!grants.ok) return grants.error;
+  if (!isWithinLimit(grants.value, robot.managed)) return beyondLimit;
   const fields = {
     description: body.description ?? "",
     durationDays,
@@ -340,7 +365,9 @@ async function update(
   const denied = gainsAccess(robot, changed)
     ? denyIfOutlived(identity, changed, "extend, enable or add permissions to a robot")
     : null;
-  return denied ?? change(context, request, fields);
+  return (
+    denied ?? withWarnings(await change(context, request, fields), limitWarnings(grants.value))
+  );
 }
 
 /** Returns true if the change enables the robot, extends its life or adds a permission. */
@@ -359,7 +386,6 @@ async function refresh(
 ): Promise<ApiReply> {
   const found = await findFor(context, request, "update");
   if (!found.ok) return found.error;
-  // Permissions need no check: a caller with `robot:update` has all that the robot can have.
   const denied = denyIfOutlived(request.identity, found.value, "refresh the secret of a robot");
   if (denied !== null) return denied;
   const own = request.body.secret ?? "";

@@ -7,6 +7,7 @@ import { err, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { RobotGrant } from "../../core/rbac.ts";
+import { isLimited } from "../../core/rbac.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
@@ -17,6 +18,8 @@ import { findProject } from "../projects/projects.store.ts";
 import { robotKey, robotNameKey, robotNamesRange, workloadRulesKey } from "./robot-keys.store.ts";
 
 const robotVersion = 1;
+/** A release without limits must refuse a limited robot's record, or it would give the whole project. */
+const limitedVersion = 2;
 
 export interface Robot {
   readonly id: number;
@@ -49,6 +52,10 @@ type RobotRecord = Robot & { readonly birthTs: string };
 
 const projectIdOf = (project: RobotProject | null): number => project?.id ?? 0;
 
+function encodeRobot(record: RobotRecord): Uint8Array {
+  return encodeJson(record.grants.some(isLimited) ? limitedVersion : robotVersion, record);
+}
+
 function robotIn({ birthTs: _, ...robot }: RobotRecord): Robot {
   return robot;
 }
@@ -77,7 +84,7 @@ export async function findRobot(reader: Reader, id: number): Promise<Robot | nul
 async function findRecord(reader: Reader, id: number): Promise<RobotRecord | null> {
   if (!isSequenceNumber(id)) return null;
   const value = await reader.get(robotKey(id));
-  return value === null ? null : decodeJson<RobotRecord>(value, robotVersion);
+  return value === null ? null : decodeJson<RobotRecord>(value, limitedVersion);
 }
 
 /** `project` is null for a system robot. */
@@ -109,7 +116,7 @@ export async function listRobots(reader: Reader, project: RobotProject | null): 
   const values = await reader.getMany(entries.map(({ value }) => robotKey(decodeNumber(value))));
   return values
     .filter((value) => value !== null)
-    .map((value) => robotIn(decodeJson<RobotRecord>(value, robotVersion)));
+    .map((value) => robotIn(decodeJson<RobotRecord>(value, limitedVersion)));
 }
 
 function decodeNumber(value: Uint8Array): number {
@@ -152,7 +159,7 @@ export function createRobot(
     const id = await nextNumber(transaction, robotSequence);
     const robot: Robot = { ...given, id, createdMs: nowMs, updatedMs: nowMs };
     const birthTs = String(transaction.startTs);
-    transaction.put(robotKey(id), encodeJson(robotVersion, { ...robot, birthTs }));
+    transaction.put(robotKey(id), encodeRobot({ ...robot, birthTs }));
     const nameKey = robotNameKey(projectIdOf(project), name);
     transaction.put(nameKey, encodeJson(robotVersion, { id }));
     addEvent(transaction, robot, { operation: "create", actor, nowMs });
@@ -178,7 +185,7 @@ export async function updateRobot(
   const record = await findRecord(transaction, id);
   if (record === null) return err({ code: "robot-unknown" });
   const changed = { ...record, ...change, updatedMs: nowMs };
-  transaction.put(robotKey(id), encodeJson(robotVersion, changed));
+  transaction.put(robotKey(id), encodeRobot(changed));
   addEvent(transaction, changed, { operation: "update", actor, nowMs });
   return ok(robotIn(changed));
 }
@@ -191,7 +198,7 @@ export async function replaceSecretHash(
 ): Promise<void> {
   const record = await findRecord(transaction, id);
   if (record?.secretHash !== from) return;
-  transaction.put(robotKey(id), encodeJson(robotVersion, { ...record, secretHash: to }));
+  transaction.put(robotKey(id), encodeRobot({ ...record, secretHash: to }));
 }
 
 export function deleteRobot(

@@ -128,7 +128,7 @@ export const scannerRoutes: readonly Route[] = [
     operation: "getScannerOfProject",
     method: "GET",
     path: ofProject,
-    access: { project: "scanner:read" },
+    access: { project: "scanner:read", filtered: true },
     schema: { params: projectParams, reply: scannerSchema },
     handle: getOfProject,
   },

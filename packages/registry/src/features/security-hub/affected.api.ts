@@ -60,6 +60,7 @@ async function affected(
     for (const { project, after } of projects.value) {
       for await (const image of scannedImages(source, project.name, after)) {
         signal.throwIfAborted();
+        if (!project.repositories.has(image.repository)) continue;
         const findings =
           image.scan.result.summary.total === 0 ? [] : await findingsOf(source, image);
         for (const finding of findings) {

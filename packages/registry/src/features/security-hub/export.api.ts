@@ -1,5 +1,5 @@
 // Harbor's CSV export of a project's vulnerabilities. Only the requester can see an export, and only
-// while it has the permission in the project.
+// while it has the permission in all the repositories that the export could cover.
 
 import { Readable } from "node:stream";
 import { assert, err, ok, type Result } from "@sampan/env";
@@ -9,7 +9,8 @@ import type { Identity } from "../../auth/auth.ts";
 import { subjectIn } from "../../auth/permissions.ts";
 import { findRuleProblem } from "../../content/tags/rule-matches.ts";
 import { patternProblem } from "../../core/pattern-check.ts";
-import { mayInProject } from "../../core/rbac.ts";
+import { repositoriesFor } from "../../core/rbac.ts";
+import { coversLimit, limitOf } from "../../core/repository-limit.ts";
 import { emitJobEvent } from "../../jobs/actor.ts";
 import { addExecution, listExecutions, numbersSetting } from "../../jobs/executions.ts";
 import type { Vendor } from "../../jobs/job-keys.ts";
@@ -96,10 +97,15 @@ async function findFilterProblem(
   if (project === null) return "the project was deleted";
   const selectors = (text: string) => [{ pattern: exportPattern(text), excludes: false }];
   const rule = { repositories: selectors(given.repositories), tags: selectors(given.tags) };
-  return (
-    (await findRuleProblem(reader, project.name, rule)) ??
-    patternProblem(exportPattern(given.cveIds), { kind: "vulnerability" })
-  );
+  // The full check consults all names in the project, so its result could reveal one.
+  const problem =
+    given.limit === undefined
+      ? await findRuleProblem(reader, project.name, rule)
+      : (patternProblem(exportPattern(given.repositories), {
+          kind: "repository",
+          project: project.name,
+        }) ?? patternProblem(exportPattern(given.tags), { kind: "tag" }));
+  return problem ?? patternProblem(exportPattern(given.cveIds), { kind: "vulnerability" });
 }
 
 async function start(
@@ -111,12 +117,13 @@ async function start(
     return failed("bad-request", "projects must hold exactly one project id");
   }
   const asked = { identity, project: projectId, isName: false };
-  const allowed = await authorize(context, { project: "export-cve:create" }, asked);
+  const allowed = await authorize(context, { project: "export-cve:create", filtered: true }, asked);
   if (!allowed.ok) return allowed.error;
   if (headers["x-scan-data-type"] !== scanExportDataType) {
     return failed("bad-request", `the X-Scan-Data-Type header must be "${scanExportDataType}"`);
   }
   const { vendor, name } = requesterOf(identity);
+  const limit = allowed.value && limitOf(allowed.value.repositories);
   const parameters: ExportParameters = {
     owner: `${vendor.type}/${vendor.id}`,
     projectId,
@@ -124,6 +131,7 @@ async function start(
     repositories: body.repositories ?? "",
     tags: body.tags ?? "",
     cveIds: body.cveIds ?? "",
+    ...(limit && { limit }),
   };
   const problem = await read(context, (reader) => findFilterProblem(reader, parameters));
   if (problem !== null) return failed("bad-request", problem);
@@ -143,7 +151,11 @@ async function start(
       await addExecution(transaction, {
         vendor,
         trigger: "MANUAL",
-        attributes: { project_id: projectId, job_name: body.job_name ?? "" },
+        attributes: {
+          project_id: projectId,
+          job_name: body.job_name ?? "",
+          ...(limit && { limit }),
+        },
         tasks: [{ kind: scanDataExport, parameters }],
         nowMs,
       }),
@@ -236,7 +248,8 @@ async function findOwn(
 async function mayRead(reader: Reader, identity: Identity, execution: Execution): Promise<boolean> {
   const project = await findProjectById(reader, Number(execution.attributes["project_id"]));
   const subject = await subjectIn(reader, identity, project?.name ?? null);
-  return mayInProject(subject, project, "export-cve:read");
+  const limit = execution.attributes["limit"] as ExportParameters["limit"];
+  return coversLimit(repositoriesFor(subject, project, "export-cve:read"), limit);
 }
 
 /** Returns null if the export has not succeeded or its file has expired. */

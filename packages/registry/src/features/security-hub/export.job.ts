@@ -4,6 +4,7 @@
 import { assert, type Env, errorMessage } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
+import { filterOf } from "../../core/repository-limit.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -30,6 +31,8 @@ export type ExportParameters = {
   readonly repositories: string;
   readonly tags: string;
   readonly cveIds: string;
+  /** The requester's repository limit, if it has one. */
+  readonly limit?: readonly string[];
 };
 
 /** The attributes that a successful run adds to its execution. */
@@ -92,9 +95,11 @@ async function* linesOf(
 
   const { csvHeader, findingLine } = await import("./export-csv.ts");
   yield [csvHeader];
+  const allowed = filterOf(parameters.limit);
   for await (const image of scannedImages(source, project.name)) {
     signal.throwIfAborted();
     const { repository, digest } = image;
+    if (!allowed.has(repository)) continue;
     const { summary, scanner } = image.scan.result;
     if (summary.total === 0 || !hasRepository(repository.slice(project.name.length + 1))) continue;
     if (hasTag !== null) {

@@ -75,6 +75,7 @@ async function search(
           // Pulls are served between two images.
           await setImmediate();
           signal.throwIfAborted();
+          if (!project.repositories.has(image.repository)) continue;
           const found = await read(context, (it) => readImagePackages(it, source.reports, image));
           if (found.type === "not-scanned") images.not_scanned += 1;
           if (found.type === "external") images.external += 1;

@@ -7,13 +7,12 @@
 import { err, ok, type Result } from "@sampan/env";
 import { parseDigest, parseRepositoryName } from "@sampan/oci/model";
 import type { Identity } from "../../auth/auth.ts";
-import { visibleProjects } from "../../auth/visible-projects.ts";
+import { type ReachableProject, reachableProjects } from "../../auth/visible-projects.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { authorize } from "../../management/authorization.ts";
 import { failed } from "../../management/failure.ts";
 import { type ApiReply, type Context, read } from "../../management/route.ts";
-import type { Project } from "../projects/projects.store.ts";
 
 export const pagedSearchParameters = {
   /** The name of the only project to search. */
@@ -27,22 +26,25 @@ export const pagedSearchParameters = {
 export const searchMsMax = 2_000;
 const permission = "artifact-addition:read";
 
-/** Returns the projects that remain to be searched, each with the last image already searched. */
+/**
+ * Returns the projects that remain to be searched, each with the last image already searched. An image
+ * outside a project's `repositories` must not be searched, nor become the cursor.
+ */
 export async function remainingProjects(
   context: Context,
   identity: Identity,
   query: { readonly project?: string; readonly after?: string },
-): Promise<Result<{ project: Project; after: ManifestOf | null }[], ApiReply>> {
+): Promise<Result<{ project: ReachableProject; after: ManifestOf | null }[], ApiReply>> {
   const after = query.after === undefined ? null : parseCursor(query.after);
   if (query.after !== undefined && after === null) {
     return err(failed("bad-request", "invalid after: use the value from the Link header"));
   }
-  let projects: readonly Project[];
+  let projects: readonly ReachableProject[];
   if (query.project === undefined) {
-    projects = await read(context, (reader) => visibleProjects(reader, identity, [permission]));
+    projects = await read(context, (reader) => reachableProjects(reader, identity, [permission]));
   } else {
     const asked = { identity, project: query.project, isName: true };
-    const allowed = await authorize(context, { project: permission }, asked);
+    const allowed = await authorize(context, { project: permission, filtered: true }, asked);
     if (!allowed.ok) return allowed;
     projects = allowed.value === null ? [] : [allowed.value];
   }

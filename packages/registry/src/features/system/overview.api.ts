@@ -5,6 +5,7 @@ import type { RepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import type { Identity } from "../../auth/auth.ts";
 import { isAdmin } from "../../auth/permissions.ts";
+import type { ReachableProject } from "../../auth/visible-projects.ts";
 import { countArtifacts } from "../../content/manifests/push-times.ts";
 import { pageRepositories, pageRepositoryNames } from "../../content/repositories/repositories.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
@@ -80,9 +81,9 @@ async function statistics(
  */
 async function closedOf(
   reader: Snapshot,
-  seen: readonly Project[],
+  seen: readonly ReachableProject[],
   identity: Identity,
-): Promise<readonly Project[]> {
+): Promise<readonly ReachableProject[]> {
   const closed = seen.filter((project) => !project.public);
   if (isAdmin(identity)) return closed;
   if (identity.type !== "user") return [];
@@ -91,9 +92,11 @@ async function closedOf(
 }
 
 /** Counts the repositories of the projects, or of all projects if `projects` is null. */
-async function countIn(reader: Snapshot, projects: readonly Project[] | null): Promise<number> {
-  const names = projects?.map(({ name }) => name) ?? null;
-  const count = { projects: names, part: null, skip: 0, limit: 0 };
+async function countIn(
+  reader: Snapshot,
+  projects: readonly ReachableProject[] | null,
+): Promise<number> {
+  const count = { projects, part: null, skip: 0, limit: 0 };
   return (await pageRepositories(reader, count)).total;
 }
 
@@ -118,12 +121,12 @@ async function search(
 
 async function findRepositories(
   reader: Snapshot,
-  seen: readonly Project[],
+  seen: readonly ReachableProject[],
   { identity, query }: ApiRequest<unknown, XStatic<typeof searchQuery>>,
 ): Promise<ApiSearchRepository[]> {
   if (seen.length === 0) return [];
   const { names } = await pageRepositoryNames(reader, {
-    projects: isAdmin(identity) ? null : seen.map(({ name }) => name),
+    projects: isAdmin(identity) ? null : seen,
     part: query.q,
     skip: 0,
     limit: foundMax,

@@ -146,7 +146,7 @@ async function list(
 async function maySeeUsers(context: Context, request: ApiRequest): Promise<boolean> {
   const asked = { identity: request.identity, project: projectIn(request).id, isName: false };
   for (const project of ["member:list", "repository:push"] as const) {
-    if ((await authorize(context, { project }, asked)).ok) return true;
+    if ((await authorize(context, { project, filtered: true }, asked)).ok) return true;
   }
   return false;
 }

@@ -5,7 +5,7 @@ import { actorOf } from "../../auth/auth.ts";
 import { tooMany } from "../../auth/failure.ts";
 import { newPasswordWeakness } from "../../auth/passwords.ts";
 import { subjectIn } from "../../auth/permissions.ts";
-import { mayInProject, mayInSystem, permissionsOfRole } from "../../core/rbac.ts";
+import { mayInSystem, permissionsOfRole, repositoriesFor } from "../../core/rbac.ts";
 import { systemCatalogue } from "../../core/robot-permissions.ts";
 import { findAsked } from "../../management/authorization.ts";
 import { denyIfExpiringToken, denyTakeover } from "../../management/delegation.ts";
@@ -104,7 +104,12 @@ async function permissions(
     if (project === null) return reply(200, []);
     const subject = await subjectIn(reader, identity, project.name);
     const all = [...permissionsOfRole("projectAdmin")];
-    return reply(200, shown(all.filter((each) => mayInProject(subject, project, each))));
+    const held = all.flatMap((permission) => {
+      const { none, patterns } = repositoriesFor(subject, project, permission);
+      const limit = patterns.length === 0 ? {} : { repositories: patterns };
+      return none ? [] : shown([permission]).map((each) => ({ ...each, ...limit }));
+    });
+    return reply(200, held);
   });
 }
 

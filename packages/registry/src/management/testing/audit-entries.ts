@@ -9,9 +9,7 @@ import type { Api } from "./api-world.ts";
 /** The sequencer retries a failure for ever, so without this a broken test would hang. */
 const drainTimeoutMs = 60_000;
 
-/** Returns up to 1,000 entries that match the filter `q`, oldest first. */
-export async function auditEntries(api: Api, q: string): Promise<ApiEvent[]> {
-  const { env, store } = api;
+export async function drainOutbox({ env, store }: Pick<Api, "env" | "store">): Promise<void> {
   const stop = new AbortController();
   const running = createSequencer(env, { store }, { owner: "test" }).run(stop.signal);
   const deadlineMs = env.clock.monotonic() + drainTimeoutMs;
@@ -28,6 +26,11 @@ export async function auditEntries(api: Api, q: string): Promise<ApiEvent[]> {
     stop.abort();
     await running;
   }
+}
+
+/** Returns up to 1,000 entries that match the filter `q`, oldest first. */
+export async function auditEntries(api: Api, q: string): Promise<ApiEvent[]> {
+  await drainOutbox(api);
   const query = new URLSearchParams({ q, page_size: "0" });
   const response = await api.call(`GET /api/v2.0/auditlog-exts?${query}`);
   equal(response.status, 200, response.text);

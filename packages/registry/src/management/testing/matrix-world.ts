@@ -31,6 +31,7 @@ export interface MatrixWorld extends AuthWorld {
    * expects.
    */
   ask(request: SampleRequest, authorization: string | null): Promise<string>;
+  send(request: SampleRequest, authorization: string | null): Promise<Answer>;
 }
 
 export function withRegistry(body: (world: MatrixWorld) => Promise<void>): Promise<void> {
@@ -63,7 +64,13 @@ export function withRegistry(body: (world: MatrixWorld) => Promise<void>): Promi
         await pushImage(store, repository(`${name}/app`), testImage("one"), ["v1"]);
       }
       const ask: MatrixWorld["ask"] = (sample, login) => answerTo({ port, agent }, sample, login);
-      await body({ ...world, team, library, ask });
+      await body({
+        ...world,
+        team,
+        library,
+        ask,
+        send: (sample, login) => send({ port, agent }, sample, login),
+      });
     } finally {
       registry.endStreams();
       agent.destroy();
@@ -207,6 +214,7 @@ function robotNamed(name: string, grants: readonly RobotGrant[]) {
 export async function makeRobot(
   world: MatrixWorld,
   permissions: readonly string[],
+  repositories?: readonly string[],
 ): Promise<string> {
   made += 1;
   const name = `robot-${made}`;
@@ -214,10 +222,30 @@ export async function makeRobot(
   const ofProject = permissions.filter((permission) => !permission.startsWith("/"));
   const grants: RobotGrant[] = [
     { kind: "system", permissions: ofSystem.map((word) => word.slice(1) as SystemPermission) },
-    { kind: "project", project: world.team.id, permissions: ofProject as ProjectPermission[] },
+    {
+      kind: "project",
+      project: world.team.id,
+      permissions: ofProject as ProjectPermission[],
+      repositories,
+    },
   ];
   const { secret, hash } = makeRobotSecret(world.env);
   const given = grants.filter((grant) => grant.permissions.length > 0);
   value(await createRobot(world.store, { ...robotNamed(name, given), secretHash: hash }));
   return basic(`robot$${name}`, secret);
+}
+
+/** Creates a user who is a project administrator of both projects, but only for these repositories. */
+export async function makeLimitedUser(
+  world: MatrixWorld,
+  repositories: readonly string[],
+): Promise<string> {
+  made += 1;
+  const { id: userId, authorization } = await world.addUser(`limited-${made}`);
+  for (const { name: project } of [world.team, world.library]) {
+    value(
+      await addMember(world.store, { project, userId, role: "projectAdmin", repositories, ...by }),
+    );
+  }
+  return authorization;
 }

@@ -19,6 +19,8 @@ export type Caller = (typeof callers)[number];
 export interface MatrixRow {
   /** A management operation, optionally followed by a slash and a variant; or `GET /v2/…`. */
   readonly name: string;
+  /** The operation names no repository, but admits a limited member and filters its response. */
+  readonly isFiltered: boolean;
   /** `ok`, `401` or `403`, in the order of `callers`. */
   readonly private: readonly string[];
   /** The same for a public project, or null if the operation involves no project. */
@@ -38,7 +40,7 @@ export function readMatrix(): MatrixRow[] {
 const answers = /^(?:ok|401|403)$/;
 
 function readRow(line: string): MatrixRow {
-  const [left = "", middle = "", right = ""] = line.split("|").map((part) => part.trim());
+  const [left = "", middle = "", right = "", mark] = line.split("|").map((part) => part.trim());
   // The name may hold a space: `GET /v2/`.
   const words = left.split(/\s+/);
   const own = words.slice(-callers.length);
@@ -53,6 +55,7 @@ function readRow(line: string): MatrixRow {
   assert(robots[0] !== "", `a row says nothing of robots: ${line}`);
   return {
     name: words.slice(0, -callers.length).join(" "),
+    isFiltered: mark === "filtered",
     private: own,
     public: inPublic ? [...open, ...own.slice(open.length)] : null,
     robots: robots[0] === "anybody" || robots[0] === "never" ? robots[0] : robots,

@@ -22,6 +22,8 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   RetentionExecution: ["status_message", "total", "retained", ...retentionCounts],
   RetentionExecutionTask: retentionCounts,
   ProjectMemberEntity: ["sampan_ldap_group_dn"],
+  Permission: ["repositories"],
+  RobotPermission: ["repositories"],
   SBOMOverview: ["error", "cyclonedx_digest"],
   NativeReportSummary: ["coverage", "error"],
   SecuritySummary: ["not_covered_cnt"],

@@ -62,7 +62,7 @@ interface Named {
   readonly shown: string;
 }
 
-/** A copy exposes the content, so the caller must be allowed to pull it from the source project. */
+/** A copy exposes the content, so the caller must be allowed to pull it from its source. */
 const needed: readonly ProjectPermission[] = ["artifact:read", "repository:pull"];
 
 async function sourceOf(
@@ -80,7 +80,7 @@ async function sourceOf(
     );
   }
   for (const permission of needed) {
-    const asked = { identity, project, isName: true };
+    const asked = { identity, project, isName: true, repository: named.repository };
     const allowed = await authorize(context, { project: permission }, asked);
     if (!allowed.ok) return allowed;
   }

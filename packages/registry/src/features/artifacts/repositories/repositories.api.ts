@@ -4,6 +4,7 @@ import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../../auth/auth.ts";
 import { isAdmin } from "../../../auth/permissions.ts";
+import type { ReachableProject } from "../../../auth/visible-projects.ts";
 import type { Repository } from "../../../content/repositories/repositories.ts";
 import { commitFailed, failed, tagImmutable } from "../../../management/failure.ts";
 import { jsonList, jsonTexts } from "../../../management/json-list.ts";
@@ -11,13 +12,12 @@ import { listed } from "../../../management/listing.ts";
 import { numberOf } from "../../../management/number.ts";
 import { type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../../management/route.ts";
+import { projectIn, projectParams, reachedIn, read, reply } from "../../../management/route.ts";
 import { isoTime } from "../../../management/time.ts";
 import type { ApiRepository, ApiRepositoryUpdate } from "../../../schema/index.ts";
 import { arrayOf, repositorySchema, repositoryUpdateSchema } from "../../../schema/index.ts";
 import { purgedSchema } from "../../../schema/trash.ts";
 import { seenProjects } from "../../projects/projects.api.ts";
-import type { Project } from "../../projects/projects.store.ts";
 import { startRepositoryDeletion } from "../../projects/repository-deletions.job.ts";
 import { pathOf } from "../../trash/entries/keys.store.ts";
 import {
@@ -49,7 +49,7 @@ export const repositoryRoutes: readonly Route[] = [
     operation: "listRepositories",
     method: "GET",
     path: repositoriesPath,
-    access: { project: "repository:list" },
+    access: { project: "repository:list", filtered: true },
     schema: { params: projectParams, query: listQuery, reply: arrayOf(repositorySchema) },
     handle: list,
   },
@@ -91,7 +91,7 @@ async function list(
   context: Context,
   request: ApiRequest<XStatic<typeof projectParams>, PageQuery>,
 ): Promise<ApiReply> {
-  return read(context, (reader) => answer(reader, [projectIn(request)], request));
+  return read(context, (reader) => answer(reader, [reachedIn(request)], request));
 }
 
 async function listAll(
@@ -108,13 +108,13 @@ async function listAll(
 export async function projectsSeen(
   reader: Snapshot,
   identity: Identity,
-): Promise<readonly Project[] | null> {
+): Promise<readonly ReachableProject[] | null> {
   return isAdmin(identity) ? null : await seenProjects(reader, identity);
 }
 
 async function answer(
   reader: Snapshot,
-  projects: readonly Project[] | null,
+  projects: readonly ReachableProject[] | null,
   request: ApiRequest<unknown, PageQuery>,
 ): Promise<ApiReply> {
   const { url, query } = request;

@@ -5,6 +5,7 @@ import { parseDigest } from "@sampan/oci/model";
 import { listBlobRepositories } from "../../../content/blobs/blob-links.ts";
 import { countPushes } from "../../../content/manifests/push-times.ts";
 import {
+  type FilteredProject,
   findRepository,
   listRepositories,
   pageRepositories,
@@ -13,7 +14,7 @@ import {
 import { type ProjectName, projectOf } from "../../../core/project-name.ts";
 import { type Listing, scanPages } from "../../../management/listing.ts";
 import { numberOf } from "../../../management/number.ts";
-import { findProjects, type Project } from "../../projects/projects.store.ts";
+import { findProjects } from "../../projects/projects.store.ts";
 import { readPullCounts } from "../../pulls/pulls.store.ts";
 import { readDescriptions } from "./repository-descriptions.store.ts";
 
@@ -38,9 +39,8 @@ const holdersMax = 1_000;
 /** If `projects` is null, lists the repositories of all projects. */
 export function repositoriesOf(
   reader: Snapshot,
-  projects: readonly Project[] | null,
+  projects: readonly FilteredProject[] | null,
 ): Listing<ListedRepository> {
-  const names = projects?.map(({ name }) => name) ?? null;
   const sorts = {
     name: ({ name }: ListedRepository) => name,
     creation_time: ({ createdMs }: ListedRepository) => createdMs,
@@ -75,13 +75,13 @@ export function repositoriesOf(
       }));
     },
     page: async (page) => {
-      const found = await pageRepositories(reader, { projects: names, ...page });
+      const found = await pageRepositories(reader, { projects, ...page });
       return { items: found.repositories, total: found.total };
     },
     async *scan({ part, fields, conditions }) {
       const blob = conditions.find(({ field }) => field === "blob_digest");
-      const all = part === null ? scanAll(reader, names) : scanPages(listing, part);
-      const batches = blob?.type === "is" ? [await findHolders(reader, names, blob.value)] : all;
+      const all = part === null ? scanAll(reader, projects) : scanPages(listing, part);
+      const batches = blob?.type === "is" ? [await findHolders(reader, projects, blob.value)] : all;
       for await (const found of batches) {
         for (let start = 0; start < found.length; start += batchItems) {
           yield await withCounts(reader, found.slice(start, start + batchItems), fields);
@@ -94,15 +94,17 @@ export function repositoriesOf(
 
 async function findHolders(
   reader: Snapshot,
-  projects: readonly ProjectName[] | null,
+  projects: readonly FilteredProject[] | null,
   blobDigest: string,
 ): Promise<ListedRepository[]> {
   const digest = parseDigest(blobDigest);
   const names = digest.ok ? await listBlobRepositories(reader, digest.value, holdersMax) : [];
-  const visible = new Set<ProjectName | null>(projects);
+  const visible = new Map<ProjectName | null, FilteredProject>(
+    projects?.map((each) => [each.name, each]),
+  );
   const found = await Promise.all(
     names
-      .filter((name) => projects === null || visible.has(projectOf(name)))
+      .filter((name) => projects === null || visible.get(projectOf(name))?.repositories.has(name))
       .map((name) => findRepository(reader, name)),
   );
   return found.flatMap((repository) => (repository === null ? [] : { ...repository, blobDigest }));
@@ -110,12 +112,16 @@ async function findHolders(
 
 async function* scanAll(
   reader: Snapshot,
-  projects: readonly ProjectName[] | null,
+  projects: readonly FilteredProject[] | null,
 ): AsyncGenerator<readonly Repository[]> {
   for (const project of projects ?? [null]) {
     for (let after: string | null = null; ; ) {
-      const page = await listRepositories(reader, { project, after, limit: batchItems });
-      yield page.repositories;
+      const page = await listRepositories(reader, {
+        project: project?.name ?? null,
+        after,
+        limit: batchItems,
+      });
+      yield page.repositories.filter(({ name }) => project?.repositories.has(name) ?? true);
       if (!page.more) break;
       after = page.repositories.at(-1)?.name ?? null;
     }

@@ -10,7 +10,12 @@ import { projectIn, read, reply } from "../../../management/route.ts";
 import { requestActor } from "../../../management/system-job.ts";
 import { type ApiScanType, scanTypeSchema } from "../../../schema/index.ts";
 import type { ArtifactParams } from "../../artifacts/path-params.api.ts";
-import { artifactAt, artifactParams, artifactPath } from "../../artifacts/path-params.api.ts";
+import {
+  artifactAt,
+  artifactParams,
+  artifactPath,
+  repositoryIn,
+} from "../../artifacts/path-params.api.ts";
 import type { SbomScans, ScanOutcome, Scans } from "../scan-services.ts";
 import { readScanLog, stopScan } from "./scan-queue.ts";
 
@@ -66,7 +71,9 @@ async function resolve(
 ): Promise<Result<{ manifest: ManifestOf; sbom: SbomScans | null }, ApiReply>> {
   const isSbom = request.body?.scan_type === "sbom";
   if (isSbom) {
-    const asked = { identity: request.identity, project: projectIn(request).id, isName: false };
+    const project = projectIn(request);
+    const repository = repositoryIn(project, request.params.repository) ?? undefined;
+    const asked = { identity: request.identity, project: project.id, isName: false, repository };
     const allowed = await authorize(context, { project: `sbom:${action}` }, asked);
     if (!allowed.ok) return allowed;
     if (sbom === null) return err(failed("bad-request", "this registry does not generate SBOMs"));

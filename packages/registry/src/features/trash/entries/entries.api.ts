@@ -4,6 +4,7 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
+import type { ReachableProject } from "../../../auth/visible-projects.ts";
 import { failed } from "../../../management/failure.ts";
 import { listedMax, type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
 import {
@@ -13,6 +14,7 @@ import {
   projectIn,
   projectParams,
   type Route,
+  reachedIn,
   read,
   reply,
 } from "../../../management/route.ts";
@@ -67,7 +69,7 @@ const purgeQuery = {
 } as const;
 
 /** Those who can restore an entry can see it. A public project's bin is not public. */
-const readAccess = { project: "repository:push" } as const;
+const readAccess = { project: "repository:push", filtered: true } as const;
 
 export const entryRoutes: readonly Route[] = [
   {
@@ -109,8 +111,14 @@ function list(
   request: ApiRequest<unknown, XStatic<typeof listQuery> & PageQuery>,
 ): Promise<ApiReply> {
   const { url, query } = request;
-  const project = projectIn(request);
+  const project = reachedIn(request);
   return read(context, async (reader) => {
+    if (query.purge && !project.repositories.all) {
+      return failed(
+        "forbidden",
+        "cannot preview a purge: your access is limited to some repositories",
+      );
+    }
     const filter = await filterOf(reader, project, query);
     if (!filter.ok) return filter.error;
     if (filter.value === null) return pagedReply(url, query, { total: 0, body: [] });
@@ -123,7 +131,7 @@ function list(
 
 async function readPage(reader: Snapshot, filter: EntryFilter, query: ApiTrashFilter & PageQuery) {
   const skip = (query.page - 1) * query.page_size;
-  if (!isFiltered(query)) {
+  if (!isFiltered(query) && filter.repositories?.all) {
     const range = entriesRange(filter.projectId);
     const { total } = await reader.count(range, { skip: 0, limit: 0 });
     // The keys are in ascending order, so the page is counted from the end.
@@ -173,7 +181,7 @@ async function purge(
   if (!isFiltered(query) && query.all !== true) {
     return failed("bad-request", "give a filter, or all=true to empty the recycle bin");
   }
-  const filter = await read(context, (reader) => filterOf(reader, projectIn(request), query));
+  const filter = await read(context, (reader) => filterOf(reader, reachedIn(request), query));
   if (!filter.ok) return filter.error;
   if (filter.value !== null) return purgeReply(context, request, filter.value);
   return reply(200, { entries: 0, held: [], held_count: 0, complete: true });
@@ -190,14 +198,14 @@ async function entryAt(
   const { id: projectId, name } = projectIn(request);
   const { id } = request.params;
   const entry = await findEntry(reader, { projectId, id });
-  if (entry !== null) return ok(entry);
+  if (entry !== null && request.repositories.hasPath(entry.path)) return ok(entry);
   return err(failed("not-found", `entry ${id} not found in the recycle bin of project ${name}`));
 }
 
 /** The value is null if no entry has the short digest. */
 async function filterOf(
   reader: Reader,
-  project: Project,
+  project: ReachableProject,
   query: ApiTrashFilter,
 ): Promise<Result<EntryFilter | null, ApiReply>> {
   const invalid = (message: string) => err(failed("bad-request", message));
@@ -213,6 +221,7 @@ async function filterOf(
     : typed;
   const filter = {
     projectId: project.id,
+    repositories: project.repositories,
     path,
     tag: tag?.value,
     cause,

@@ -3,6 +3,7 @@
 import type { Key, Reader } from "@sampan/kv/txn";
 import type { Digest, Tag } from "@sampan/oci/model";
 import type { CauseType } from "../../../core/cause.ts";
+import type { RepositoryFilter } from "../../../core/repository-limit.ts";
 import { keyAfter, readFeatureKey, under } from "../../../meta/keys.ts";
 import {
   ageKey,
@@ -29,6 +30,7 @@ import {
 
 export interface EntryFilter {
   readonly projectId: number;
+  readonly repositories?: RepositoryFilter;
   readonly path?: string | undefined;
   /** A tag of the artifact itself. */
   readonly tag?: Tag | undefined;
@@ -110,7 +112,7 @@ export async function listOldestEntries(
 /** Returns up to two digests of members that begin with `start`, such as `sha256:4f2a`. */
 export async function completeDigest(
   reader: Reader,
-  { projectId, path }: Pick<EntryFilter, "projectId" | "path">,
+  { projectId, path, repositories }: Pick<EntryFilter, "projectId" | "path" | "repositories">,
   start: string,
 ): Promise<Digest[]> {
   const found = new Set<Digest>();
@@ -118,7 +120,8 @@ export async function completeDigest(
     const segments = readFeatureKey(key);
     segments.u32();
     const digest = segments.text() as Digest;
-    if (path === undefined || segments.text() === path) found.add(digest);
+    const own = segments.text();
+    if (own === (path ?? own) && repositories?.hasPath(own) !== false) found.add(digest);
     if (found.size === 2) break;
   }
   return [...found];
@@ -140,6 +143,7 @@ async function matches(reader: Reader, entry: TrashEntry, filter: EntryFilter): 
   const { path = entry.path, digest = entry.digest, cause = entry.cause.type, tag } = filter;
   const { executionId = entry.cause.executionId } = filter;
   if (path !== entry.path || cause !== entry.cause.type) return false;
+  if (filter.repositories?.hasPath(path) === false) return false;
   if (executionId !== entry.cause.executionId) return false;
   if (filter.isRemote === !entry.cause.isRemote) return false;
   if (digest !== entry.digest) {

@@ -134,7 +134,12 @@ function withJob(
     const id = request.params.restore;
     const found = isSequenceNumber(id) ? await read(context, (at) => findExecution(at, id)) : null;
     const job = found?.vendor.type === restoreJob ? found : null;
-    const allowed = await authorizeRestore(context, request.identity, job?.vendor.id || null);
+    const allowed = await authorizeRestore(
+      context,
+      request.identity,
+      job?.vendor.id || null,
+      job ? apiJob(job).request : {},
+    );
     if (!allowed.ok) return allowed.error;
     return job === null
       ? failed("not-found", `restore ${id} not found`)

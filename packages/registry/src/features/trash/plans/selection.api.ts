@@ -26,9 +26,17 @@ export function authorizeRestore(
   context: Context,
   identity: Identity,
   project: string | number | null,
+  request: ApiRestoreRequest = {},
 ) {
   const needed = project === null ? { system: access.ofSystem } : { project: access.ofProject };
-  return authorize(context, needed, { identity, project: project ?? "", isName: true });
+  const repository = soleRepositoryOf(request);
+  return authorize(context, needed, { identity, project: project ?? "", isName: true, repository });
+}
+
+/** An execution concerns the whole project, even if only one of its repositories is restored. */
+function soleRepositoryOf(request: ApiRestoreRequest): string | undefined {
+  const execution = request.retention_execution ?? request.replication_execution;
+  return execution === undefined ? request.repository : undefined;
 }
 
 export type RestoreRequest = ApiRequest<unknown, unknown, ApiRestoreRequest>;
@@ -41,7 +49,7 @@ export async function selectionOf(
   if (problem !== null) return err(failed("bad-request", problem));
   const found = await read(context, (reader) => findRun(reader, body));
   const asked = body.project ?? body.repository?.split("/")[0] ?? found?.projectId ?? null;
-  const allowed = await authorizeRestore(context, identity, asked);
+  const allowed = await authorizeRestore(context, identity, asked, body);
   if (!allowed.ok) return allowed;
   const project = allowed.value;
   // The response must not reveal an execution that has nothing to do with the project.
@@ -57,7 +65,7 @@ export async function selectionOf(
       const may = await authorize(
         context,
         { project: permission },
-        { identity, project: project.name, isName: true },
+        { identity, project: project.name, isName: true, repository: body.repository },
       );
       if (!may.ok) return may;
     }

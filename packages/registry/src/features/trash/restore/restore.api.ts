@@ -9,12 +9,13 @@ import {
   type Tag,
 } from "@sampan/oci/model";
 import { actorOf } from "../../../auth/auth.ts";
+import type { ReachableProject } from "../../../auth/visible-projects.ts";
 import { finishProjectDeletions } from "../../../content/repositories/repository-removal.ts";
 import { readTagState } from "../../../content/tags/tag-versions.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import { commitFailed, failed } from "../../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../../management/route.ts";
+import { projectIn, projectParams, reachedIn, read, reply } from "../../../management/route.ts";
 import {
   type ApiEntryRestore,
   type ApiRestored,
@@ -35,7 +36,7 @@ export const restoreRoutes: readonly Route<RestoreDeps>[] = [
     operation: "sampanRestoreTrashEntry",
     method: "POST",
     path: "/api/v2.0/projects/:project/trash/restore",
-    access: { project: "repository:push" },
+    access: { project: "repository:push", filtered: true },
     schema: { params: projectParams, body: entryRestoreSchema, reply: restoredSchema },
     handle: restore,
   },
@@ -51,7 +52,9 @@ async function restore(
   // A repository that is being deleted has not written all its entries yet.
   const emptied = await finishProjectDeletions(store, project.name);
   if (!emptied.ok) return commitFailed(emptied.error);
-  const found = await read(context, (reader) => findAsked(reader, project, request.body));
+  const found = await read(context, (reader) =>
+    findAsked(reader, reachedIn(request), request.body),
+  );
   if (!found.ok) return found.error;
   const { entry, tag } = found.value;
   const of = { repository: repositoryOf(project, entry), digest: entry.digest };
@@ -81,7 +84,11 @@ async function restore(
 /** `tag` is set if the request named the entry by a tag. */
 type Found = Result<{ readonly entry: TrashEntry; readonly tag?: Tag }, ApiReply>;
 
-async function findAsked(reader: Reader, project: Project, asked: ApiEntryRestore): Promise<Found> {
+async function findAsked(
+  reader: Reader,
+  project: ReachableProject,
+  asked: ApiEntryRestore,
+): Promise<Found> {
   const { id, reference = "" } = asked;
   if ((id === undefined) === (reference === ""))
     return err(failed("bad-request", "give either id or reference"));
@@ -89,13 +96,16 @@ async function findAsked(reader: Reader, project: Project, asked: ApiEntryRestor
     err(failed("not-found", `the recycle bin of ${project.name} has no ${what}`));
   if (id !== undefined) {
     const entry = await findEntry(reader, { projectId: project.id, id });
-    return entry === null ? missing(`entry ${id}`) : ok({ entry });
+    return entry === null || !project.repositories.hasPath(entry.path)
+      ? missing(`entry ${id}`)
+      : ok({ entry });
   }
   const named = repositoryNamed(asked.repository, project);
   if (!named.ok) return named;
   const repository = named.value;
   const scope = {
     projectId: project.id,
+    repositories: project.repositories,
     path: repository === null ? undefined : pathOf(repository),
   };
   const parsed = parseReference(reference);

@@ -37,7 +37,7 @@ export const statusRoutes: readonly Route<ReadUsage>[] = [
     operation: "sampanGetTrashPeriod",
     method: "GET",
     path: "/api/v2.0/projects/:project/trash/period",
-    access: { project: "artifact:list" },
+    access: { project: "artifact:list", filtered: true },
     schema: { params: projectParams, reply: trashPeriodSchema },
     handle: async (context, request) => reply(200, await periodOf(context, request)),
   },
