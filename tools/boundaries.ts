@@ -305,7 +305,7 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/portal",
-    values: ["packages/registry/src/schema"],
+    values: ["packages/registry/src/schema", "packages/registry/src/core/doublestar.ts"],
     why: "the portal uses only the public API",
   },
   {

@@ -6,6 +6,7 @@ import { browserNeeds, launchBrowser } from "./browser.ts";
 import { startDemo } from "./demo/demo.ts";
 import { inNewTab } from "./fixture.ts";
 import { flows } from "./flows.ts";
+import { limitFlow } from "./limit-flow.ts";
 import { retentionFlow } from "./retention-flow.ts";
 import { tours } from "./tour.ts";
 import { undoFlows } from "./undo-flows.ts";
@@ -32,6 +33,7 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
     retentionFlow,
     ...undoFlows,
     webhookFlow,
+    limitFlow,
     untrustedText,
     ...usability,
   ];

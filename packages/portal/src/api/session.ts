@@ -1,5 +1,6 @@
 // The signed-in user, the current project, and what the user may do.
 
+import { selects } from "@sampan/registry/doublestar";
 import type { ApiPermission, ApiProject, ApiSystemInfo, ApiUser } from "@sampan/registry/schema";
 import { type Context, createContext, use } from "react";
 import { ApiError, getJson } from "./client.ts";
@@ -15,8 +16,10 @@ export interface Session {
 
 export interface ProjectScope {
   readonly project: ApiProject;
-  /** Takes Harbor's permission names, such as `artifact:delete`. */
+  /** Takes a name such as `artifact:delete`. On a repository's pages, it is for that one. */
   can(permission: `${string}:${string}`): boolean;
+  /** Returns the patterns of the only repositories in which the user has the permission, if limited. */
+  limitOf(permission: `${string}:${string}`): readonly string[] | undefined;
 }
 
 export const SessionContext: Context<Session | null> = createContext<Session | null>(null);
@@ -72,8 +75,18 @@ export function projectScope(
   project: ApiProject,
   session: Session,
   permissions: readonly ApiPermission[] | undefined,
+  repository = "",
 ): ProjectScope {
-  const allowed = permissions?.map(({ resource, action }) => `${resource}:${action}`);
-  const names = new Set(allowed ?? visitorPermissions);
-  return { project, can: (permission) => session.isAdmin || names.has(permission) };
+  const limits = new Map(
+    permissions?.map((each) => [`${each.resource}:${each.action}`, each.repositories]) ??
+      visitorPermissions.map((name) => [name, undefined]),
+  );
+  const isHere = (pattern: string) =>
+    repository === "" || selects({ pattern, excludes: false })(repository);
+  return {
+    project,
+    can: (permission) =>
+      session.isAdmin || (limits.get(permission)?.some(isHere) ?? limits.has(permission)),
+    limitOf: (permission) => limits.get(permission),
+  };
 }

@@ -35,7 +35,8 @@ const tabs = [
 export function ProjectRoot(): ReactNode {
   const t = useText();
   const session = useSession();
-  const name = useParams()["project"] ?? "";
+  const { project: name = "", "*": rest = "" } = useParams();
+  const [repository] = rest.split(/[:@]/);
   const project = useJson<ApiProject>(path`/projects/${name}`);
   const needsPermissions = session.user !== null && !session.isAdmin;
   const permissions = useJson<ApiPermission[]>("/users/current/permissions", {
@@ -53,7 +54,10 @@ export function ProjectRoot(): ReactNode {
     return <Loaded query={permissions}>{() => null}</Loaded>;
   }
   return (
-    <ProjectContext key={name} value={projectScope(project.data, session, permissions.data)}>
+    <ProjectContext
+      key={name}
+      value={projectScope(project.data, session, permissions.data, repository)}
+    >
       <Outlet />
     </ProjectContext>
   );

@@ -194,6 +194,10 @@ const workloadIdentity = object(
 const permissions = (catalogue: Iterable<string>) => setOf(choice([...catalogue]), 256);
 const projectPermissions = permissions(checks.projectCatalogue);
 
+/** It has no default, because an omitted limit stays as it is, whereas an empty one is removed. */
+const limitPatterns = setOf(name(255), 50);
+const robotLimit = { ...limitPatterns, schema: { ...limitPatterns.schema, default: undefined } };
+
 const robotFields = {
   name: about("Without the prefix and the project", robotName),
   description: description(),
@@ -207,6 +211,14 @@ const robotFields = {
   workload_identities: listOf(workloadIdentity, 16),
 };
 
+const projectRobot = object(
+  {
+    ...robotFields,
+    repositories: about("The only repositories that it can use; [] means all", robotLimit),
+  },
+  ["name", "permissions"],
+);
+
 const systemRobot = object(
   {
     ...robotFields,
@@ -214,6 +226,10 @@ const systemRobot = object(
     projects: about(
       'Permissions by project; "*" means every project',
       mapOf(projectPermissions, 499),
+    ),
+    project_repositories: about(
+      "The only repositories that it can use, by project; [] means all",
+      mapOf(robotLimit, 499),
     ),
   },
   ["name"],
@@ -337,7 +353,7 @@ const project = object(
     metadata: about("Scanning, pull policies and proxy cache settings", metadata, {}),
     cve_allowlist: about("In force if metadata.reuse_sys_cve_allowlist is false", allowlist, {}),
     members: listOf(member, 2000),
-    robots: listOf(object(robotFields, ["name", "permissions"])),
+    robots: listOf(projectRobot),
     labels: listOf(label),
     signers: listOf(signer, 64),
     immutability: listOf(object({ ...selection, enabled }), checks.immutableRulesMax),
@@ -391,7 +407,8 @@ export type Scanner = ValueOf<typeof scanner>;
 export type PreheatInstance = ValueOf<typeof preheatInstance>;
 export type PreheatPolicy = ValueOf<typeof preheatPolicy>;
 export type Signer = ValueOf<typeof signer>;
-export type Robot = ValueOf<typeof systemRobot>;
+export type Robot = ValueOf<typeof systemRobot> &
+  Pick<ValueOf<typeof projectRobot>, "repositories">;
 export type WorkloadIdentity = ValueOf<typeof workloadIdentity>;
 export type Project = ValueOf<typeof project>;
 export type Metadata = ValueOf<typeof metadata>;

@@ -1,6 +1,10 @@
 // The robots of the system and of a project, and their workload identities.
 
-import { parseWorkloadRule, robotSecretWeakness } from "@sampan/registry/checks";
+import {
+  parseRepositoryLimit,
+  parseWorkloadRule,
+  robotSecretWeakness,
+} from "@sampan/registry/checks";
 import type { ApiRobot, ApiWorkloadRule } from "@sampan/registry/schema";
 import { call, get, list, listIfSupported } from "../api.ts";
 import type { Robot, WorkloadIdentity } from "../document/document.ts";
@@ -9,13 +13,17 @@ import { byName, errorOf, type Kind, type Scope } from "./kind.ts";
 import { project } from "./projects.ts";
 import { readSetting } from "./settings.ts";
 
+const limitsOf = (value?: Partial<Robot>) =>
+  new Map(Object.entries(value?.project_repositories ?? {}));
+
 function bodyOf({ name, description, duration, enabled, ...value }: Robot, scope: Scope) {
   const level = scope.project === null ? "system" : "project";
   const grant = (kind: string, namespace: string, permissions: readonly string[] = []) => {
     const access = permissions
       .map((each) => each.split(":"))
       .map(([resource, action]) => ({ resource, action }));
-    return access.length === 0 ? [] : [{ kind, namespace, access }];
+    const repositories = value.repositories ?? limitsOf(value).get(namespace) ?? [];
+    return access.length === 0 ? [] : [{ kind, namespace, access, repositories }];
   };
   const permissions = [
     ...grant(level, scope.project ?? "/", value.permissions),
@@ -31,13 +39,18 @@ function whyUnsupported({ editable, permissions }: ApiRobot): string | null {
   if (editable === false) return "it is a legacy robot, whose permissions are in its token";
   if (access.some(({ effect }) => effect && effect !== "allow"))
     return "it has a permission that denies";
+  const limits = new Map(permissions?.map((each) => [each.namespace, String(each.repositories)]));
+  if (permissions?.some((each) => limits.get(each.namespace) !== String(each.repositories)))
+    return "it has several repository limits in one project";
   return null;
 }
 
 function decode(stored: ApiRobot, name: string, scope: Scope): Robot {
   const own: string[] = [];
   const projects = new Map<string, string[]>();
-  for (const { kind, namespace, access } of stored.permissions ?? []) {
+  const limits = new Map<string, string[]>();
+  for (const { kind, namespace, access, repositories } of stored.permissions ?? []) {
+    if (repositories) limits.set(namespace, repositories);
     const names = (access ?? []).map(({ resource, action }) => `${resource}:${action}`);
     if (kind === "system" || namespace === scope.project) own.push(...names);
     else projects.set(namespace, [...(projects.get(namespace) ?? []), ...names]);
@@ -53,6 +66,29 @@ function decode(stored: ApiRobot, name: string, scope: Scope): Robot {
     enabled: !stored.disable,
     permissions: own,
     projects: projects.size === 0 ? undefined : Object.fromEntries(projects),
+    ...(limits.size > 0 &&
+      (scope.project === null
+        ? { project_repositories: Object.fromEntries(limits) }
+        : { repositories: limits.get(scope.project) })),
+  };
+}
+
+/** A limit that the document omits stays as it is, so that an older document widens nothing. */
+function withLimits(wanted: Robot, before: Robot | undefined): Robot {
+  const { repositories = before?.repositories ?? [], project_repositories: _, ...rest } = wanted;
+  const limits = new Map([...limitsOf(before), ...limitsOf(wanted)]);
+  const kept = Object.keys(wanted.projects ?? {})
+    .map((name) => [name, limits.get(name) ?? []] as const)
+    .filter(([, patterns]) => patterns.length > 0);
+  // A limit for a project without permissions is left for `check` to report.
+  const stray = [...limitsOf(wanted)].filter(
+    ([name]) => !Object.hasOwn(wanted.projects ?? {}, name),
+  );
+  const all = [...kept, ...stray];
+  return {
+    ...rest,
+    ...(repositories.length > 0 && { repositories }),
+    ...(all.length > 0 && { project_repositories: Object.fromEntries(all) }),
   };
 }
 
@@ -62,15 +98,21 @@ export const robot: Kind<Robot> = {
   key: byName,
   initialSecret: "secret",
   // The default duration applies only at creation. Later it could end the robot's life at once.
-  merge: (wanted, { before }) => ({ duration: before?.duration, ...wanted }),
+  merge: (wanted, { before }) => ({ duration: before?.duration, ...withLimits(wanted, before) }),
   references: ({ projects = {} }) =>
     Object.keys(projects)
       .filter((key) => key !== "*")
       .map((key) => ({ kind: project, key, at: ["projects", key] })),
-  check({ permissions, projects = {}, duration, secret }) {
+  check({ permissions, projects = {}, duration, secret, repositories = [], ...value }) {
     const lists = [...(permissions ? [permissions] : []), ...Object.values(projects)];
     if (lists.length === 0 || lists.some((each) => each.length === 0))
       return "needs permissions, such as repository:pull";
+    for (const [name, patterns] of [[undefined, repositories] as const, ...limitsOf(value)]) {
+      if (name !== undefined && !Object.hasOwn(projects, name))
+        return `project_repositories has ${name}, which is not in projects`;
+      const problem = errorOf(parseRepositoryLimit(patterns, name));
+      if (problem !== null) return problem;
+    }
     if (duration === "0d") return "duration must be at least 1d, or never";
     return secret?.value === undefined ? null : robotSecretWeakness(secret.value);
   },

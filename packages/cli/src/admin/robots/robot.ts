@@ -23,6 +23,8 @@ interface UpdateOptions {
   readonly project?: readonly string[];
   readonly allow?: readonly Permission[];
   readonly allowSystem?: readonly Permission[];
+  readonly repository?: readonly string[];
+  readonly allRepositories?: boolean;
   readonly description?: string;
 }
 
@@ -41,6 +43,12 @@ const permissionOptions: readonly VerbOption[] = [
     flags: "--allow <RESOURCE:ACTIONS>",
     means: "permissions in those projects; repeatable",
     parse: appendPermissions,
+    repeatable: true,
+  },
+  {
+    flags: "--repository <PATTERN>",
+    means: "limit them to these repositories; repeatable",
+    parse: append,
     repeatable: true,
   },
   {
@@ -73,9 +81,12 @@ const create = verb<CreateOptions>({
   quiet: "the secret",
   notes: `With a single --project, the robot belongs to that project and the project's
 admins can manage it. Otherwise it is a system robot. Without --allow it can
-push and pull. To list the available permissions: sampan robot permissions`,
+push and pull. To list the available permissions: sampan robot permissions
+--repository switches off permissions for the project as a whole, such as
+member:create. In a public project, everyone can still pull everything.`,
   examples: [
     "sampan robot create ci --project team-a",
+    "sampan robot create web --project team-a --repository 'web/**'",
     "sampan robot create scan --project '*' --allow repository:pull,list",
     "sampan robot create ci --project team-a -q | docker login \\",
     "    -u 'robot$team-a+ci' --password-stdin registry.example.com",
@@ -136,7 +147,11 @@ const update = verb<UpdateOptions>({
   name: "update",
   words: robotWord,
   description: "Update the permissions or description of a robot account. The secret is unchanged.",
-  options: [...permissionOptions, descriptionOption],
+  options: [
+    ...permissionOptions,
+    { flags: "--all-repositories", means: "remove the repository limit" },
+    descriptionOption,
+  ],
   notes: `Each option replaces the current value; everything else is unchanged.
 To change the expiry date, use: sampan robot renew`,
   examples: [
@@ -144,9 +159,15 @@ To change the expiry date, use: sampan robot renew`,
     "sampan robot update scan --project team-a --project team-b",
   ],
   async run(call, given) {
-    const { description, project, allow, allowSystem } = call.options;
-    if ((description ?? project ?? allow ?? allowSystem) === undefined) {
-      const all = "--allow, --project, --allow-system or --description";
+    const { description, project, allow, allowSystem, repository, allRepositories } = call.options;
+    if (repository && allRepositories) {
+      throw new CommandFailure("pass either --repository or --all-repositories, not both", 2);
+    }
+    if (
+      (description ?? project ?? allow ?? allowSystem ?? repository ?? allRepositories) ===
+      undefined
+    ) {
+      const all = "--allow, --project, --repository, --allow-system or --description";
       throw new CommandFailure(`nothing to update: pass ${all}`, 2);
     }
     const robot = await findRobot(call.server, given);
@@ -285,8 +306,17 @@ function robotOf(name: string, { terminal, options }: Call<CreateOptions>): obje
     );
   }
   if (projects.length === 0)
-    warnUnused(terminal, { "--allow": options.allow }, "without --project");
-  const permissions = projects.map((namespace) => ({ kind: "project", namespace, access: allow }));
+    warnUnused(
+      terminal,
+      { "--allow": options.allow, "--repository": options.repository },
+      "without --project",
+    );
+  const permissions = projects.map((namespace) => ({
+    kind: "project",
+    namespace,
+    access: allow,
+    repositories: options.repository,
+  }));
   const system = { kind: "system", namespace: "/", access: allowSystem };
   const isOfProject = projects.length === 1 && projects[0] !== "*" && allowSystem.length === 0;
   return {
@@ -301,23 +331,33 @@ function robotOf(name: string, { terminal, options }: Call<CreateOptions>): obje
 
 function permissionsAfter(
   { name, permissions = [] }: Partial<ApiRobot>,
-  { project, allow, allowSystem }: UpdateOptions,
+  { project, allow, allowSystem, repository, allRepositories }: UpdateOptions,
 ): ApiRobotPermission[] {
-  const before = new Map(
-    permissions.map(({ kind, namespace, access }) => [`${kind} ${namespace}`, access]),
-  );
   const own = permissions.filter(({ kind }) => kind === "project");
-  const namespaces = project ?? own.map(({ namespace }) => namespace);
-  const projects = namespaces.map((namespace): ApiRobotPermission => {
-    const access = allow ?? before.get(`project ${namespace}`);
-    if (access !== undefined) return { kind: "project", namespace, access: [...access] };
-    const next = "grant some with --allow";
-    throw new CommandFailure(`${name} has no permissions in ${namespace} yet; ${next}`, 2);
-  });
-  if (allow !== undefined && projects.length === 0) {
-    throw new CommandFailure(`${name} has no project for --allow to apply to; pass --project`, 2);
+  const limit = allRepositories ? [] : repository;
+  const added = (namespace: string): ApiRobotPermission => {
+    const problem = `${name} has no permissions in ${namespace} yet`;
+    if (allow === undefined) throw new CommandFailure(`${problem}; grant some with --allow`, 2);
+    if (limit === undefined && own.some(({ repositories }) => repositories)) {
+      throw new CommandFailure(`${problem}; pass --repository or --all-repositories`, 2);
+    }
+    return { kind: "project", namespace, access: [] };
+  };
+  const projects = [...new Set(project ?? own.map(({ namespace }) => namespace))]
+    .flatMap((namespace) => {
+      const before = own.filter((each) => each.namespace === namespace);
+      return before.length > 0 ? before : added(namespace);
+    })
+    .map((each) => ({
+      ...each,
+      access: [...(allow ?? each.access)],
+      ...(limit && { repositories: [...limit] }),
+    }));
+  if ((allow ?? repository) !== undefined && projects.length === 0) {
+    const flag = allow ? "--allow" : "--repository";
+    throw new CommandFailure(`${name} has no project for ${flag} to apply to; pass --project`, 2);
   }
-  const system = allowSystem ?? before.get("system /");
+  const system = allowSystem ?? permissions.findLast(({ kind }) => kind === "system")?.access;
   if (system === undefined) return projects;
   return [...projects, { kind: "system", namespace: "/", access: [...system] }];
 }
@@ -357,14 +397,22 @@ function endOf(moment: number | undefined): string | undefined {
 function projectsOf({ permissions = [] }: Partial<ApiRobot>): string {
   return permissions
     .filter(({ kind }) => kind === "project")
-    .map(({ namespace }) => namespace)
+    .map(scopeOf)
     .join(" ");
 }
 
+function scopeOf({ namespace, repositories = [] }: ApiRobotPermission): string {
+  return repositories.map((pattern) => `${namespace}/${pattern}`).join(" ") || namespace;
+}
+
 function describePermissions({ permissions = [] }: Partial<ApiRobot>): Record<string, string> {
-  const facts = permissions.map(({ kind, namespace, access = [] }) => {
+  const facts = permissions.map((permission) => {
+    const { kind, access = [] } = permission;
     const rights = [...byResource(access)].map(([resource, actions]) => `${resource}:${actions}`);
-    return [kind === "system" ? "in the system" : `in ${namespace}`, rights.join(" ")] as const;
+    return [
+      kind === "system" ? "in the system" : `in ${scopeOf(permission)}`,
+      rights.join(" "),
+    ] as const;
   });
   return Object.fromEntries(facts);
 }

@@ -65,6 +65,7 @@ projects:
         duration: never
         secret: {env: SECRET}
         permissions: [repository:push, repository:pull]
+        repositories: [web/**, api]
         workload_identities:
           - name: main
             issuer: https://127.0.0.1:1
@@ -97,6 +98,8 @@ robots:
     projects:
       "*": repository:pull
       shop: [artifact:list]
+    project_repositories:
+      shop: api
 replication:
   - name: to-b
     to: site-b

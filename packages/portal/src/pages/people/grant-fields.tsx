@@ -7,6 +7,7 @@ import { type ReactNode, useState } from "react";
 import { usePage } from "../../api/queries.ts";
 import { useText } from "./messages.ts";
 import { PermissionPicker } from "./permission-picker.tsx";
+import { RepositoryLimitField } from "./repository-limit-field.tsx";
 import { allProjects, type Grant } from "./robot-access.ts";
 
 export interface GrantFieldsProps {
@@ -46,6 +47,10 @@ export function GrantFields(props: GrantFieldsProps): ReactNode {
           error={projectsError ?? found.error?.message}
           onSearchChange={setTyped}
           onChange={(projects) => onChange("projects", projects)}
+        />
+        <RepositoryLimitField
+          value={grant.repositories}
+          onChange={(patterns) => onChange("repositories", patterns)}
         />
         <PermissionPicker
           kind="project"

@@ -129,6 +129,11 @@ export const { useText } = defineMessages(
     permissionCount_one: "{{count}} permission",
     permissionCount_other: "{{count}} permissions",
     noPermissions: "No permissions",
+    limitField: "Limit to repositories",
+    limitFieldHint:
+      "Names or patterns without the project, such as api or web/**. A limit switches off permissions " +
+      "for the project as a whole. In a public project, everyone can still pull everything.",
+    limitFieldEmpty: "All repositories",
     permissionsMissing: "Choose at least one permission",
     permissionsOf: "Permissions of {{name}}",
     showPermissions: "Show permissions",
@@ -282,6 +287,11 @@ export const { useText } = defineMessages(
     permissions: "权限",
     permissionCount: "{{count}} 项权限",
     noPermissions: "无权限",
+    limitField: "限定仓库",
+    limitFieldHint:
+      "不含项目名的名称或模式，例如 api 或 web/**。限定后，针对整个项目的权限不再生效。" +
+      "在公开项目中，任何人仍可拉取全部内容。",
+    limitFieldEmpty: "所有仓库",
     permissionsMissing: "请至少选择一项权限",
     permissionsOf: "{{name}} 的权限",
     showPermissions: "查看权限",

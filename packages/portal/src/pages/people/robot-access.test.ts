@@ -14,13 +14,17 @@ test("a robot's permissions pass through the form unchanged, including unknown o
     { kind: "project", namespace: "web", access: [pull, push] },
     { kind: "project", namespace: "shop", access: [pull, push] },
     { kind: "project", namespace: "*", access: [{ resource: "future", action: "use" }, pull] },
+    { kind: "project", namespace: "*", access: [pull, push], repositories: ["cache/**"] },
   ];
   const access = accessOf(permissions);
   assert.deepEqual(
     access.grants.map(({ projects }) => projects),
-    [["web", "shop"], ["*"]],
+    [["web", "shop"], ["*"], ["*"]],
   );
-  assert.deepEqual(apiPermissionsOf(access), permissions);
+  assert.deepEqual(
+    apiPermissionsOf(access),
+    permissions.map((each) => ({ repositories: [], ...each })),
+  );
 });
 
 test("a project in two grants gets the permissions of both", () => {
@@ -29,7 +33,7 @@ test("a project in two grants gets the permissions of both", () => {
     { projects: ["web"], permissions: ["repository:push"] },
   ];
   assert.deepEqual(apiPermissionsOf({ system: [], grants }), [
-    { kind: "project", namespace: "web", access: [pull, push] },
+    { kind: "project", namespace: "web", access: [pull, push], repositories: [] },
   ]);
 });
 

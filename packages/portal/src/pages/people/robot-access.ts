@@ -5,10 +5,12 @@ import type { ApiPermission, ApiRobotPermission } from "@sampan/registry/schema"
 
 export const allProjects = "*";
 
-/** Projects in which the robot has the same permissions. */
+/** Projects in which the robot has the same permissions and limit. */
 export interface Grant {
   readonly projects: readonly string[];
   readonly permissions: readonly string[];
+  /** Absent or empty for all repositories. */
+  readonly repositories?: readonly string[];
 }
 
 export interface RobotAccess {
@@ -36,32 +38,39 @@ export function permissionNames(access: readonly ApiPermission[]): string[] {
 
 export function accessOf(permissions: readonly ApiRobotPermission[]): RobotAccess {
   const grants = new Map<string, Grant>();
-  for (const { kind, namespace, access } of permissions) {
+  for (const { kind, namespace, access, repositories } of permissions) {
     if (kind === "system") continue;
     const names = permissionNames(access);
-    const others = grants.get(names.join())?.projects ?? [];
-    grants.set(names.join(), {
+    const key = JSON.stringify([names, repositories]);
+    const others = grants.get(key)?.projects ?? [];
+    grants.set(key, {
       projects: [...new Set([...others, namespace])],
       permissions: names,
+      ...(repositories && { repositories }),
     });
   }
   const system = permissions.flatMap(({ kind, access }) => (kind === "system" ? access : []));
   return { system: permissionNames(system), grants: [...grants.values()] };
 }
 
-/** A project that is in several grants gets the permissions of all of them. */
+/** A project that is in several grants with the same limit gets the permissions of all of them. */
 export function apiPermissionsOf({ system, grants }: RobotAccess): ApiRobotPermission[] {
-  const byNamespace = new Map([["/", system]]);
-  for (const { projects, permissions } of grants) {
-    for (const project of projects) {
-      byNamespace.set(project, [...new Set([...(byNamespace.get(project) ?? []), ...permissions])]);
+  const scopes = new Map([
+    ["/", { namespace: "/", permissions: system, repositories: [] as string[] }],
+  ]);
+  for (const { projects, permissions: added, repositories = [] } of grants) {
+    for (const namespace of projects) {
+      const key = [namespace, ...repositories].join(" ");
+      const permissions = [...new Set([...(scopes.get(key)?.permissions ?? []), ...added])];
+      scopes.set(key, { namespace, permissions, repositories: [...repositories] });
     }
   }
-  return [...byNamespace]
-    .filter(([, permissions]) => permissions.length > 0)
-    .map(([namespace, permissions]) => ({
+  return [...scopes.values()]
+    .filter(({ permissions }) => permissions.length > 0)
+    .map(({ namespace, permissions, repositories }) => ({
       kind: namespace === "/" ? "system" : "project",
       namespace,
+      repositories,
       access: permissions.map((permission) => {
         const [resource = "", action = ""] = permission.split(":");
         return { resource, action };

@@ -12,6 +12,7 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { GrantFields } from "./grant-fields.tsx";
 import { useText } from "./messages.ts";
 import { PermissionPicker } from "./permission-picker.tsx";
+import { RepositoryLimitField } from "./repository-limit-field.tsx";
 import { newGrant, type RobotForm, robotRequest, useRobotForm } from "./robot-form.ts";
 
 export interface RobotDialogProps {
@@ -69,6 +70,12 @@ export function RobotDialog({ robot, project, onSecret, onClose }: RobotDialogPr
         {...form.getInputProps("description")}
       />
       <ExpiryFields form={form} robot={robot} />
+      {project !== null && (
+        <RepositoryLimitField
+          value={form.values.grants[0]?.repositories}
+          onChange={(patterns) => form.setFieldValue("grants.0.repositories", patterns)}
+        />
+      )}
       {project === null ? (
         <SystemRobotFields form={form} />
       ) : (

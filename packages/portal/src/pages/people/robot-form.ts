@@ -3,6 +3,8 @@
 import { type UseFormReturnType, useForm } from "@mantine/form";
 import { randomId } from "@mantine/hooks";
 import type { ApiRobot, ApiRobotRequest } from "@sampan/registry/schema";
+import { use } from "react";
+import { ProjectContext } from "../../api/session.ts";
 import { useText } from "./messages.ts";
 import { accessOf, apiPermissionsOf, durationFor, type Grant, presets } from "./robot-access.ts";
 
@@ -20,12 +22,16 @@ export type RobotForm = UseFormReturnType<RobotValues>;
 
 const daysMax = 36_500;
 
-export function newGrant(projects: readonly string[]): RobotValues["grants"][number] {
-  return { key: randomId(), projects, permissions: presets.pull };
+export function newGrant(
+  projects: readonly string[],
+  repositories: readonly string[] = [],
+): RobotValues["grants"][number] {
+  return { key: randomId(), projects, permissions: presets.pull, repositories };
 }
 
 export function useRobotForm(robot: ApiRobot | null, project: string | null): RobotForm {
   const t = useText();
+  const ownLimit = use(ProjectContext)?.limitOf("robot:create");
   const access = accessOf(robot?.permissions ?? []);
   return useForm<RobotValues>({
     initialValues: {
@@ -36,7 +42,7 @@ export function useRobotForm(robot: ApiRobot | null, project: string | null): Ro
       system: access.system,
       grants: robot
         ? access.grants.map((grant) => ({ ...grant, key: randomId() }))
-        : [newGrant(project === null ? [] : [project])],
+        : [newGrant(project === null ? [] : [project], ownLimit)],
     },
     validate: ({ name, expiry, days, system, grants }) => {
       const errors: Record<string, string> = {};

@@ -13,14 +13,15 @@ export function RobotPermissions({ robot }: { robot: ApiRobot }): ReactNode {
   const nameOf = usePermissionName();
   const [isOpen, setOpen] = useState(false);
   const { system, grants } = accessOf(robot.permissions);
-  const scopes = grants.map(({ projects, permissions }) => {
+  const scopes = grants.map(({ projects, permissions, repositories }) => {
     const names = projects.map((name) => (name === allProjects ? t("allProjects") : name));
     const title = names.join(", ");
     const short = names.length > 2 ? t("projectCount", { count: names.length }) : title;
-    return { title, short, permissions };
+    const limit = repositories ? ` (${repositories.join(", ")})` : "";
+    return { title: title + limit, short, limit, permissions };
   });
   if (system.length > 0)
-    scopes.push({ title: t("system"), short: t("system"), permissions: system });
+    scopes.push({ title: t("system"), short: t("system"), limit: "", permissions: system });
   if (scopes.length === 0)
     return (
       <Text inherit c="dimmed">
@@ -28,11 +29,11 @@ export function RobotPermissions({ robot }: { robot: ApiRobot }): ReactNode {
       </Text>
     );
 
-  const summaries = scopes.map(({ short, permissions }) => {
+  const summaries = scopes.map(({ short, limit, permissions }) => {
     const preset = presetOf(permissions);
     const what =
       preset === "custom" ? t("permissionCount", { count: permissions.length }) : t(preset);
-    return robot.level === "project" ? what : `${short}: ${what}`;
+    return (robot.level === "project" ? what : `${short}: ${what}`) + limit;
   });
   return (
     <>

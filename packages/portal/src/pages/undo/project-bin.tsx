@@ -32,7 +32,7 @@ export function ProjectBin(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { bytes } = useFormats();
-  const { project, can } = useProject();
+  const { project, can, limitOf } = useProject();
   const { target } = useBin();
   const list = useListState();
   const entries = usePage<ApiTrashEntry>(target, {
@@ -41,6 +41,7 @@ export function ProjectBin(): ReactNode {
   const [open, setOpen] = useState<OpenDialog | null>(null);
   const close = (): void => setOpen(null);
   const canRestore = can("repository:push");
+  const isWhole = !limitOf("repository:push");
   const canPurge = can("project:delete");
   const columns: (Column<ApiTrashEntry> | false)[] = [
     {
@@ -102,7 +103,7 @@ export function ProjectBin(): ReactNode {
   return (
     <>
       <TurnOnSuggestion />
-      <BinFigures />
+      {isWhole && <BinFigures />}
       <Toolbar list={list} placeholder={t("filter")} actions={actions} />
       <Stack gap="lg">
         <DataTable
@@ -113,7 +114,7 @@ export function ProjectBin(): ReactNode {
           rowKey={({ id }) => id}
           empty={<EmptyState icon={ArchiveRestore} title={t("isEmpty")} hint={t("isEmptyHint")} />}
         />
-        {canRestore && <RestoreJobs project={project.name} />}
+        {canRestore && isWhole && <RestoreJobs project={project.name} />}
       </Stack>
       {open?.type === "restore" && <RestoreEntryDialog entry={open.entry} onClose={close} />}
       {open?.type === "undo" && <RestoreDialog selection={open.selection} onClose={close} />}
@@ -187,8 +188,9 @@ function EntryActions({
   onOpen: (dialog: OpenDialog) => void;
 }): ReactNode {
   const t = useText();
-  const { project, can } = useProject();
-  const selection = wholeDeletionOf(entry, project.name);
+  const { project, can, limitOf } = useProject();
+  const deletion = wholeDeletionOf(entry, project.name);
+  const selection = deletion?.repository || !limitOf("repository:push") ? deletion : null;
   const canPurge = can("project:delete");
   return (
     <Group gap={4} justify="flex-end" wrap="nowrap">

@@ -97,9 +97,10 @@ export function RestoreDialog({ selection, asksTime, onClose }: RestoreDialogPro
 /** Without `repository`, it restores the whole project. */
 export function RestoreToTimeButton({ repository }: { repository?: string }): ReactNode {
   const t = useText();
-  const { project, can } = useProject();
+  const { project, can, limitOf } = useProject();
   const [isOpen, setOpen] = useState(false);
   if (!can("repository:push") || !can("artifact:delete") || project.registry_id) return null;
+  if (repository === undefined && limitOf("artifact:delete")) return null;
   return (
     <>
       <Button variant="default" leftSection={<History size={15} />} onClick={() => setOpen(true)}>
