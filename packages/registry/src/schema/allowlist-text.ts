@@ -2,12 +2,14 @@
 // The command line and the portal share this. An entry never exempts more than it does in the file: a
 // restriction that an allowlist cannot hold is a problem.
 
-import type { ApiCveAllowlist } from "./project.ts";
+import type { ApiAllowlistChange } from "./allowlist.ts";
+import { type ApiCveAllowlist, allowlistReasonCharsMax } from "./project.ts";
 
 export interface AllowlistEntry {
   readonly id: string;
   /** Seconds since the epoch, or null if only the list's own expiry applies. */
   readonly expiresS: number | null;
+  readonly reason?: string;
 }
 
 export interface AllowlistProblem {
@@ -74,10 +76,11 @@ export async function parseAllowlistText(
 }
 
 export function allowlistEntriesOf(list: ApiCveAllowlist): AllowlistEntry[] {
+  const reasons = new Map(list.reasons?.map((item) => [item.cve_id, { reason: item.reason }]));
   return [
     ...(list.items ?? []).map((item) => ({ id: item.cve_id, expiresS: null })),
     ...(list.expiring_items ?? []).map((item) => ({ id: item.cve_id, expiresS: item.expires_at })),
-  ];
+  ].map((entry) => ({ ...entry, ...reasons.get(entry.id) }));
 }
 
 export function allowlistItemsOf(entries: readonly AllowlistEntry[]): ApiCveAllowlist {
@@ -85,7 +88,28 @@ export function allowlistItemsOf(entries: readonly AllowlistEntry[]): ApiCveAllo
   const expiring = entries.flatMap(({ id, expiresS }) =>
     expiresS === null ? [] : [{ cve_id: id, expires_at: expiresS }],
   );
-  return expiring.length === 0 ? { items } : { items, expiring_items: expiring };
+  const reasons = entries.flatMap(({ id, reason }) => (reason ? [{ cve_id: id, reason }] : []));
+  return {
+    items,
+    ...(expiring.length > 0 && { expiring_items: expiring }),
+    ...(reasons.length > 0 && { reasons }),
+  };
+}
+
+/** Returns only what differs. An entry of `after` without a reason keeps the one that it has. */
+export function allowlistChangeOf(
+  before: readonly AllowlistEntry[],
+  after: readonly AllowlistEntry[],
+): ApiAllowlistChange {
+  const rest = new Map(before.map((entry) => [entry.id.toUpperCase(), entry]));
+  const add = after.flatMap(({ id, expiresS, reason }) => {
+    const stored = rest.get(id.toUpperCase());
+    rest.delete(id.toUpperCase());
+    const hasNewReason = reason !== undefined && reason !== stored?.reason;
+    if (stored?.expiresS === expiresS && !hasNewReason) return [];
+    return [{ cve_id: id, expires_at: expiresS, ...(hasNewReason && { reason }) }];
+  });
+  return { add, remove: [...rest.values()].map(({ id }) => id) };
 }
 
 /** Returns the entry as a line of a `.trivyignore`. */
@@ -180,7 +204,7 @@ async function readYaml(text: string, read: AllowlistText): Promise<void> {
 function yamlEntryOf(
   fields: Readonly<Record<string, unknown>>,
 ): AllowlistEntry | Omit<AllowlistProblem, "line"> {
-  const { id: given, expired_at: date, statement: _, paths, purls, ...others } = fields;
+  const { id: given, expired_at: date, statement, paths, purls, ...others } = fields;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) return { code: "unknown-field", text: unknown };
   const id = textOf(given).replace(/[\p{Pd}\u2212]/gu, "-");
@@ -189,7 +213,8 @@ function yamlEntryOf(
   if (isSet(paths) || isSet(purls)) return { code: "restricted", text: id };
   const expiresS = date === undefined || date === null ? null : parseDate(textOf(date));
   if (expiresS === undefined) return { code: "invalid-expiry", text: textOf(date) };
-  return { id: spelled(id), expiresS };
+  const reason = [...textOf(statement ?? "")].slice(0, allowlistReasonCharsMax).join("");
+  return { id: spelled(id), expiresS, ...(reason !== "" && { reason }) };
 }
 
 function textOf(value: unknown): string {

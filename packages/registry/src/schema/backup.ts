@@ -11,6 +11,7 @@
 // without its end marker. Each request may reach a different registry of the installation.
 
 import type { XStatic } from "typebox/schema";
+import { time } from "./api.ts";
 
 export const backupsPath = "/api/v2.0/system/backups";
 
@@ -31,6 +32,62 @@ export const backupHoldSchema = {
   },
 } as const;
 export type ApiBackupHold = XStatic<typeof backupHoldSchema>;
+
+export const backupTextCharsMax = 1_000;
+const text = { type: "string", maxLength: backupTextCharsMax } as const;
+
+/** How a client's backup ended. Only the client knows whether it stored everything. */
+export const backupResultSchema = {
+  type: "object",
+  required: ["destination"],
+  properties: {
+    destination: text,
+    /** Absent after a success. */
+    error: text,
+  },
+} as const;
+export type ApiBackupResult = XStatic<typeof backupResultSchema>;
+
+const outcomeSchema = {
+  type: "object",
+  required: ["time", "destination"],
+  properties: { time, destination: { type: "string" }, error: { type: "string" } },
+} as const;
+export type ApiBackupOutcome = XStatic<typeof outcomeSchema>;
+const outcomes = { last_success: outcomeSchema, last_failure: outcomeSchema } as const;
+
+const backupScheduleSchema = {
+  type: "object",
+  required: ["destination", "cron", "encrypted", "running", "failures"],
+  properties: {
+    destination: { type: "string" },
+    cron: { type: "string" },
+    encrypted: { type: "boolean" },
+    /** The number of backups that are kept. Absent if all are. */
+    keep: { type: "integer" },
+    running: { type: "boolean" },
+    /** The failed attempts since the last success. */
+    failures: { type: "integer" },
+    /** The next backup or retry. Absent while one is running. */
+    next_time: time,
+    ...outcomes,
+  },
+} as const;
+export type ApiBackupSchedule = XStatic<typeof backupScheduleSchema>;
+
+export const backupStatusSchema = {
+  type: "object",
+  required: ["running_since", "manual"],
+  properties: {
+    /** The start of each backup that is reading the registry, scheduled or not. */
+    running_since: { type: "array", items: time },
+    /** Absent if the responding registry has no `backupTo`. */
+    schedule: backupScheduleSchema,
+    /** What `sampan backup create` has reported. */
+    manual: { type: "object", properties: outcomes },
+  },
+} as const;
+export type ApiBackupStatus = XStatic<typeof backupStatusSchema>;
 
 /** The fields of `Origin` in @sampan/backup. */
 export interface ApiBackupOrigin {

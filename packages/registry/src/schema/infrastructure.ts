@@ -55,11 +55,48 @@ const supernodeSchema = {
 } as const;
 export type ApiSupernode = XStatic<typeof supernodeSchema>;
 
+const supernodeStateSchema = {
+  type: "object",
+  required: ["state"],
+  properties: {
+    /** Its entry in `supernodeUrls`. Absent for the supernode in the registry's process. */
+    url: text,
+    /** `refused` means a wrong token, and `unsupported` a release before 0.3.0. */
+    state: { type: "string", enum: ["up", "down", "refused", "unsupported"] },
+    error: text,
+    /** Present if the state is `up`. */
+    status: supernodeSchema,
+  },
+} as const;
+export type ApiSupernodeState = XStatic<typeof supernodeStateSchema>;
+
+const p2pTotalsSchema = {
+  type: "object",
+  required: [
+    "connected_nodes",
+    "disconnected_nodes",
+    "blobs",
+    "active_downloads",
+    "received_bytes",
+  ],
+  properties: {
+    connected_nodes: integer,
+    disconnected_nodes: integer,
+    blobs: integer,
+    active_downloads: integer,
+    received_bytes: trafficSchema,
+  },
+} as const;
+export type ApiP2pTotals = XStatic<typeof p2pTotalsSchema>;
+
 export const p2pStatusSchema = {
   type: "object",
   properties: {
     /** Absent if this registry process runs no supernode. */
     supernode: supernodeSchema,
+    supernodes: { type: "array", items: supernodeStateSchema },
+    /** Covers the supernodes that are up, and counts a node or blob once. Absent if none is up. */
+    totals: p2pTotalsSchema,
   },
 } as const;
 export type ApiP2pStatus = XStatic<typeof p2pStatusSchema>;
@@ -112,6 +149,18 @@ export const p2pDownloadSchema = {
   },
 } as const;
 export type ApiP2pDownload = XStatic<typeof p2pDownloadSchema>;
+
+/** What a supernode's preheat port returns for `GET /status`. */
+export const supernodeReportSchema = {
+  type: "object",
+  required: ["supernode", "nodes", "downloads"],
+  properties: {
+    supernode: supernodeSchema,
+    nodes: { type: "array", items: p2pNodeSchema },
+    downloads: { type: "array", items: p2pDownloadSchema },
+  },
+} as const;
+export type ApiSupernodeReport = XStatic<typeof supernodeReportSchema>;
 
 const diskSchema = {
   type: "object",

@@ -3,6 +3,8 @@
 import type { XStatic } from "typebox/schema";
 import { flag, time } from "./api.ts";
 
+export const allowlistReasonCharsMax = 255;
+
 /** The vulnerabilities that are ignored. */
 export const cveAllowlistSchema = {
   type: "object",
@@ -22,7 +24,8 @@ export const cveAllowlistSchema = {
     },
     /**
      * The entries that have an expiry of their own, which Harbor lacks. They are not among `items`,
-     * because a client that does not know their expiry would write them back without it.
+     * because a client that does not know their expiry would write them back without it. They stay
+     * if a request omits this field.
      */
     expiring_items: {
       type: "array",
@@ -34,6 +37,19 @@ export const cveAllowlistSchema = {
           cve_id: { type: "string", maxLength: 64 },
           /** Seconds since the epoch, up to the year 9999. */
           expires_at: { type: "integer", minimum: 0, maximum: 253_402_300_799 },
+        },
+      },
+    },
+    /** Why entries are listed, which Harbor lacks. They stay if a request omits this field. */
+    reasons: {
+      type: "array",
+      maxItems: 1_000,
+      items: {
+        type: "object",
+        required: ["cve_id", "reason"],
+        properties: {
+          cve_id: { type: "string", maxLength: 64 },
+          reason: { type: "string", maxLength: allowlistReasonCharsMax },
         },
       },
     },

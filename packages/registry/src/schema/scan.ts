@@ -115,8 +115,10 @@ export const reportItemSchema = {
     rated_by: text,
     /** `allowlisted`, or the VEX status `not_affected` or `fixed`. Such a finding blocks no pull. */
     exemption: text,
-    /** The justification of the VEX statement. */
+    /** The justification of the VEX statement, or the reason of the allowlist entry. */
     justification: text,
+    /** When the allowlist entry or its list expires. */
+    exemption_end_time: time,
   },
 } as const;
 export type ApiReportItem = XStatic<typeof reportItemSchema>;

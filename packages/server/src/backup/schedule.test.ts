@@ -40,16 +40,16 @@ async function setUp() {
       return {};
     };
     const store = Object.assign(Object.create(shared) as Store, { transact });
-    const options = { destination: "/backups", cron: cron.value };
-    const ended = createBackupSchedule(process.env, { store, backUp }, options).run(
-      stopping.signal,
-    );
+    const shown = { cron: "hourly", encrypted: false };
+    const options = { destination: "/backups", cron: cron.value, shown };
+    const schedule = createBackupSchedule(process.env, { store, backUp }, options);
+    const ended = schedule.run(stopping.signal);
     const stop = () => {
       stopping.abort();
       return world.drive(ended);
     };
     const metric = (suffix: string) => process.metrics.value(`sampan_backup_${suffix}`);
-    return { process, link, stop, metric };
+    return { process, link, stop, metric, status: () => world.drive(schedule.status()) };
   };
   const until = (minutes: number) => world.runUntil(minutes * minuteMs);
   return { world, start, started, aborted, until };
@@ -134,4 +134,22 @@ test("a registry that loses the store stops its backup before another starts", a
   await until(30);
   assert.deepEqual({ started, aborted }, { started: [0, 5], aborted: [4] });
   assert.equal(first.metric("consecutive_failures"), 0);
+});
+
+test("the status shows a running backup, the retry, and the last failure after a success", async () => {
+  const { world, start, started, until } = await setUp();
+  world.expectError(/scheduled backup failed/);
+  const { status } = start("a", async (env, signal) => {
+    await lasting(2)(env, signal);
+    if (started.length === 1) throw new IoError("disk-full", "the destination is full");
+  });
+  const at = async (minutes: number) => {
+    await until(minutes);
+    const { running, failures, next_time, last_success, last_failure } = await status();
+    const times = [last_success?.time, next_time].map((time) => time?.slice(11, 16));
+    return [running, failures, ...times, last_failure?.error];
+  };
+  assert.deepEqual(await at(1), [true, 0, undefined, undefined, undefined]);
+  assert.deepEqual(await at(2.5), [false, 1, undefined, "22:16", "the destination is full"]);
+  assert.deepEqual(await at(10), [false, 0, "22:16", "23:00", "the destination is full"]);
 });

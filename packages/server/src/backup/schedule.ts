@@ -6,6 +6,7 @@ import { sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import type { CronExpression } from "@sampan/registry/jobs";
 import { changeBackupSchedule, type BackupScheduleState as State } from "@sampan/registry/meta";
+import { type ApiBackupSchedule, backupTextCharsMax } from "@sampan/registry/schema";
 
 /** The time between reads of the shared state, and between renewals of the lease. */
 const pollMs = 20_000;
@@ -25,16 +26,19 @@ export interface ScheduleDeps {
 export interface ScheduleOptions {
   readonly destination: string;
   readonly cron: CronExpression;
+  /** The settings that `status` repeats. */
+  readonly shown: Pick<ApiBackupSchedule, "cron" | "encrypted" | "keep">;
 }
 
 export interface BackupSchedule {
   run(signal: AbortSignal): Promise<void>;
+  status(): Promise<ApiBackupSchedule>;
 }
 
 export function createBackupSchedule(
   env: Env,
   deps: ScheduleDeps,
-  { destination, cron }: ScheduleOptions,
+  { destination, cron, shown }: ScheduleOptions,
 ): BackupSchedule {
   const { clock } = env;
   const log = env.log.with({ destination });
@@ -72,7 +76,10 @@ export function createBackupSchedule(
       if (state.lease === null) return nowMs < nextAttemptMs(state) ? state : { ...state, lease };
       // An expired lease means that its holder crashed or lost the store, which is a failure too.
       if (nowMs < state.lease.untilMs) return state;
-      return { ...state, failures: state.failures + 1, failedMs: nowMs, lease };
+      return {
+        ...withFailure(state, nowMs, "the registry stopped or lost its store during the backup"),
+        lease,
+      };
     });
   }
 
@@ -120,7 +127,7 @@ export function createBackupSchedule(
       log.error("scheduled backup failed; it will be retried", {
         error: errorCode(cause) === null ? cause : errorMessage(cause),
       });
-      return (state: State) => ({ ...state, failures: state.failures + 1, failedMs: clock.now() });
+      return (state: State) => withFailure(state, clock.now(), errorMessage(cause));
     } finally {
       ended.abort();
       await renewing;
@@ -128,6 +135,24 @@ export function createBackupSchedule(
   }
 
   return {
+    async status() {
+      const state = await update((same) => same);
+      const { failures, lease, succeededMs, errorMs, error } = state;
+      const timeOf = (ms: number) => new Date(ms).toISOString();
+      const running = lease !== null && clock.now() < lease.untilMs;
+      const nextMs = Math.max(nextAttemptMs(state), clock.now());
+      return {
+        ...shown,
+        destination,
+        running,
+        failures,
+        ...(!running && Number.isFinite(nextMs) && { next_time: timeOf(nextMs) }),
+        ...(succeededMs !== null && { last_success: { time: timeOf(succeededMs), destination } }),
+        ...(errorMs !== undefined && {
+          last_failure: { time: timeOf(errorMs), destination, error: error ?? "" },
+        }),
+      };
+    },
     async run(signal) {
       // This outlives a failure of the store, so that a finished backup is not made again.
       let record: (() => Promise<State>) | null = null;
@@ -151,6 +176,11 @@ export function createBackupSchedule(
       }
     },
   };
+}
+
+function withFailure(state: State, nowMs: number, cause: string): State {
+  const error = cause.slice(0, backupTextCharsMax);
+  return { ...state, failures: state.failures + 1, failedMs: nowMs, error, errorMs: nowMs };
 }
 
 function createMetrics({ metrics }: Env) {

@@ -51,7 +51,15 @@ export async function openScheduledBackups(
       destination.close();
     }
   };
-  return ok(createBackupSchedule(env, { store, backUp }, { destination: name, cron: cron.value }));
+  const { backupSchedule, backupKeep: keep } = config;
+  const shown = {
+    cron: backupSchedule,
+    encrypted: passphrase !== null,
+    ...(keep !== null && { keep }),
+  };
+  return ok(
+    createBackupSchedule(env, { store, backUp }, { destination: name, cron: cron.value, shown }),
+  );
 }
 
 function parseSchedule(text: string, nowMs: number): Result<CronExpression, string> {

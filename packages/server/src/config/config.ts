@@ -124,6 +124,10 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
     if (preheatListen === null || hasSecret(origins, "preheatToken")) return null;
     return `${originOf(origins, "preheatListen")}: needs a token; set ${formsOf("preheatToken")}`;
   },
+  ({ supernodeUrls }, origins) => {
+    if (supernodeUrls.length === 0 || hasSecret(origins, "preheatToken")) return null;
+    return `${originOf(origins, "supernodeUrls")}: needs a token; set ${formsOf("preheatToken")}`;
+  },
   (_, origins) => {
     const hasAccessKey = hasSecret(origins, "s3AccessKey");
     if (hasAccessKey === hasSecret(origins, "s3SecretKey")) return null;

@@ -1,6 +1,7 @@
 // Reads secrets from files, such as those that Kubernetes, Docker and systemd mount.
 
-import { err, ok, type Result } from "@sampan/env";
+import { stat } from "node:fs/promises";
+import { assert, err, ok, type Result } from "@sampan/env";
 import { parseSecret } from "@sampan/env/parse";
 import { readTextFile } from "../text-file.ts";
 import type { ResolvedConfig } from "./config.ts";
@@ -54,6 +55,28 @@ export async function readSecretSetting(
   const parsed = kind.parse(text.value);
   if (parsed.ok) return ok(String(parsed.value));
   return unusable(secretNouns[name], path, `${parsed.error}; expected ${kind.allowed}`);
+}
+
+/**
+ * Returns a function that reads the preheat token again, so that registries and supernodes agree after
+ * their Secret changes. While the file is unusable, the last token stays in force.
+ */
+export async function followPreheatToken(
+  config: Config,
+): Promise<Result<() => Promise<string>, string>> {
+  const first = await readSecretSetting(config, "preheatToken");
+  if (!first.ok) return first;
+  assert(first.value !== null, "the configuration's rules require a preheat token");
+  let token = first.value;
+  // A pipe can be read only once.
+  const path = config.preheatTokenFile;
+  const file = path === null ? null : await stat(path).catch(() => null);
+  if (!file?.isFile()) return ok(async () => token);
+  return ok(async () => {
+    const read = await readSecretSetting(config, "preheatToken");
+    if (read.ok && read.value !== null) token = read.value;
+    return token;
+  });
 }
 
 /**

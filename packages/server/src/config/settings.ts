@@ -341,6 +341,12 @@ export const settings = {
       "Other supernodes of the cluster. One running supernode is enough to discover the rest. " +
       "All need a copy of the same `cluster` directory.",
   }),
+  supernodeUrls: setting(listOf(httpUrl), {
+    default: "none",
+    description:
+      "Preheat ports of the supernodes that run apart from this registry, for the portal's P2P " +
+      "page. Requires their token in `preheatToken` or `preheatTokenFile`.",
+  }),
   clusterKeys: optional(directory, {
     absent: "`cluster` in the data directory, created at the first start",
     description:
@@ -401,12 +407,12 @@ export const settings = {
   }),
   preheatToken: optional(preheatToken, {
     absent: "none",
-    description: "Bearer token that clients of `preheatListen` must send.",
+    description: "Bearer token that clients of `preheatListen` and `supernodeUrls` send.",
     flag: false,
   }),
   preheatTokenFile: optional(file, {
     absent: "none",
-    description: "File that contains the preheat token. It is read at startup.",
+    description: "File that contains the preheat token. A change takes effect at once.",
   }),
   drainTimeout: setting(duration({ min: "0s", max: "1h" }), {
     default: "30s",

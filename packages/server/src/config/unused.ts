@@ -31,7 +31,9 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
   return [
     ...unused(hasSupernode ? [] : names, "this process runs no supernode"),
     ...unused(
-      config.preheatListen === null ? ["preheatToken", "preheatTokenFile"] : [],
+      config.preheatListen === null && config.supernodeUrls.length === 0
+        ? ["preheatToken", "preheatTokenFile"]
+        : [],
       "preheatListen is off",
     ),
     ...unused(config.adminListen === null ? ["harborMetrics"] : [], "adminListen is off"),

@@ -2,6 +2,8 @@
 //
 //   GET /healthy    POST, GET /oapi/v1/jobs    GET, DELETE /oapi/v1/jobs/ID    Harbor 2.12 and later
 //   GET /_ping      POST, GET /preheats        GET, DELETE /preheats/ID        earlier releases
+//
+// `GET /status` is Sampan's own. A registry reads it for its P2P page.
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -13,6 +15,7 @@ import { formatJob, formatLegacyJob } from "./job-response.ts";
 export interface JobApiDeps {
   readonly preheater: Preheater;
   readonly token: string;
+  readonly report: () => object;
 }
 
 interface Reply {
@@ -46,7 +49,10 @@ export async function serveJobApi(
   response.end(text);
 }
 
-async function route({ preheater, token }: JobApiDeps, request: IncomingMessage): Promise<Reply> {
+async function route(
+  { preheater, token, report }: JobApiDeps,
+  request: IncomingMessage,
+): Promise<Reply> {
   const { authorization } = request.headers;
   const path = (request.url ?? "").split("?", 1)[0] ?? "";
   // A probe needs no token. A wrong one is rejected, so that Harbor's connection test reports it.
@@ -56,6 +62,9 @@ async function route({ preheater, token }: JobApiDeps, request: IncomingMessage)
     return { ...failure(401, message), headers: { "www-authenticate": "Bearer" } };
   }
   if (healthPaths.includes(path)) return { status: 200, body: "OK" };
+  if (path === "/status") {
+    return request.method === "GET" ? { status: 200, body: report() } : wrongMethod("GET");
+  }
   const [, base, id] = /^\/(oapi\/v1\/jobs|preheats)(?:\/(\d{1,15}))?\/?$/.exec(path) ?? [];
   if (base === undefined) return failure(404, "not found; jobs are at /oapi/v1/jobs");
   const { format, parse } = base === "preheats" ? legacy : current;

@@ -3,11 +3,11 @@
 
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";
-import { assert, type Env, errorMessage, IoError, type Result } from "@sampan/env";
+import { type Env, errorMessage, IoError, type Result } from "@sampan/env";
 import type { Preheater } from "@sampan/p2p/supernode";
 import type { Closers } from "../closers.ts";
 import { type Config, formatAddress, isLoopback, localUrl, schemeOf } from "../config/config.ts";
-import { readSecretSetting } from "../config/secret-file.ts";
+import { followPreheatToken } from "../config/secret-file.ts";
 import { createCertificateReload } from "../http/certificate-reload.ts";
 import { readKeyPair } from "../http/key-pair.ts";
 import { type ListenOptions, listen } from "../http/listener.ts";
@@ -17,6 +17,7 @@ export interface JobPortsDeps {
   readonly config: Config;
   readonly dataDirectory: string;
   readonly preheater: Preheater;
+  readonly report: () => object;
 }
 
 const connectionsMax = 256;
@@ -26,11 +27,13 @@ const drainMs = 1_000;
 
 /** Registers its resources with `closers`. Throws an IoError if `preheatListen` cannot be served. */
 export async function openJobPorts(env: Env, deps: JobPortsDeps, closers: Closers): Promise<void> {
-  const { config, dataDirectory, preheater } = deps;
-  const handlerFor = (token: string): RequestListener => {
+  const { config, dataDirectory, preheater, report } = deps;
+  const handlerFor = (readToken: () => Promise<string>): RequestListener => {
     return (request, response) => {
-      import("./job-api.ts")
-        .then(({ serveJobApi }) => serveJobApi({ preheater, token }, request, response))
+      Promise.all([import("./job-api.ts"), readToken()])
+        .then(([{ serveJobApi }, token]) =>
+          serveJobApi({ preheater, token, report }, request, response),
+        )
         .catch((error: unknown) => {
           env.log.warn("a request to the job API failed", { reason: errorMessage(error) });
           response.destroy();
@@ -48,7 +51,13 @@ export async function openJobPorts(env: Env, deps: JobPortsDeps, closers: Closer
   try {
     const token = Buffer.from(env.random.bytes(32)).toString("base64url");
     const address = { host: "127.0.0.1", port: 0 };
-    const bound = await open(createServer(timeouts, handlerFor(token)), { address, flag });
+    const bound = await open(
+      createServer(
+        timeouts,
+        handlerFor(async () => token),
+      ),
+      { address, flag },
+    );
     await saveLocalAccess(dataDirectory, { url: localUrl(bound), token });
     closers.add("preheat access file", () => removeLocalAccess(dataDirectory));
   } catch (error) {
@@ -57,7 +66,9 @@ export async function openJobPorts(env: Env, deps: JobPortsDeps, closers: Closer
   }
 
   if (config.preheatListen === null) return;
-  const handler = handlerFor(await readToken(config));
+  const token = await followPreheatToken(config);
+  if (!token.ok) throw new IoError("config", token.error);
+  const handler = handlerFor(token.value);
   const server = await createPublicServer(env, { config, handler }, closers);
   const bound = await open(server, { address: config.preheatListen, flag });
   env.log.info("the preheat port is open", { preheat: localUrl(bound, schemeOf(config)) });
@@ -91,13 +102,6 @@ async function createPublicServer(
     await reloading;
   });
   return server;
-}
-
-async function readToken(config: Config): Promise<string> {
-  const token = await readSecretSetting(config, "preheatToken");
-  if (!token.ok) throw new IoError("config", token.error);
-  assert(token.value !== null, "the configuration's rules require a preheat token");
-  return token.value;
 }
 
 function orThrow<Value>(result: Result<Value, string>): Value {

@@ -21,6 +21,7 @@ import type { ScheduledBackupDeps } from "../backup/scheduled-backups.ts";
 import { Closers } from "../closers.ts";
 import { formatBucketLocation } from "../config/blob-location.ts";
 import { type Address, type Config, isLoopback, localUrl, schemeOf } from "../config/config.ts";
+import { followPreheatToken } from "../config/secret-file.ts";
 import { unusedByRegistry } from "../config/unused.ts";
 import { readBackupFiles } from "../data-directory/backup-files.ts";
 import type { DataDirectoryOptions } from "../data-directory/data-directory.ts";
@@ -96,13 +97,19 @@ export async function runRegistry(
     if (!opened.ok) return opened;
     closers.add("blobs", async () => opened.value.close());
     const { blobs, watch } = opened.value;
+    const urls = role.config.supernodeUrls;
+    const token = urls.length === 0 ? ok(null) : await followPreheatToken(role.config);
+    if (!token.ok) return token;
     const infrastructure = {
+      ...(token.value && { remoteSupernodes: { urls, readToken: token.value } }),
       p2p: createP2pSource(() => parts.supernode),
       kv: createKvSource(local.value),
     };
     let colocated: ColocatedPreheater | null = null;
     const swarm = createPreheatSwarm(role.config, () => colocated);
+    let schedule: BackupSchedule | null = null;
     const backupHost = {
+      readSchedule: async () => schedule?.status(),
       readFiles: () => readBackupFiles(directory),
       blobLocation: role.config.blobs && formatBucketLocation(role.config.blobs),
     };
@@ -114,6 +121,7 @@ export async function runRegistry(
 
     const backups = await openBackups(env, { config: role.config, store, registry });
     if (!backups.ok) return backups;
+    schedule = backups.value;
 
     const life = createRegistryLife(env, store, blobs);
     const background = createBackground(env, life);

@@ -35,6 +35,7 @@ import { openJobPorts } from "../preheat/job-ports.ts";
 import { advertisedAddress } from "./addresses.ts";
 import { saveAdvertisedAddress } from "./advertised-address.ts";
 import { fileAddressGuard } from "./file-address-guard.ts";
+import { reportOf } from "./p2p-source.ts";
 
 export interface RunningSupernode {
   /** The advertised address. */
@@ -144,9 +145,7 @@ export async function openSupernode(
   assert(bound.ok, `the supernode listens on an invalid address: ${server.address}`);
   address = advertisedAddress(config, { ...parts.listen, port: bound.value.port });
   await saveAdvertisedAddress(directory.path, address);
-  const jobs = { config, dataDirectory: directory.path, preheater: supernode.preheat };
-  await openJobPorts(env, jobs, closers);
-  return {
+  const running: RunningSupernode = {
     address,
     listen: server.address,
     createToken: (lifeMs) => cluster.createToken(lifeMs),
@@ -159,4 +158,7 @@ export async function openSupernode(
       await Promise.all([supernode.run(signal), evictions, followRemovals(supernode, signal)]);
     },
   };
+  const jobs = { config, dataDirectory: directory.path, preheater: supernode.preheat };
+  await openJobPorts(env, { ...jobs, report: () => reportOf(running) }, closers);
+  return running;
 }

@@ -1,8 +1,8 @@
-// Reports the built-in supernode's nodes and swarms to the management API.
+// Reports a supernode's nodes and swarms to the management API.
 
 import type { ReceivedBytes } from "@sampan/p2p/supernode";
 import type { P2pSource } from "@sampan/registry";
-import type { ApiP2pTraffic, ApiSupernode } from "@sampan/registry/schema";
+import type { ApiP2pTraffic, ApiSupernode, ApiSupernodeReport } from "@sampan/registry/schema";
 import type { RunningSupernode } from "./open-supernode.ts";
 
 /** `current` returns null while no supernode runs. It starts after the registry. */
@@ -35,6 +35,16 @@ export function createP2pSource(current: () => RunningSupernode | null): P2pSour
         source_failing: swarm.sourceFails,
         received_bytes: trafficOf(swarm.receivedBytes),
       })),
+  };
+}
+
+/** Returns what a registry in another process reads. */
+export function reportOf(supernode: RunningSupernode): ApiSupernodeReport {
+  const source = createP2pSource(() => supernode);
+  return {
+    supernode: summarize(supernode),
+    nodes: [...source.nodes()],
+    downloads: [...source.downloads()],
   };
 }
 

@@ -44,6 +44,7 @@ const allowlist = object({
   expires: about("When the whole list expires", date),
   cves: about("The vulnerabilities to ignore", setOf(trimmed(64), 1000)),
   until: about("More vulnerabilities, each with the date on which it expires", mapOf(date, 1000)),
+  reasons: about("Why a vulnerability of cves or until is ignored", mapOf(trimmed(255), 1000)),
 });
 
 const dryRun = flag("Only report what would be deleted");

@@ -9,17 +9,18 @@ import { type Kind, projectPath } from "./kind.ts";
 import { project } from "./projects.ts";
 
 function decode(stored: ApiCveAllowlist | undefined): Allowlist {
-  const { expires_at, items, expiring_items = [] } = stored ?? {};
+  const { expires_at, items, expiring_items = [], reasons = [] } = stored ?? {};
   return {
     expires: typeof expires_at === "number" ? dateText(expires_at) : undefined,
     cves: items?.map((each) => each.cve_id).filter((id) => id?.trim()),
     until: Object.fromEntries(
       expiring_items.map((each) => [each.cve_id, dateText(each.expires_at)]),
     ),
+    reasons: Object.fromEntries(reasons.map((each) => [each.cve_id, each.reason])),
   };
 }
 
-function encode({ expires, cves = [], until = {} }: Allowlist): ApiCveAllowlist {
+function encode({ expires, cves = [], until = {}, reasons = {} }: Allowlist): ApiCveAllowlist {
   return {
     expires_at: expires === undefined ? null : Date.parse(expires) / 1000,
     items: cves.map((cve_id) => ({ cve_id })),
@@ -27,6 +28,7 @@ function encode({ expires, cves = [], until = {} }: Allowlist): ApiCveAllowlist 
       cve_id,
       expires_at: Date.parse(date) / 1000,
     })),
+    reasons: Object.entries(reasons).map(([cve_id, reason]) => ({ cve_id, reason })),
   };
 }
 
@@ -34,8 +36,12 @@ export const systemAllowlist: Kind<Allowlist> = {
   name: "CVE allowlist",
   at: ["cve_allowlist"],
   implied: () => ({}),
-  check({ cves = [], until = {} }) {
-    const keys = [...cves, ...Object.keys(until)].map(vulnerabilityKey);
+  check({ cves = [], until = {}, reasons = {} }) {
+    const ids = [...cves, ...Object.keys(until)];
+    const unlisted = Object.keys(reasons).find((id) => !ids.includes(id));
+    if (unlisted !== undefined)
+      return `${unlisted} has a reason, but is not written so in cves or until`;
+    const keys = ids.map(vulnerabilityKey);
     const invalid = keys.find((key) => !/^[^,;]{1,64}$/.test(key));
     if (invalid !== undefined)
       return `"${invalid}" is not one ID; write a list as [CVE-2024-3094, CVE-2023-45853]`;

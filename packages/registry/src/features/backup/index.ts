@@ -9,6 +9,7 @@ import { withDeps } from "../../management/route.ts";
 import { backupRoutes } from "./backup.api.ts";
 import { deferringBlobs, runDeferredDeletions } from "./deferred-deletions.job.ts";
 import type { BackupDeps } from "./reading.ts";
+import { backupStatusRoutes } from "./status.api.ts";
 
 export type { BackupHost } from "./reading.ts";
 
@@ -21,7 +22,10 @@ export interface BackupFeature extends Feature {
 export function createBackupFeature(env: Env, deps: BackupDeps): BackupFeature {
   const streams = new Set<Readable>();
   return {
-    routes: withDeps({ ...deps, streams }, backupRoutes),
+    routes: [
+      ...withDeps({ ...deps, streams }, backupRoutes),
+      ...withDeps(deps, backupStatusRoutes),
+    ],
     loops: [{ run: (signal) => runDeferredDeletions(env, deps, signal) }],
     endStreams() {
       for (const stream of streams) stream.destroy();

@@ -15,7 +15,7 @@ import { decodeContent } from "../../content/manifests/content-records.ts";
 import { keyAfter, keyPrefixes, readKey, under } from "../../meta/keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import type { ApiBackupOrigin } from "../../schema/index.ts";
+import type { ApiBackupOrigin, ApiBackupSchedule } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { formatVersion } from "../system/installation.store.ts";
 import { isBackedUp } from "./backup-keys.store.ts";
@@ -24,6 +24,8 @@ import { millisecondsOf, readIds } from "./origin.store.ts";
 
 /** What only the server knows. */
 export interface BackupHost {
+  /** Returns undefined if this process makes no scheduled backups. */
+  readSchedule?(): Promise<ApiBackupSchedule | undefined>;
   /** Returns the files of the data directory that belong in a backup. */
   readFiles(): Promise<readonly FileItem[]>;
   /** `s3://BUCKET/PREFIX`, or null if the blobs are files. */

@@ -18,6 +18,9 @@ export interface BackupScheduleState {
   /** The number of failed attempts since then. */
   readonly failures: number;
   readonly failedMs: number | null;
+  /** The cause and the time of the last failure. They stay after a success. */
+  readonly error?: string;
+  readonly errorMs?: number;
   /** Set while a backup is running. `holder` is unique to the attempt. */
   readonly lease: { readonly holder: string; readonly untilMs: number } | null;
 }

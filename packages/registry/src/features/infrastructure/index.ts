@@ -4,7 +4,8 @@ import type { Env } from "@sampan/env";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { infrastructureRoutes } from "./infrastructure.api.ts";
-import { cacheKvReports } from "./kv-report-cache.ts";
+import { createP2pReader } from "./p2p-network.ts";
+import { cacheReports } from "./report-cache.ts";
 import type { Infrastructure } from "./sources.ts";
 
 export type { Infrastructure, KvReport, KvSource, P2pSource } from "./sources.ts";
@@ -15,9 +16,10 @@ const absent: Infrastructure = {
   kv: { read: async () => ({ status: {}, stores: [] }) },
 };
 
-export function createInfrastructureFeature(
-  env: Env,
-  { p2p, kv }: Infrastructure = absent,
-): Feature {
-  return { routes: withDeps({ p2p, readKv: cacheKvReports(env.clock, kv) }, infrastructureRoutes) };
+export function createInfrastructureFeature(env: Env, sources: Infrastructure = absent): Feature {
+  const deps = {
+    readP2p: createP2pReader(env, sources),
+    readKv: cacheReports(env.clock, sources.kv),
+  };
+  return { routes: withDeps(deps, infrastructureRoutes) };
 }

@@ -21,12 +21,13 @@ import {
   p2pNodeSchema,
   p2pStatusSchema,
 } from "../../schema/index.ts";
-import type { ReadKv } from "./kv-report-cache.ts";
-import type { P2pSource } from "./sources.ts";
+import type { P2pNetwork } from "./p2p-network.core.ts";
+import type { ReadReport } from "./report-cache.ts";
+import type { KvReport } from "./sources.ts";
 
 export interface InfrastructureDeps {
-  readonly p2p: P2pSource;
-  readonly readKv: ReadKv;
+  readonly readP2p: () => Promise<P2pNetwork>;
+  readonly readKv: ReadReport<KvReport>;
 }
 
 type ListRequest = ApiRequest<unknown, PageQuery>;
@@ -42,7 +43,7 @@ export const infrastructureRoutes: readonly Route<InfrastructureDeps>[] = [
     path: "/api/v2.0/system/p2p",
     access,
     schema: { reply: p2pStatusSchema },
-    handle: async (_context, _request, { p2p }) => reply(200, p2p.status()),
+    handle: async (_context, _request, { readP2p }) => reply(200, (await readP2p()).status),
   },
   {
     operation: "sampanListP2pNodes",
@@ -50,8 +51,8 @@ export const infrastructureRoutes: readonly Route<InfrastructureDeps>[] = [
     path: "/api/v2.0/system/p2p/nodes",
     access,
     schema: { query, reply: arrayOf(p2pNodeSchema) },
-    handle: async (_context, request: ListRequest, { p2p }) =>
-      listReply(request, p2p.nodes(), nodeList),
+    handle: async (_context, request: ListRequest, { readP2p }) =>
+      listReply(request, (await readP2p()).nodes, nodeList),
   },
   {
     operation: "sampanListP2pDownloads",
@@ -59,8 +60,8 @@ export const infrastructureRoutes: readonly Route<InfrastructureDeps>[] = [
     path: "/api/v2.0/system/p2p/downloads",
     access,
     schema: { query, reply: arrayOf(p2pDownloadSchema) },
-    handle: async (_context, request: ListRequest, { p2p }) =>
-      listReply(request, p2p.downloads(), downloadList),
+    handle: async (_context, request: ListRequest, { readP2p }) =>
+      listReply(request, (await readP2p()).downloads, downloadList),
   },
   {
     operation: "sampanGetKvStatus",

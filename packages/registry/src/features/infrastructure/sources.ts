@@ -16,6 +16,13 @@ export interface P2pSource {
   downloads(): readonly ApiP2pDownload[];
 }
 
+/** The supernodes that run apart from the registry. */
+export interface RemoteSupernodes {
+  /** The origins of their preheat ports. */
+  readonly urls: readonly string[];
+  readToken(): Promise<string>;
+}
+
 export interface KvReport {
   readonly status: ApiKvStatus;
   /** Empty for the embedded store. */
@@ -29,5 +36,6 @@ export interface KvSource {
 
 export interface Infrastructure {
   readonly p2p: P2pSource;
+  readonly remoteSupernodes?: RemoteSupernodes;
   readonly kv: KvSource;
 }

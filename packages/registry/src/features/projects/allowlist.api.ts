@@ -19,7 +19,10 @@ export function readAllowlist(body: ApiCveAllowlist): CveAllowlist {
   return {
     cves: (body.items ?? []).filter(isNew).map((item) => item.cve_id.trim()),
     expiresS: body.expires_at ?? null,
-    ...(expiring.length === 0 ? {} : { expiring }),
+    ...(body.expiring_items && { expiring }),
+    ...(body.reasons && {
+      reasons: body.reasons.map(({ cve_id: id, reason }) => ({ id, reason })),
+    }),
   };
 }
 
@@ -32,7 +35,7 @@ interface AllowlistOwner {
 }
 
 export function apiAllowlist(owner: AllowlistOwner): ApiCveAllowlist {
-  const { cves, expiresS, expiring } = owner.cveAllowlist;
+  const { cves, expiresS, expiring, reasons } = owner.cveAllowlist;
   return {
     id: owner.id,
     project_id: owner.id,
@@ -41,6 +44,7 @@ export function apiAllowlist(owner: AllowlistOwner): ApiCveAllowlist {
     ...(expiring && {
       expiring_items: expiring.map((it) => ({ cve_id: it.id, expires_at: it.expiresS })),
     }),
+    ...(reasons && { reasons: reasons.map(({ id, reason }) => ({ cve_id: id, reason })) }),
     creation_time: isoTime(owner.createdMs),
     update_time: isoTime(owner.updatedMs),
   };

@@ -1,5 +1,7 @@
 // CVE allowlists, which projects and the system both have.
 
+import type { ApiAllowlistChange } from "../../schema/index.ts";
+
 export interface CveAllowlist {
   /** Vulnerability ids as they were entered. Compare them with `vulnerabilityKey`. */
   readonly cves: readonly string[];
@@ -10,6 +12,7 @@ export interface CveAllowlist {
    * apply them for ever.
    */
   readonly expiring?: readonly { readonly id: string; readonly expiresS: number }[];
+  readonly reasons?: readonly { readonly id: string; readonly reason: string }[];
 }
 
 export const emptyAllowlist: CveAllowlist = { cves: [], expiresS: null };
@@ -37,16 +40,73 @@ export function allowlistEnds({
   ]);
 }
 
+export function allowlistReasons({ reasons = [] }: CveAllowlist): Map<string, string> {
+  return new Map(reasons.map(({ id, reason }) => [vulnerabilityKey(id), reason]));
+}
+
+interface Entry {
+  readonly id: string;
+  readonly expiresS: number | null;
+  readonly reason: string;
+}
+
+/** An id in both `expiring` and `cves` counts as the latter. */
+function entriesOf(list: CveAllowlist): Map<string, Entry> {
+  const reasons = allowlistReasons(list);
+  const all = [...(list.expiring ?? []), ...list.cves.map((id) => ({ id, expiresS: null }))];
+  return new Map(
+    all.map((entry) => {
+      const key = vulnerabilityKey(entry.id);
+      return [key, { ...entry, reason: reasons.get(key) ?? "" }];
+    }),
+  );
+}
+
+function listOf(byKey: ReadonlyMap<string, Entry>, expiresS: number | null): CveAllowlist {
+  const entries = [...byKey.values()];
+  const expiring = entries.flatMap(({ id, expiresS }) =>
+    expiresS === null ? [] : { id, expiresS },
+  );
+  const reasons = entries
+    .map(({ id, reason }) => ({ id, reason: reason.trim() }))
+    .filter(({ reason }) => reason);
+  return {
+    cves: entries.flatMap(({ id, expiresS }) => (expiresS === null ? id : [])),
+    expiresS,
+    ...(expiring.length > 0 && { expiring }),
+    ...(reasons.length > 0 && { reasons }),
+  };
+}
+
+/** Keeps `expiring` and `reasons` if `given` lacks them, as the lists of Harbor's clients do. */
+export function replacedAllowlist(before: CveAllowlist, given: CveAllowlist): CveAllowlist {
+  return listOf(entriesOf({ ...before, ...given }), given.expiresS);
+}
+
+export function changedAllowlist(before: CveAllowlist, change: ApiAllowlistChange): CveAllowlist {
+  const { add = [], remove = [], expires_at: listExpiresS = before.expiresS } = change;
+  const entries = entriesOf(before);
+  for (const id of remove) entries.delete(vulnerabilityKey(id));
+  for (const given of add) {
+    const key = vulnerabilityKey(given.cve_id);
+    const stored = entries.get(key) ?? { id: given.cve_id.trim(), expiresS: null, reason: "" };
+    const { expires_at: expiresS = stored.expiresS, reason = stored.reason } = given;
+    entries.set(key, { id: stored.id, expiresS, reason });
+  }
+  return listOf(entries, listExpiresS);
+}
+
 /** An audit log entry lists at most this many ids. */
 const describedMax = 20;
 
 /** Describes a change for the audit log, such as `+CVE-2026-1 -CVE-2025-2 expires=never`. */
 export function describeAllowlistChange(before: CveAllowlist, after: CveAllowlist): string {
-  const entriesOf = ({ cves, expiring = [] }: CveAllowlist) => [
-    ...cves,
-    ...expiring.map(({ id, expiresS }) => `${id}(expires_at=${expiresS})`),
-  ];
-  const [earlier, later] = [entriesOf(before), entriesOf(after)];
+  const linesOf = (list: CveAllowlist) =>
+    [...entriesOf(list).values()].map(({ id, expiresS, reason }) => {
+      const expiry = expiresS === null ? "" : `(expires_at=${expiresS})`;
+      return `${id}${expiry}${reason && `(reason=${JSON.stringify(reason)})`}`;
+    });
+  const [earlier, later] = [linesOf(before), linesOf(after)];
   const changes = [
     ...later.filter((entry) => !earlier.includes(entry)).map((entry) => `+${entry}`),
     ...earlier.filter((entry) => !later.includes(entry)).map((entry) => `-${entry}`),

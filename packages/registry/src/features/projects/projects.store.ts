@@ -17,7 +17,7 @@ import { linkUpstream } from "../proxy-cache/upstream-links.store.ts";
 import { unlimitedBytes } from "../quotas/quota.core.ts";
 import { addQuota } from "../quotas/quotas.store.ts";
 import { userIdKey } from "../users/user-keys.store.ts";
-import { type CveAllowlist, emptyAllowlist } from "./allowlist.core.ts";
+import { type CveAllowlist, emptyAllowlist, replacedAllowlist } from "./allowlist.core.ts";
 import { auditPolicyChange } from "./policy-audit.store.ts";
 import { withPolicyDefaults } from "./policy-defaults.core.ts";
 import {
@@ -229,7 +229,7 @@ export async function addProject(
     owner: actor,
     ownerId,
     metadata: withPolicyDefaults({}, metadata),
-    cveAllowlist,
+    cveAllowlist: replacedAllowlist(emptyAllowlist, cveAllowlist),
     ...(creation.registryId === undefined ? {} : { registryId: creation.registryId }),
     createdMs: nowMs,
     updatedMs: nowMs,
@@ -286,6 +286,8 @@ export interface ProjectChange {
   /** A null value removes the key. */
   readonly metadata?: Readonly<Record<string, string | null>>;
   readonly cveAllowlist?: CveAllowlist;
+  /** Computes the allowlist from the stored one, in the transaction. */
+  readonly editAllowlist?: (stored: CveAllowlist) => CveAllowlist;
   readonly actor: string;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
@@ -303,7 +305,9 @@ export function changeProject(
       ...record,
       public: change.public ?? record.public,
       metadata: changedMetadata(record.metadata, change.metadata ?? {}),
-      cveAllowlist: change.cveAllowlist ?? record.cveAllowlist,
+      cveAllowlist: change.cveAllowlist
+        ? replacedAllowlist(record.cveAllowlist, change.cveAllowlist)
+        : (change.editAllowlist?.(record.cveAllowlist) ?? record.cveAllowlist),
     };
     if (isDeepStrictEqual(changed, record)) return ok(projectIn(record));
     putProject(transaction, { ...changed, updatedMs: nowMs });

@@ -1,6 +1,7 @@
 // Formats findings as CSV (RFC 4180), with Harbor's columns.
 
 import { stringify } from "csv-stringify/sync";
+import { spreadsheetText } from "../../schema/index.ts";
 import type { ReportedFinding } from "../scanning/scan.core.ts";
 
 export const csvHeader = csvLine([
@@ -39,13 +40,5 @@ export function findingLine(
 
 /** Semicolons and tabs are quoted too, because some locales use them as separators. */
 function csvLine(cells: readonly string[]): string {
-  return stringify([cells.map(asText)], { quoted_match: /[;\t\r]/ });
-}
-
-/**
- * Package names come from the image, and a spreadsheet runs a cell that looks like a formula. An
- * apostrophe makes it text. Some spreadsheets skip leading spaces or accept the full-width signs.
- */
-function asText(cell: string): string {
-  return /^[\t\r\n]|^\s*[=+\-@\uff1d\uff0b\uff0d\uff20]/.test(cell) ? `'${cell}` : cell;
+  return stringify([cells.map(spreadsheetText)], { quoted_match: /[;\t\r]/ });
 }

@@ -15,7 +15,7 @@ const retentionCounts = [
 const ownFields: Readonly<Record<string, readonly string[]>> = {
   ConfigurationsResponse: ["trash_retention"],
   ProjectMetadata: ["trash_retention"],
-  CVEAllowlist: ["expiring_items"],
+  CVEAllowlist: ["expiring_items", "reasons"],
   GeneralInfo: ["sampan_auth", "sampan_version"],
   ImmutableRule: ["problem"],
   RetentionPolicy: ["unit"],

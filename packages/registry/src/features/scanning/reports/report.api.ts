@@ -152,6 +152,9 @@ function apiItem({ finding, exemption, images }: Item): ApiReportItem {
     ...(ratedBy ? { rated_by: ratedBy } : {}),
     ...(publishedMs === null ? {} : { published_time: isoTime(publishedMs) }),
     ...(exemption === null ? {} : { exemption: exemption.type }),
+    ...(exemption?.type === "allowlisted" && exemption.untilMs < Date.UTC(10_000)
+      ? { exemption_end_time: isoTime(exemption.untilMs) }
+      : {}),
     ...(exemption && "justification" in exemption
       ? { justification: exemption.justification }
       : {}),

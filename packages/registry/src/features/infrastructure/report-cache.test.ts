@@ -1,13 +1,13 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { cacheKvReports } from "./kv-report-cache.ts";
+import { cacheReports } from "./report-cache.ts";
 
 test("requests share one read, time out, and retry after a failure", async () => {
   const world = createSimulatedWorld(1);
   const { clock } = world.env;
   let reads = 0;
-  const readKv = cacheKvReports(clock, {
+  const readKv = cacheReports(clock, {
     async read() {
       reads += 1;
       if (reads > 1) return { status: {}, stores: [] };

@@ -1,0 +1,56 @@
+// The state of backups, for the portal and `sampan backup status`.
+
+import { commitFailed } from "../../management/failure.ts";
+import { type ApiRequest, type Route, read, reply } from "../../management/route.ts";
+import { isoTime } from "../../management/time.ts";
+import {
+  type ApiBackupResult,
+  backupResultSchema,
+  backupStatusSchema,
+  backupsPath,
+} from "../../schema/index.ts";
+import { listHolds } from "./holds.store.ts";
+import { millisecondsOf } from "./origin.store.ts";
+import type { BackupDeps } from "./reading.ts";
+import { readManualBackups, recordManualBackup } from "./status.store.ts";
+
+export const backupStatusRoutes: readonly Route<BackupDeps>[] = [
+  {
+    operation: "sampanGetBackupStatus",
+    method: "GET",
+    path: backupsPath,
+    access: { system: "configuration:read" },
+    schema: { reply: backupStatusSchema },
+    async handle(context, _request, { host }) {
+      const schedule = await host?.readSchedule?.();
+      return read(context, async (reader) => {
+        const running = (await listHolds(reader))
+          .filter(({ expiresMs }) => expiresMs >= millisecondsOf(reader.startTs))
+          .map(({ sinceTs }) => isoTime(millisecondsOf(BigInt(sinceTs))));
+        return reply(200, {
+          running_since: running.sort(),
+          schedule,
+          manual: await readManualBackups(reader),
+        });
+      });
+    },
+  },
+  {
+    operation: "sampanReportBackup",
+    method: "POST",
+    path: `${backupsPath}/results`,
+    access: { system: "configuration:update" },
+    evenReadOnly: true,
+    schema: { body: backupResultSchema },
+    async handle({ env, store }, { body }: ApiRequest<unknown, unknown, ApiBackupResult>) {
+      const { destination, error } = body;
+      const outcome = {
+        time: isoTime(env.clock.now()),
+        destination,
+        ...(error !== undefined && { error }),
+      };
+      const stored = await recordManualBackup(store, outcome);
+      return stored.ok ? reply(200, null) : commitFailed(stored.error);
+    },
+  },
+];

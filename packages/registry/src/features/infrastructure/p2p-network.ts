@@ -1,0 +1,31 @@
+// Reads the built-in supernode and those that run apart. Nothing is read until a request needs it.
+
+import type { Env } from "@sampan/env";
+import { mergeReadings, type P2pNetwork, type Reading } from "./p2p-network.core.ts";
+import { cacheReports } from "./report-cache.ts";
+import type { Infrastructure } from "./sources.ts";
+
+export function createP2pReader(
+  env: Env,
+  { p2p, remoteSupernodes: remote }: Infrastructure,
+): () => Promise<P2pNetwork> {
+  const readers = remote?.urls.map((url) => {
+    const cached = cacheReports(env.clock, {
+      async read() {
+        const { readSupernode } = await import("./remote-supernode.ts");
+        return readSupernode(env, url, await remote.readToken());
+      },
+    });
+    return async (): Promise<Reading> => {
+      const read = await cached();
+      return read.ok ? { url, ...read.value } : { url, state: "down", error: read.error };
+    };
+  });
+  return async () => {
+    const readings = await Promise.all(readers?.map((read) => read()) ?? []);
+    const { supernode } = p2p.status();
+    if (supernode === undefined) return mergeReadings(readings);
+    const report = { supernode, nodes: [...p2p.nodes()], downloads: [...p2p.downloads()] };
+    return mergeReadings([{ state: "up", report }, ...readings]);
+  };
+}

@@ -1,0 +1,65 @@
+// Reads the report of a supernode from its preheat port. It follows no redirect.
+
+import { type Env, IoError } from "@sampan/env";
+import { createHttpClient } from "@sampan/oci/remote";
+import { type ApiSupernodeReport, supernodeReportSchema } from "../../schema/index.ts";
+import { parseJson } from "../preheat/policy.core.ts";
+import type { Reading } from "./p2p-network.core.ts";
+
+const stallMs = 4_000;
+const requestMsMax = 30_000;
+const reportBytesMax = 32 * 1024 * 1024;
+
+/** Throws an IoError if the supernode is down. */
+export async function readSupernode(env: Env, url: string, token: string): Promise<Reading> {
+  const http = createHttpClient(env, { stallMs, connectionsMax: 1 });
+  const late = new AbortController();
+  const timer = env.clock.timer(requestMsMax, () => late.abort());
+  try {
+    const response = await http.send({
+      method: "GET",
+      url: new URL("/status", url),
+      headers: { authorization: `Bearer ${token}` },
+      repeatable: true,
+      signal: late.signal,
+    });
+    const { status } = response;
+    const text = new TextDecoder().decode(await response.bytes(reportBytesMax));
+    if (status === 401)
+      return { state: "refused", error: "its preheat token differs from the registry's" };
+    // The job API of 0.2.0 names its own path in this error.
+    if (status === 404 && text.includes("/oapi/v1/jobs")) {
+      return {
+        state: "unsupported",
+        error: "it runs, but reports its status only from version 0.3.0",
+      };
+    }
+    const report = parseJson(text);
+    if (status === 200 && fits(supernodeReportSchema, report))
+      return { state: "up", report: report as ApiSupernodeReport };
+    throw new IoError(
+      "protocol",
+      `the response (HTTP ${status}) is not a supernode's status; is this its preheat port?`,
+    );
+  } finally {
+    timer.cancel();
+    http.close();
+  }
+}
+
+interface Shape {
+  readonly type: string;
+  readonly required?: readonly string[];
+  readonly properties?: Readonly<Record<string, Shape>>;
+  readonly items?: Shape;
+}
+
+/** One malformed report must not fail the response that also holds the others. */
+function fits({ type, required = [], properties, items }: Shape, value: unknown): boolean {
+  if (items) return Array.isArray(value) && value.every((item) => fits(items, item));
+  if (value === null || typeof value !== (type === "integer" ? "number" : type)) return false;
+  return Object.entries(properties ?? {}).every(([name, shape]) => {
+    const field = (value as Record<string, unknown>)[name];
+    return field === undefined ? !required.includes(name) : fits(shape, field);
+  });
+}
