@@ -33,6 +33,10 @@ test("an imported entry keeps its expiry, and a refused file changes nothing", a
   await sampan("allowlist import FILE", /line 3: CVE-2024-5 is limited to paths/, 2);
   await sampan("allowlist show", listed);
   await sampan("allowlist remove cve-2024-1", /2 ids/);
+  await sampan("allowlist add CVE-2024-2", /has expired; pass --until/, 2);
+  await sampan("allowlist add CVE-2024-2 --until 2099-03-04T00:00:00Z", /replaced/);
+  await sampan("allowlist add CVE-2024-2 --reason unused", /2 ids/);
+  await sampan("allowlist show", /\nCVE-2024-2 exp:2099-03-04 # unused\n/);
 
   await sampan("scan affected --package xz-utils --versions <5.6.2", /searched 0 of 0 images/);
   await sampan("scan affected --package xz-utils --versions latest", /invalid version range/, 1);

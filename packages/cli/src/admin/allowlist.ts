@@ -5,10 +5,12 @@ import {
   type AllowlistEntry,
   type ApiCveAllowlist,
   type ApiProject,
+  allowlistChangeOf,
   allowlistEntriesMax,
   allowlistEntriesOf,
   allowlistItemsOf,
   allowlistLine,
+  allowlistReasonCharsMax,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { expectParsed, invalidValue } from "../input.ts";
@@ -55,22 +57,41 @@ const show = verb<ScopeOptions>({
   run: async (call) => printAllowlist(call, await readAllowlist(call)),
 });
 
-const add = verb<AddOptions>({
+const add = verb<AddOptions & { until?: number | "never"; reason?: string }>({
   name: "add",
   words: idsWord,
   description:
     "Add vulnerabilities to an allowlist. A project that used the system's allowlist then " +
     "uses its own.",
-  options: [projectOption, expiresOption],
+  options: [
+    projectOption,
+    {
+      flags: "--reason <TEXT>",
+      means: "why they are accepted; reports show it",
+      parse: parseReason,
+    },
+    {
+      flags: "--until <WHEN>",
+      means: "expiry of these entries: a duration such as 30d, a date, or never",
+      parse: parseExpiry,
+    },
+    expiresOption,
+  ],
   examples: [
     "sampan allowlist add CVE-2024-3094 GHSA-jfh8-c2jp-5v3q",
-    "sampan allowlist add CVE-2023-45853 --project team-a --expires 30d",
+    "sampan allowlist add CVE-2023-45853 --project team-a --until 30d --reason unused",
   ],
-  run: (call, ...words) =>
-    addEntries(
+  run(call, ...words) {
+    const { until, reason } = call.options;
+    const fields = {
+      ...(until !== undefined && { expiresS: until === "never" ? null : until }),
+      ...(reason !== undefined && { reason }),
+    };
+    return addEntries(
       call,
-      parseIds(words).map((id) => ({ id, expiresS: null })),
-    ),
+      parseIds(words).map((id) => ({ id, ...fields })),
+    );
+  },
 });
 
 const importFile = verb<AddOptions>({
@@ -94,8 +115,11 @@ purls is refused.`,
   },
 });
 
-/** A given entry replaces a stored one of the same id. */
-async function addEntries(call: Call<AddOptions>, given: readonly AllowlistEntry[]): Promise<void> {
+/** The given fields replace those of a stored entry of the same id. */
+async function addEntries(
+  call: Call<AddOptions>,
+  given: readonly (Partial<AllowlistEntry> & { id: string })[],
+): Promise<void> {
   const before = await readAllowlist(call);
   const { expires = before.expiresS } = call.options;
   const expiresS = expires === "never" ? null : expires;
@@ -104,10 +128,13 @@ async function addEntries(call: Call<AddOptions>, given: readonly AllowlistEntry
   }
   const byId = new Map(before.entries.map((entry) => [entry.id.toUpperCase(), entry]));
   const notes: string[] = [];
-  for (const entry of given) {
-    const stored = byId.get(entry.id.toUpperCase());
-    if (stored?.expiresS === entry.expiresS) continue;
-    if (stored !== undefined)
+  for (const fields of given) {
+    const stored = byId.get(fields.id.toUpperCase());
+    const entry = { expiresS: null, ...stored, ...fields, id: stored?.id ?? fields.id };
+    if (fields.expiresS === undefined && hasExpired(entry.expiresS)) {
+      throw new CommandFailure(`the entry ${entry.id} has expired; pass --until to renew it`, 2);
+    }
+    if (stored !== undefined && stored.expiresS !== entry.expiresS)
       notes.push(`replaced "${allowlistLine(stored)}" with "${allowlistLine(entry)}"`);
     byId.set(entry.id.toUpperCase(), entry);
   }
@@ -117,7 +144,7 @@ async function addEntries(call: Call<AddOptions>, given: readonly AllowlistEntry
       2,
     );
   }
-  await writeAllowlist(call, { entries: [...byId.values()], expiresS, isUnused: false });
+  await writeAllowlist(call, before, { entries: [...byId.values()], expiresS, isUnused: false });
   if (before.isUnused)
     notes.push(`${call.options.project} now uses its own allowlist, not the system's`);
   for (const note of notes) call.terminal.err(`${printable(note)}\n`);
@@ -136,7 +163,7 @@ const remove = verb<ScopeOptions>({
     if (missing !== undefined) {
       throw new CommandFailure(`${missing} is not in the allowlist; nothing was changed`);
     }
-    await writeAllowlist(call, {
+    await writeAllowlist(call, before, {
       ...before,
       entries: before.entries.filter(({ id }) => !includes(given, id)),
     });
@@ -152,7 +179,8 @@ const expire = verb<ScopeOptions>({
   async run(call, when) {
     const expiry = parseExpiry(when);
     const expiresS = expiry === "never" ? null : expiry;
-    await writeAllowlist(call, { ...(await readAllowlist(call)), expiresS });
+    const before = await readAllowlist(call);
+    await writeAllowlist(call, before, { ...before, expiresS });
   },
 });
 
@@ -178,24 +206,31 @@ async function readAllowlist({ server, options }: Call<ScopeOptions>): Promise<A
   return { ...listOf(project.cve_allowlist), isUnused };
 }
 
-async function writeAllowlist(call: Call<ScopeOptions>, list: Allowlist): Promise<void> {
+/** Sends only the difference, so that the changes of other clients stay. */
+async function writeAllowlist(
+  call: Call<ScopeOptions>,
+  before: Allowlist,
+  list: Allowlist,
+): Promise<void> {
   const { server, options } = call;
-  const body = apiAllowlist(list);
-  if (options.project === undefined) await server.demand("PUT", api`/system/CVEAllowlist`, body);
-  else {
-    const metadata = { reuse_sys_cve_allowlist: String(list.isUnused) };
-    await server.demand("PUT", api`/projects/${options.project}`, {
-      cve_allowlist: body,
-      metadata,
-    });
-  }
-  if (body.expiring_items !== undefined) {
-    const { entries } = await readAllowlist(call);
-    if (entries.every(({ expiresS }) => expiresS === null)) {
+  const owner = options.project === undefined ? api`/system` : api`/projects/${options.project}`;
+  const changed = await server.ask("PATCH", `${owner}/CVEAllowlist`, {
+    ...allowlistChangeOf(before.entries, list.entries),
+    ...(list.expiresS !== before.expiresS && { expires_at: list.expiresS }),
+  });
+  if (changed.status === 404 || changed.status === 405) {
+    // Harbor and Sampan 0.2.0 can only replace the list.
+    const body = apiAllowlist(list);
+    if (body.expiring_items ?? body.reasons) {
       throw new CommandFailure(
-        `${server.url} stored only the entries without an expiry of their own; the others need Sampan 0.3.0`,
+        `${server.url} needs Sampan 0.3.0 for an entry's expiry or reason; nothing was changed`,
       );
     }
+    if (options.project === undefined) await server.demand("PUT", `${owner}/CVEAllowlist`, body);
+    else await server.demand("PUT", owner, { cve_allowlist: body });
+  } else if (changed.status >= 300) throw server.refused(changed);
+  if (before.isUnused && !list.isUnused) {
+    await server.demand("PUT", owner, { metadata: { reuse_sys_cve_allowlist: "false" } });
   }
   printAllowlist(call, list);
 }
@@ -209,9 +244,10 @@ function printAllowlist(call: Call<ScopeOptions>, list: Allowlist): void {
   const title = project === undefined ? "system allowlist" : `allowlist of ${project}`;
   const facts = [list.entries.length === 1 ? "1 id" : `${list.entries.length} ids`, expiryOf(list)];
   if (list.isUnused) facts.push("not applied because the project uses the system allowlist");
-  const lines = list.entries.map(
-    (it) => allowlistLine(it) + (hasExpired(it.expiresS) ? " # expired" : ""),
-  );
+  const lines = list.entries.map((entry) => {
+    const remarks = [hasExpired(entry.expiresS) && "expired", entry.reason?.replace(/\s+/g, " ")];
+    return [allowlistLine(entry), ...remarks.filter(Boolean)].join(" # ");
+  });
   const text = [`${title}: ${facts.join(", ")}`, ...lines].join("\n");
   printDone(call, { text, json: apiAllowlist(list) });
 }
@@ -250,6 +286,11 @@ function parseIds(words: readonly string[]): string[] {
   }
   if (ids.length === 0) throw new CommandFailure("no vulnerability id was given", 2);
   return ids;
+}
+
+function parseReason(text: string): string {
+  if ([...text.trim()].length <= allowlistReasonCharsMax) return text.trim();
+  throw new CommandFailure(`a reason has at most ${allowlistReasonCharsMax} characters`, 2);
 }
 
 /** Returns seconds since the epoch. */

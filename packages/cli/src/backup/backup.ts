@@ -6,7 +6,9 @@ import {
   backupS3SettingNames,
 } from "@sampan/server/config/backup";
 import type { Command } from "commander";
+import { backupStatusVerb } from "../admin/backup-status.ts";
 import { addServerOptions, loginHelp } from "../admin/client/server-options.ts";
+import { addVerb } from "../admin/client/verb.ts";
 import { addSettings } from "../host/settings-options.ts";
 import { expectParsed } from "../input.ts";
 import { rejectSecretFlag } from "../secret-flag.ts";
@@ -25,6 +27,7 @@ export function addBackup(program: Command, terminal: Terminal): void {
         "of one point in time, in a directory or in S3. See `sampan docs backup`.",
     );
   addCreate(group, terminal);
+  addVerb(group, terminal, backupStatusVerb);
   addList(group, terminal);
   addVerify(group, terminal);
   addRestore(group, terminal);

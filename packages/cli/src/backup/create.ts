@@ -1,6 +1,8 @@
 // `sampan backup create`: reads a running registry over HTTP and writes the backup from here.
 
 import { createBackup } from "@sampan/backup";
+import { errorMessage } from "@sampan/env";
+import { backupsPath, backupTextCharsMax } from "@sampan/registry/schema";
 import { checkBackupDestination, checkBlobOverlap } from "@sampan/server/config/backup";
 import { connect, type ServerOptions } from "../admin/client/server-client.ts";
 import { binarySize } from "../admin/client/sizes.ts";
@@ -21,6 +23,7 @@ export type CreateOptions = StoredOptions &
   ServerOptions & { readonly keep?: number; readonly allowMissingBlobs?: boolean };
 
 const interrupted = "the backup was interrupted; run it again to copy the remaining blobs";
+const reportTimeoutMs = 5_000;
 
 export async function create(
   terminal: Terminal,
@@ -31,6 +34,16 @@ export async function create(
   const refusal = await checkBackupDestination(config, location);
   if (refusal !== null) throw new CommandFailure(refusal, 2);
   const server = await connect(terminal, options);
+  // The report is for the registry's status page, so its failure does not fail the backup.
+  const report = (error?: string) => {
+    const result = {
+      destination: access.name.slice(0, backupTextCharsMax),
+      error: error?.slice(0, backupTextCharsMax),
+    };
+    return server
+      .ask("POST", `${backupsPath}/results`, result, { timeoutMs: reportTimeoutMs })
+      .catch(() => null);
+  };
 
   const created = await withDestination(terminal, { access, interrupted }, (work) => {
     const { env, destination, line, signal } = work;
@@ -51,7 +64,11 @@ export async function create(
       },
       signal,
     );
+  }).catch(async (error: unknown) => {
+    await report(errorMessage(error));
+    throw error;
   });
+  await report();
 
   const { backup, copiedBlobs, copiedBytes, deleted, warnings } = created;
   for (const warning of warnings) terminal.err(`sampan: ${warning}\n`);

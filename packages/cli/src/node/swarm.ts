@@ -3,6 +3,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import { binarySize } from "../admin/client/sizes.ts";
+import { addVerb } from "../admin/client/verb.ts";
+import { overviewVerb } from "../admin/swarm-overview.ts";
 import { jsonText, openTable, printJson } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { querySupernode, supernodeOption } from "./admin-port.ts";
@@ -53,6 +55,7 @@ export function addSwarm(program: Command, terminal: Terminal): void {
     .command("swarm")
     .summary("show P2P transfers, and list and evict nodes")
     .description("Show P2P transfers, and list and evict the nodes of a cluster.");
+  addVerb(swarm, terminal, overviewVerb);
   addNodes(swarm, terminal);
   addEvict(swarm, terminal);
   swarm

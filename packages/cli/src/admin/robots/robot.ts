@@ -1,6 +1,7 @@
 // `sampan robot`: robot accounts and their permissions.
 
 import type { ApiRobot, ApiRobotCreated, ApiRobotPermission } from "@sampan/registry/schema";
+import { pullSecretYaml } from "@sampan/registry/schema";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../../failure.ts";
 import { warn, warnUnused } from "../../ignored-flags.ts";
@@ -13,6 +14,7 @@ import { findRobot, listPath, robotWord } from "../client/robots.ts";
 import { parseLifetime, wholeSeconds } from "../client/times.ts";
 import { append, type Call, type Noun, type VerbOption, verb } from "../client/verb.ts";
 import { robotIdentityNoun } from "./identity.ts";
+import { type PullSecretOptions, pullSecretHost, pullSecretOption } from "./pull-secret.ts";
 
 interface Permission {
   readonly resource: string;
@@ -28,7 +30,7 @@ interface UpdateOptions {
   readonly description?: string;
 }
 
-interface CreateOptions extends UpdateOptions {
+interface CreateOptions extends UpdateOptions, PullSecretOptions {
   readonly expires?: number;
 }
 
@@ -77,6 +79,7 @@ const create = verb<CreateOptions>({
       parse: parseLifetime,
     },
     descriptionOption,
+    pullSecretOption,
   ],
   quiet: "the secret",
   notes: `With a single --project, the robot belongs to that project and the project's
@@ -92,8 +95,10 @@ member:create. In a public project, everyone can still pull everything.`,
     "    -u 'robot$team-a+ci' --password-stdin registry.example.com",
   ],
   async run(call, name) {
+    const host = await pullSecretHost(call);
     const { body } = await call.server.demand("POST", api`/robots`, robotOf(name, call));
     const robot = body as ApiRobotCreated;
+    if (host !== null) return call.terminal.out(pullSecretYaml(host, robot));
     const lines = [`created ${robot.name} (expires: ${endOf(robot.expires_at)})`];
     lines.push(`its secret, shown only once: ${robot.secret}`);
     printDone(call, { text: lines.join("\n"), json: robot, name: robot.secret });
@@ -185,17 +190,23 @@ To change the expiry date, use: sampan robot renew`,
   },
 });
 
-const refresh = verb({
+const refresh = verb<PullSecretOptions>({
   name: "refresh",
   words: robotWord,
   description:
     "Generate a new secret for a robot account. The old secret stops working immediately.",
+  options: [pullSecretOption],
   quiet: "the secret",
-  examples: ["sampan robot refresh team-a+ci"],
+  examples: [
+    "sampan robot refresh team-a+ci",
+    "sampan robot refresh team-a+ci --kubernetes-secret | kubectl apply -f -",
+  ],
   async run(call, given) {
+    const host = await pullSecretHost(call);
     const { id = 0, name = given } = await findRobot(call.server, given);
     const { body } = await call.server.demand("PATCH", api`/robots/${id}`, { secret: "" });
     const { secret = "" } = body as { secret?: string };
+    if (host !== null) return call.terminal.out(pullSecretYaml(host, { name, secret }));
     const text = `${name} has a new secret, shown only once: ${secret}`;
     printDone(call, { text, json: { name, secret }, name: secret });
   },

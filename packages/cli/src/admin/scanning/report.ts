@@ -6,6 +6,7 @@ import type {
   ApiReportItem,
   ApiScanSummary,
 } from "@sampan/registry/schema";
+import { reportCsv } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { printable, printJson, printTable } from "../../output.ts";
 import { textOf } from "../client/lists.ts";
@@ -21,6 +22,7 @@ export interface ReportOptions {
   readonly allowNotCovered?: boolean;
   readonly unrated?: string;
   readonly severity?: string;
+  readonly csv?: boolean;
   readonly fixable?: boolean;
   readonly platform?: string;
 }
@@ -117,6 +119,16 @@ export async function showReports(
         image.report === undefined ? null : select(image, options.severity, options.fixable),
     }));
     printJson(terminal, { artifact: name, digest: artifact.digest, images });
+  } else if (options.csv === true) {
+    const images = reports.map((image) => ({
+      repository: `${ref.project}/${ref.repository}`,
+      digest: image.digest,
+      report: {
+        ...image.report,
+        vulnerabilities: select(image, options.severity, options.fixable),
+      },
+    }));
+    terminal.out(reportCsv(images));
   } else {
     for (const [index, image] of reports.entries()) {
       if (index > 0) terminal.out("\n");

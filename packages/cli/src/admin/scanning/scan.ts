@@ -40,6 +40,7 @@ const reportOptions: readonly VerbOption[] = [
     parse: parseSeverity,
   },
   { flags: "--fixable", means: "list and count only vulnerabilities that have a fix" },
+  { flags: "--csv", means: "print CSV for a spreadsheet" },
   platformOption,
   timeoutOption("30m"),
 ];
@@ -73,6 +74,7 @@ const run = verb<ReportOptions & WaitOptions & { wait: boolean }>({
         "--fail-on": options.failOn,
         "--severity": options.severity,
         "--fixable": options.fixable,
+        "--csv": options.csv,
         "--platform": options.platform,
         "--timeout": options.timeout,
       };
@@ -190,7 +192,14 @@ export const scanNoun: Noun = {
   ],
 };
 
-function checkOptions({ failOn, allowNotCovered, unrated }: ReportOptions): void {
+function checkOptions({
+  failOn,
+  allowNotCovered,
+  unrated,
+  csv,
+  json,
+}: Call<ReportOptions>["options"]): void {
+  if (json === true) rejectUnused({ "--csv": csv }, "with --json");
   if (failOn !== undefined) return;
   rejectUnused(
     { "--allow-not-covered": allowNotCovered, "--unrated": unrated },

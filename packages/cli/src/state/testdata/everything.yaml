@@ -10,6 +10,7 @@ cve_allowlist:
   expires: 2099-01-31
   cves: [CVE-2024-3094, CVE-2023-45853]
   until: {CVE-2025-0001: 2098-06-30 12:00}
+  reasons: {CVE-2025-0001: The parser is never called}
 schedules:
   gc: {schedule: weekly, delete_untagged: yes}
   scan_all: {schedule: 0 3 * * *}

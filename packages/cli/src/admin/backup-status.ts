@@ -1,0 +1,41 @@
+// `sampan backup status`: the results of a registry's backups, and its schedule.
+
+import type { ApiBackupOutcome, ApiBackupStatus } from "@sampan/registry/schema";
+import { CommandFailure } from "../failure.ts";
+import { api } from "./client/paths.ts";
+import { printObject } from "./client/results.ts";
+import { wholeSeconds } from "./client/times.ts";
+import { type Verb, verb } from "./client/verb.ts";
+
+export const backupStatusVerb: Verb = verb({
+  name: "status",
+  description:
+    "Show the last and next backups of a registry. The exit code is 1 if the last scheduled backup " +
+    "failed or, without a schedule, the last manual one.",
+  examples: ["sampan backup status"],
+  async run(call) {
+    const status = (await call.server.demand("GET", api`/system/backups`)).body as ApiBackupStatus;
+    const { schedule, manual, running_since: starts } = status;
+    const since = starts.map((time) => `since ${wholeSeconds(time)}`).join(", ");
+    const facts = {
+      running: since || (schedule?.running ? "yes" : "no"),
+      schedule: schedule ? `${schedule.cron}, to ${schedule.destination}` : "none; see --backup-to",
+      "last success": schedule && (describe(schedule.last_success) ?? "never"),
+      "last failure": describe(schedule?.last_failure),
+      next: wholeSeconds(schedule?.next_time),
+      "last manual success": describe(manual.last_success) ?? "never",
+      "last manual failure": describe(manual.last_failure),
+    };
+    printObject(call, { title: `backups of ${call.server.url}`, facts, json: status });
+    const isFailing = schedule
+      ? schedule.failures > 0
+      : (manual.last_failure?.time ?? "") > (manual.last_success?.time ?? "");
+    if (isFailing) throw new CommandFailure("the last backup failed");
+  },
+});
+
+function describe(outcome: ApiBackupOutcome | undefined): string | undefined {
+  return (
+    outcome && `${wholeSeconds(outcome.time)}, ${outcome.error ?? `to ${outcome.destination}`}`
+  );
+}

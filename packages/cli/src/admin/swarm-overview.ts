@@ -1,0 +1,48 @@
+// `sampan swarm overview`: the supernodes that a registry reads, and their traffic.
+
+import type { ApiP2pStatus } from "@sampan/registry/schema";
+import { CommandFailure } from "../failure.ts";
+import { api } from "./client/paths.ts";
+import { printObject } from "./client/results.ts";
+import { binarySize } from "./client/sizes.ts";
+import { type Verb, verb } from "./client/verb.ts";
+
+export const overviewVerb: Verb = verb({
+  name: "overview",
+  description:
+    "Show all supernodes and their traffic. This uses the registry's API, so it works from any " +
+    "machine. The exit code is 1 if a supernode cannot be read.",
+  examples: ["sampan swarm overview"],
+  async run(call) {
+    const status = (await call.server.demand("GET", api`/system/p2p`)).body as ApiP2pStatus;
+    const { supernodes, totals } = status;
+    if (supernodes === undefined)
+      throw new CommandFailure(`${call.server.url} needs Sampan 0.3.0 for this command`);
+    if (supernodes.length === 0) {
+      throw new CommandFailure(
+        "the registry has no supernode; start it with --supernode-listen or --supernode-urls",
+      );
+    }
+    const states = supernodes.map(({ url = "built-in", state, error, status }) => [
+      url,
+      status
+        ? `up: ${status.address}, ${binarySize(status.cache_bytes)} cached`
+        : `${state}: ${error}`,
+    ]);
+    const figures = totals && {
+      nodes: `${totals.connected_nodes} connected, ${totals.disconnected_nodes} disconnected`,
+      downloads: `${totals.active_downloads} in progress`,
+      "from peers": binarySize(totals.received_bytes.from_peers),
+      "from supernodes": binarySize(totals.received_bytes.from_supernode),
+      "from the origin": binarySize(totals.received_bytes.from_source),
+    };
+    printObject(call, {
+      title: "P2P network",
+      facts: { ...Object.fromEntries(states), ...figures },
+      json: status,
+    });
+    const unread = supernodes.filter(({ state }) => state !== "up").length;
+    if (unread > 0)
+      throw new CommandFailure(`cannot read ${unread} of ${supernodes.length} supernodes`);
+  },
+});
