@@ -175,6 +175,12 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     assert.match(variables["SAMPAN_TRUSTED_PROXIES"] ?? "", /10\.0\.0\.0\/8/);
     assert.equal(variables["SAMPAN_TLS_KEY"], undefined);
     assert.ok(variables["SAMPAN_STORE_KEY"]);
+    assert.match(
+      variables["SAMPAN_SUPERNODE_URLS"] ?? "",
+      /^http:\/\/sampan-supernode-0\.[^,]+:8003/,
+    );
+    const mounted = fieldsNamed<string>("secretName", manifests);
+    assert.equal(mounted.filter((name) => name === "sampan-preheat").length, 2);
     assert.ok(!fieldsNamed<string[]>("args", manifests).flat().includes("--prune"));
     assert.ok(manifests.every(({ kind }) => kind !== "PersistentVolumeClaim"));
   },

@@ -3,6 +3,20 @@
 {{ .Values.p2p.existingSecret | default (include "sampan.name" (list . "p2p-keys")) }}
 {{- end }}
 
+{{/*
+The Secret with the token of the supernodes' preheat port, from which the registry reads their status.
+Returns nothing if there is no registry, or if the user's settings configure that port.
+*/}}
+{{- define "sampan.p2p.preheatSecret" -}}
+{{- $names := keys (.Values.p2p.settings | default dict) (.Values.p2p.supernode.settings | default dict) (.Values.registry.settings | default dict) }}
+{{- $isCustom := regexMatch "preheat|supernodeUrls" (join " " $names) }}
+{{- if and .Values.p2p.enabled .Values.registry.enabled (not $isCustom) }}
+  {{- .Values.p2p.preheatSecret | default (include "sampan.name" (list . "preheat")) }}
+{{- else if .Values.p2p.preheatSecret }}
+  {{- fail "p2p.preheatSecret has no effect: it needs p2p.enabled, registry.enabled and no preheat settings of your own" }}
+{{- end }}
+{{- end }}
+
 {{/* (list $ POD): the address of a supernode. */}}
 {{- define "sampan.p2p.address" -}}
 {{- $ := first . -}}

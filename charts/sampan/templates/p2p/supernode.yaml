@@ -3,6 +3,7 @@
 {{- $supernode := $p2p.supernode }}
 {{- $component := list . "supernode" }}
 {{- $name := include "sampan.name" $component }}
+{{- $preheatSecret := include "sampan.p2p.preheatSecret" . }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -17,6 +18,9 @@ spec:
   ports:
     - {name: p2p, port: 8002, targetPort: p2p}
     - {name: metrics, port: 8081, targetPort: metrics}
+    {{- if $preheatSecret }}
+    - {name: preheat, port: 8003, targetPort: preheat}
+    {{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -48,10 +52,16 @@ spec:
             - name: SAMPAN_SUPERNODE_ADDRESS
               value: {{ include "sampan.p2p.address" (list . "$(POD_NAME)") | quote }}
             {{- $settings := dict "supernodeListen" ":8002" "adminListen" ":8081" "insecureListen" true "clusterKeys" "/etc/sampan/p2p-keys" "supernodeCache" $supernode.cache }}
+            {{- if $preheatSecret }}
+            {{- $settings = merge $settings (dict "preheatListen" ":8003" "preheatTokenFile" "/etc/sampan/preheat-token/token") }}
+            {{- end }}
             {{- include "sampan.p2p.env" (list . "supernode" $settings) | trim | nindent 12 }}
           ports:
             - {name: p2p, containerPort: 8002}
             - {name: metrics, containerPort: 8081}
+            {{- if $preheatSecret }}
+            - {name: preheat, containerPort: 8003}
+            {{- end }}
           startupProbe:
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 1
@@ -69,6 +79,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/sampan}
             - {name: keys, mountPath: /etc/sampan/p2p-keys, readOnly: true}
+            {{- if $preheatSecret }}
+            - {name: preheat-token, mountPath: /etc/sampan/preheat-token, readOnly: true}
+            {{- end }}
             {{- include "sampan.outboundMounts" . | nindent 12 }}
             {{- with $p2p.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
@@ -76,6 +89,12 @@ spec:
           secret:
             secretName: {{ include "sampan.p2p.secret" . | quote }}
             defaultMode: 0440
+        {{- if $preheatSecret }}
+        - name: preheat-token
+          secret:
+            secretName: {{ quote $preheatSecret }}
+            defaultMode: 0440
+        {{- end }}
         {{- if not $supernode.persistence.enabled }}
         - {name: data, emptyDir: {}}
         {{- end }}

@@ -89,6 +89,11 @@ s3:
   files: {access-key: {{ quote $s3.existingSecretAccessKey }}, secret-key: {{ quote $s3.existingSecretSecretKey }}}
 {{- end }}
 {{- include "sampan.backup.secrets" . }}
+{{- with include "sampan.p2p.preheatSecret" . }}
+preheat-token:
+  name: {{ quote . }}
+  files: {token: token}
+{{- end }}
 {{- if eq (include "sampan.registry.scheme" .) "https" }}
 tls:
   name: {{ include "sampan.registry.tlsSecret" . | quote }}
@@ -161,6 +166,13 @@ s3Endpoint: {{ quote .Values.blobs.s3.endpoint }}
 {{- if hasKey $secrets "s3" }}
 s3AccessKeyFile: /etc/sampan/s3/access-key
 s3SecretKeyFile: /etc/sampan/s3/secret-key
+{{- end }}
+{{- if hasKey $secrets "preheat-token" }}
+preheatTokenFile: /etc/sampan/preheat-token/token
+supernodeUrls:
+  {{- range include "sampan.p2p.supernodes" . | splitList "," }}
+  - http://{{ trimSuffix ":8002" . }}:8003
+  {{- end }}
 {{- end }}
 {{- include "sampan.backup.settings" . }}
 {{- end }}
