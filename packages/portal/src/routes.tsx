@@ -5,6 +5,7 @@ import { accountRoutes, signInRoutes } from "./pages/account/routes.ts";
 import { artifactRoutes } from "./pages/artifact/routes.ts";
 import { browseRoutes, repositoriesTab } from "./pages/browse/routes.ts";
 import { clusterRoutes } from "./pages/cluster/routes.ts";
+import { explorerRoutes } from "./pages/explorer/routes.ts";
 import { harborRoutes } from "./pages/harbor/routes.ts";
 import { peopleRoutes, peopleTabs } from "./pages/people/routes.ts";
 import { preheatRoutes, preheatTabs } from "./pages/preheat/routes.ts";
@@ -63,6 +64,7 @@ const pages: RouteObject[] = [
   ...browseRoutes,
   projectRoute,
   ...harborRoutes,
+  ...explorerRoutes,
   { Component: RequireUser, children: [...accountRoutes, adminRoute] },
   { path: "*", Component: NotFoundPage },
 ];

@@ -57,6 +57,26 @@ function apiUrl(target: string, query: Query = {}): string {
   return `${base}${target}${parameters.size === 0 ? "" : `?${parameters}`}`;
 }
 
+/** Returns the response whatever its status. Throws `ApiError` if none arrives. */
+export async function send(
+  url: string,
+  init: Omit<RequestInit, "headers"> & Pick<RequestOptions, "headers">,
+): Promise<Response> {
+  const headers = {
+    // Without this, a project whose name is a number would be looked up by id.
+    "X-Is-Resource-Name": "true",
+    // Browsers send no Sec-Fetch headers over plain HTTP, and would show a password dialog on 401.
+    "X-Requested-With": "XMLHttpRequest",
+    [csrfHeader]: csrfToken,
+    ...init.headers,
+  };
+  const response = await fetch(url, { ...init, headers }).catch((error: unknown) => {
+    throw init.signal?.aborted ? error : new ApiError(0, "");
+  });
+  csrfToken = response.headers.get(csrfHeader) ?? csrfToken;
+  return response;
+}
+
 /** Throws `ApiError` unless the response has a 2xx status. */
 export async function request(
   method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE",
@@ -64,23 +84,12 @@ export async function request(
   { query, body, headers, signal }: RequestOptions = {},
 ): Promise<Response> {
   const isJson = body !== undefined && !(body instanceof URLSearchParams);
-  const response = await fetch(apiUrl(target, query), {
+  const response = await send(apiUrl(target, query), {
     method,
     signal,
     body: isJson ? JSON.stringify(body) : (body as URLSearchParams | undefined),
-    headers: {
-      // Without this, a project whose name is a number would be looked up by id.
-      "X-Is-Resource-Name": "true",
-      // Browsers send no Sec-Fetch headers over plain HTTP, and would show a password dialog on 401.
-      "X-Requested-With": "XMLHttpRequest",
-      [csrfHeader]: csrfToken,
-      ...(isJson ? { "Content-Type": "application/json" } : {}),
-      ...headers,
-    },
-  }).catch((error: unknown) => {
-    throw signal?.aborted ? error : new ApiError(0, "");
+    headers: { ...(isJson ? { "Content-Type": "application/json" } : {}), ...headers },
   });
-  csrfToken = response.headers.get(csrfHeader) ?? csrfToken;
   if (response.ok) return response;
   const failure = (await response.json().catch(() => null)) as Partial<ApiErrors> | null;
   throw new ApiError(

@@ -1,6 +1,15 @@
 // Displays single values: times, durations, digests, severities and the status of a job.
 
 import { Badge, Loader, Text } from "@mantine/core";
+import {
+  ArrowDown,
+  Check,
+  CircleQuestionMark,
+  Diamond,
+  Minus,
+  OctagonX,
+  TriangleAlert,
+} from "lucide-react";
 import type { ReactNode } from "react";
 import { createFormats, type Formats } from "../i18n/format.ts";
 import { useLanguage } from "../i18n/messages.ts";
@@ -66,10 +75,34 @@ export function severityOf(name: string): Severity {
   return Object.hasOwn(severityColors, name) ? (name as Severity) : "Unknown";
 }
 
+const severityIcons = {
+  Critical: OctagonX,
+  High: TriangleAlert,
+  Medium: Diamond,
+  Low: ArrowDown,
+  Negligible: Minus,
+  Unknown: CircleQuestionMark,
+  None: Check,
+};
+
+/** Each severity has its own shape, for readers who cannot tell the colours apart. */
+export function SeverityIcon({
+  severity,
+}: {
+  readonly severity: Severity | "Negligible";
+}): ReactNode {
+  const Icon = severityIcons[severity];
+  return <Icon size={13} strokeWidth={2.5} aria-hidden />;
+}
+
 export function SeverityBadge({ severity }: { readonly severity: string }): ReactNode {
   const t = useCommonText();
   const known = severityOf(severity);
-  return <Badge color={severityColors[known]}>{t(known)}</Badge>;
+  return (
+    <Badge color={severityColors[known]} leftSection={<SeverityIcon severity={known} />}>
+      {t(known)}
+    </Badge>
+  );
 }
 
 const statusColors = {

@@ -10,7 +10,7 @@ import {
   useComputedColorScheme,
   useMantineColorScheme,
 } from "@mantine/core";
-import { KeyRound, Languages, LogOut, Moon, Sun, UserRound } from "lucide-react";
+import { Braces, KeyRound, Languages, LogOut, Moon, Sun, UserRound } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link, useLocation } from "react-router";
 import { request } from "../api/client.ts";
@@ -85,6 +85,9 @@ export function AccountMenu(): ReactNode {
         </Menu.Item>
         <Menu.Item component={Link} to="/account/tokens" leftSection={<KeyRound size={15} />}>
           {t("tokens")}
+        </Menu.Item>
+        <Menu.Item component={Link} to="/explorer" leftSection={<Braces size={15} />}>
+          {t("explorer")}
         </Menu.Item>
         <Menu.Divider />
         <Menu.Item

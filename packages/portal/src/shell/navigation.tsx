@@ -5,7 +5,9 @@ import {
   ArchiveRestore,
   ArrowLeftRight,
   Bot,
+  Braces,
   Database,
+  DatabaseBackup,
   Flame,
   FolderOpen,
   Gauge,
@@ -52,6 +54,8 @@ const groups = [
       ["p2p", "/admin/p2p", Network],
       ["preheat", "/admin/preheat", Flame],
       ["store", "/admin/store", Database],
+      ["backups", "/admin/backups", DatabaseBackup],
+      ["explorer", "/explorer", Braces],
     ],
   },
 ] as const;

@@ -6,6 +6,6 @@ export function loginCommand(client: "docker" | "helm", host: string, user?: str
   return user === undefined ? `${login} ${host}` : `${login} ${host} -u ${quoted(user)}`;
 }
 
-function quoted(word: string): string {
+export function quoted(word: string): string {
   return /^[\w.@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

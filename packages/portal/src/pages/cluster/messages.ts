@@ -9,10 +9,6 @@ export const { useText } = defineMessages(
     p2pDescription:
       "Nodes download image layers and files from each other, which takes load off the registry.",
     noSupernode: "This registry runs no supernode",
-    noSupernodeHint:
-      "This page shows the supernode that is built into the registry. To run one, " +
-      "start the registry like this:",
-    standaloneHint: "For a standalone supernode, run this on its machine:",
     connectedNodes: "Connected nodes",
     disconnectedCount: "{{value}} disconnected",
     activeDownloads: "Downloads in progress",
@@ -25,12 +21,8 @@ export const { useText } = defineMessages(
     from_supernode: "Origin, through the supernode",
     from_source: "Origin, directly",
     traffic: "Traffic",
-    trafficDescription:
-      "What nodes have received since the supernode started on {{time}}. " +
-      "Layers of up to 256 KiB are not counted.",
     trafficSplit: "{{peers}} peers · {{origin}} origin",
     peersAndOrigin: "Peers and origin",
-    supernodeFacts: "Supernode {{address}} · cache {{used}} of {{limit}}",
     otherSupernodes: "Layers that these other supernodes distribute are not shown: {{addresses}}",
     downloads: "Downloads",
     filterRepository: "Filter by repository or URL",
@@ -53,8 +45,6 @@ export const { useText } = defineMessages(
     addNode: "Add a node",
     noNodes: "No nodes have joined",
     noNodesHint: "Run an agent on each machine that pulls images.",
-    joinToken:
-      "On the registry's machine, create a join token. Add --data if you use another data directory.",
     joinAgent: "On the node, start the agent with that token.",
     joinRuntime: "Configure containerd, podman or docker to use the agent.",
     storeTitle: "Key-value store",
@@ -114,13 +104,27 @@ export const { useText } = defineMessages(
     follower: "Follower",
     reachable: "Reachable",
     unreachable: "Unreachable",
+    noSupernodeHint: "To run one in the registry's process, start the registry like this:",
+    standaloneHint: "If your supernodes run apart, give the registry their preheat ports:",
+    trafficDescription:
+      "What nodes have received since each supernode started. Layers of up to 256 KiB are not " +
+      "counted.",
+    joinToken:
+      "On a supernode's machine, create a join token. Add --data if you use another data directory.",
+    supernodes: "Supernodes",
+    builtIn: "Built in",
+    cache: "Cache",
+    down: "Down",
+    refused: "Token refused",
+    unsupported: "Older version",
+    unread:
+      "{{unread}} of {{total}} supernodes cannot be read. This page omits their downloads and " +
+      "traffic.",
   },
   {
     p2pTitle: "P2P 网络",
     p2pDescription: "节点之间互相下载镜像层和文件，从而减轻仓库的负载。",
     noSupernode: "此仓库未运行超级节点",
-    noSupernodeHint: "此页面显示仓库内置的超级节点。如需运行，请使用以下命令启动仓库：",
-    standaloneHint: "如果使用独立的超级节点，请在其主机上运行：",
     connectedNodes: "已连接节点",
     disconnectedCount: "{{value}} 个已断开",
     activeDownloads: "进行中的下载",
@@ -132,11 +136,8 @@ export const { useText } = defineMessages(
     from_supernode: "源站（经超级节点）",
     from_source: "源站（直连）",
     traffic: "流量",
-    trafficDescription:
-      "自超级节点于 {{time}} 启动以来各节点接收的数据。不超过 256 KiB 的镜像层不计入。",
     trafficSplit: "对等节点 {{peers}} · 源站 {{origin}}",
     peersAndOrigin: "对等节点与源站",
-    supernodeFacts: "超级节点 {{address}} · 缓存 {{used}} / {{limit}}",
     otherSupernodes: "不显示由以下其他超级节点分发的镜像层：{{addresses}}",
     downloads: "下载",
     filterRepository: "按镜像仓库或 URL 筛选",
@@ -158,7 +159,6 @@ export const { useText } = defineMessages(
     addNode: "添加节点",
     noNodes: "尚无节点加入",
     noNodesHint: "请在每台拉取镜像的主机上运行代理程序。",
-    joinToken: "在仓库所在主机上创建加入令牌。如果使用其他数据目录，请加上 --data。",
     joinAgent: "在节点上使用该令牌启动代理程序。",
     joinRuntime: "配置 containerd、podman 或 docker 使用代理程序。",
     storeTitle: "键值存储",
@@ -209,5 +209,16 @@ export const { useText } = defineMessages(
     follower: "Follower",
     reachable: "可达",
     unreachable: "不可达",
+    noSupernodeHint: "如需在仓库进程内运行超级节点，请使用以下命令启动仓库：",
+    standaloneHint: "如果超级节点独立运行，请向仓库提供它们的预热端口：",
+    trafficDescription: "自各超级节点启动以来各节点接收的数据。不超过 256 KiB 的镜像层不计入。",
+    joinToken: "在超级节点所在主机上创建加入令牌。如果使用其他数据目录，请加上 --data。",
+    supernodes: "超级节点",
+    builtIn: "内置",
+    cache: "缓存",
+    down: "离线",
+    refused: "令牌被拒绝",
+    unsupported: "版本过旧",
+    unread: "{{total}} 个超级节点中有 {{unread}} 个无法读取，本页不包含其下载和流量。",
   },
 );

@@ -1,7 +1,7 @@
-// /admin/p2p: the built-in supernode's traffic, downloads and nodes.
+// /admin/p2p: the supernodes, with their traffic, downloads and nodes.
 
-import { Button, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
-import type { ApiP2pStatus, ApiSupernode } from "@sampan/registry/schema";
+import { Alert, Button, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
+import type { ApiP2pStatus, ApiP2pTotals } from "@sampan/registry/schema";
 import { Network, Plus, Unplug } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { useJson } from "../../api/queries.ts";
@@ -15,13 +15,14 @@ import { live, originBytes, percent } from "./figures.ts";
 import { JoinSteps } from "./join-steps.tsx";
 import { useText } from "./messages.ts";
 import { NodesTable } from "./nodes-table.tsx";
+import { SupernodesTable } from "./supernodes-table.tsx";
 import { TrafficChart } from "./traffic.tsx";
 
 export function P2pPage(): ReactNode {
   const t = useText();
   const status = useJson<ApiP2pStatus>("/system/p2p", live);
   const [isAdding, setAdding] = useState(false);
-  const address = status.data?.supernode?.address;
+  const address = status.data?.supernodes?.find((each) => each.status)?.status?.address;
   const add = (
     <Button leftSection={<Plus size={16} />} onClick={() => setAdding(true)}>
       {t("addNode")}
@@ -34,9 +35,7 @@ export function P2pPage(): ReactNode {
         description={t("p2pDescription")}
         actions={address && add}
       />
-      <Loaded query={status}>
-        {({ supernode }) => (supernode ? <Overview supernode={supernode} /> : <NoSupernode />)}
-      </Loaded>
+      <Loaded query={status}>{(data) => <Swarm {...data} address={address} />}</Loaded>
       {isAdding && address && (
         <Dialog title={t("addNode")} size="lg" onClose={() => setAdding(false)}>
           <JoinSteps address={address} />
@@ -56,42 +55,63 @@ function NoSupernode(): ReactNode {
           <Text size="sm" c="dimmed" ta="center" mt="sm">
             {t("standaloneHint")}
           </Text>
-          <CopyLine text="sampan swarm status --watch" />
+          <CopyLine text="--supernode-urls http://HOST:8003 --preheat-token-file FILE" />
         </Stack>
       </EmptyState>
     </Paper>
   );
 }
 
-function Overview({ supernode }: { readonly supernode: ApiSupernode }): ReactNode {
+function Swarm({
+  supernodes = [],
+  totals,
+  address,
+}: ApiP2pStatus & { address?: string }): ReactNode {
+  const t = useText();
+  if (supernodes.length === 0) return <NoSupernode />;
+  const unread = supernodes.filter(({ state }) => state !== "up").length;
+  const hasNodes = totals && totals.connected_nodes + totals.disconnected_nodes + totals.blobs > 0;
+  return (
+    <Stack gap="lg">
+      {unread > 0 && (
+        <Alert color="yellow" icon={<Unplug size={18} />}>
+          {t("unread", { unread, total: supernodes.length })}
+        </Alert>
+      )}
+      {hasNodes && <Overview totals={totals} />}
+      <SupernodesTable supernodes={supernodes} />
+      {hasNodes && <DownloadsTable />}
+      {hasNodes && <NodesTable />}
+      {!hasNodes && address && (
+        <Paper withBorder>
+          <EmptyState icon={Network} title={t("noNodes")} hint={t("noNodesHint")}>
+            <JoinSteps address={address} />
+          </EmptyState>
+        </Paper>
+      )}
+    </Stack>
+  );
+}
+
+function Overview({ totals }: { readonly totals: ApiP2pTotals }): ReactNode {
   const t = useText();
   const format = useFormats();
-  const traffic = supernode.received_bytes;
+  const traffic = totals.received_bytes;
   const total = traffic.from_peers + originBytes(traffic);
-  if (supernode.connected_nodes + supernode.disconnected_nodes + total === 0) {
-    return (
-      <Paper withBorder>
-        <EmptyState icon={Network} title={t("noNodes")} hint={t("noNodesHint")}>
-          <JoinSteps address={supernode.address} />
-        </EmptyState>
-      </Paper>
-    );
-  }
   const share = (bytes: number): string =>
     t("shareOfTraffic", { share: `${format.number(percent(bytes, total))}%` });
-  const started = format.dateTime(new Date(supernode.start_time));
   return (
     <Stack gap="lg">
       <SimpleGrid cols={{ base: 2, md: 4 }}>
         <Stat
           label={t("connectedNodes")}
-          value={format.number(supernode.connected_nodes)}
-          hint={t("disconnectedCount", { value: format.number(supernode.disconnected_nodes) })}
+          value={format.number(totals.connected_nodes)}
+          hint={t("disconnectedCount", { value: format.number(totals.disconnected_nodes) })}
         />
         <Stat
           label={t("activeDownloads")}
-          value={format.number(supernode.active_downloads)}
-          hint={t("blobCount", { count: supernode.blobs })}
+          value={format.number(totals.active_downloads)}
+          hint={t("blobCount", { count: totals.blobs })}
         />
         <Stat
           label={t("fromPeers")}
@@ -104,23 +124,9 @@ function Overview({ supernode }: { readonly supernode: ApiSupernode }): ReactNod
           hint={share(originBytes(traffic))}
         />
       </SimpleGrid>
-      <Section title={t("traffic")} description={t("trafficDescription", { time: started })}>
+      <Section title={t("traffic")} description={t("trafficDescription")}>
         <TrafficChart traffic={traffic} />
-        <Text size="xs" c="dimmed" mt="md" className="wrap-anywhere">
-          {t("supernodeFacts", {
-            address: supernode.address,
-            used: format.bytes(supernode.cache_bytes),
-            limit: format.bytes(supernode.cache_limit_bytes),
-          })}
-        </Text>
-        {supernode.other_supernodes.length > 0 && (
-          <Text size="xs" c="dimmed" className="wrap-anywhere">
-            {t("otherSupernodes", { addresses: supernode.other_supernodes.join(", ") })}
-          </Text>
-        )}
       </Section>
-      <DownloadsTable />
-      <NodesTable />
     </Stack>
   );
 }

@@ -1,4 +1,4 @@
-// The P2P nodes and the key-value store.
+// The P2P nodes, the key-value store and backups.
 
 import type { RouteObject } from "react-router";
 
@@ -7,5 +7,9 @@ export const clusterRoutes: RouteObject[] = [
   {
     path: "store",
     lazy: async () => ({ Component: (await import("./store-page.tsx")).StorePage }),
+  },
+  {
+    path: "backups",
+    lazy: async () => ({ Component: (await import("./backups-page.tsx")).BackupsPage }),
   },
 ];

@@ -172,6 +172,9 @@ export const { useText } = defineMessages(
     secretOnce: "The secret is shown only once. If you lose it, generate a new one.",
     secret: "Secret",
     copyName: "Copy the name",
+    downloadSecret: "Download Kubernetes Secret",
+    downloadSecretHint:
+      "Apply the file with kubectl, and add {{name}} to a pod's imagePullSecrets.",
     copySecret: "Copy the secret",
     copyCommand: "Copy the command",
     loginCommand: "Sign in, with the secret as the password",
@@ -326,6 +329,8 @@ export const { useText } = defineMessages(
     secretOnce: "密钥只显示这一次。如果丢失，请刷新密钥。",
     secret: "密钥",
     copyName: "复制名称",
+    downloadSecret: "下载 Kubernetes Secret",
+    downloadSecretHint: "使用 kubectl 应用该文件，并将 {{name}} 添加到 Pod 的 imagePullSecrets。",
     copySecret: "复制密钥",
     copyCommand: "复制命令",
     loginCommand: "登录（密码即密钥）",

@@ -1,11 +1,13 @@
 // Shows a robot's new secret, which the API returns only once.
 
 import { Alert, Button, Group, Stack, Text } from "@mantine/core";
-import type { ApiRobotCreated } from "@sampan/registry/schema";
+import { type ApiRobotCreated, pullSecretName, pullSecretYaml } from "@sampan/registry/schema";
+import { Download } from "lucide-react";
 import type { ReactNode } from "react";
 import { useSession } from "../../api/session.ts";
 import { CopyLine } from "../../components/code.tsx";
 import { Dialog } from "../../components/dialogs.tsx";
+import { saveFile } from "../../components/save-file.ts";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { loginCommand } from "../browse/commands.ts";
@@ -23,7 +25,9 @@ export function RobotSecretDialog({
   const t = useText();
   const common = useCommonText();
   const { dateTime } = useFormats();
-  const command = loginCommand("docker", useSession().registryHost, robot.name);
+  const { registryHost } = useSession();
+  const name = pullSecretName(robot.name);
+  const command = loginCommand("docker", registryHost, robot.name);
   const expiry = new Date(robot.expires_at * 1000);
   const lines = [
     { title: common("name"), text: robot.name, copy: t("copyName") },
@@ -42,6 +46,18 @@ export function RobotSecretDialog({
             <CopyLine text={text} label={copy} />
           </div>
         ))}
+        <div>
+          <Button
+            variant="default"
+            leftSection={<Download size={16} />}
+            onClick={() => saveFile(`${name}.yaml`, pullSecretYaml(registryHost, robot))}
+          >
+            {t("downloadSecret")}
+          </Button>
+          <Text size="xs" c="dimmed" mt={4} className="wrap-anywhere">
+            {t("downloadSecretHint", { name })}
+          </Text>
+        </div>
         <Group justify="space-between">
           <Text size="sm" c="dimmed">
             {expiry.getTime() > 0 && t("expiresOn", { date: dateTime(expiry) })}

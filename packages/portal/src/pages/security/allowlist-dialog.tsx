@@ -4,15 +4,16 @@ import { Group, Radio, Text, Textarea, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import {
   type AllowlistText,
+  type ApiAllowlistChange,
   type ApiCveAllowlist,
+  allowlistChangeOf,
   allowlistEntriesMax,
   allowlistEntriesOf,
-  allowlistItemsOf,
   allowlistLine,
   parseAllowlistText,
 } from "@sampan/registry/schema";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
-import { type ReactNode, useRef } from "react";
+import { type ReactNode, useRef, useState } from "react";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { dayOf, endOfDay } from "./allowlist-input.ts";
@@ -24,7 +25,7 @@ export interface AllowlistDialogProps {
   /** Given only for a project, which may use the system's list instead of its own. */
   readonly usesSystem?: boolean;
   /** Receives null if the project is to use the system's list. */
-  readonly save: (allowlist: ApiCveAllowlist | null) => Promise<unknown>;
+  readonly save: (change: ApiAllowlistChange | null) => Promise<unknown>;
   readonly onClose: () => void;
 }
 
@@ -38,8 +39,9 @@ export function AllowlistDialog({
   const text = useAllowlistText();
   const common = useCommonText();
   const dateInput = useRef<HTMLInputElement>(null);
-  const stored = allowlistEntriesOf(allowlist);
-  const storedDay = dayOf(allowlist.expires_at);
+  // Only the difference from the list as it was opened is saved, so the changes of others stay.
+  const [stored] = useState(() => allowlistEntriesOf(allowlist));
+  const [storedDay] = useState(() => dayOf(allowlist.expires_at));
   const form = useForm({
     initialValues: {
       source: usesSystem ? "system" : "own",
@@ -80,13 +82,13 @@ export function AllowlistDialog({
         : text(first.code, { text: first.text });
     return text("atLine", { line: first.line, problem });
   };
-  const edited = async (): Promise<ApiCveAllowlist> => {
+  const edited = async (): Promise<ApiAllowlistChange> => {
     const parsed = await read();
     const error = errorOf(parsed);
     if (error !== null) throw new Error(error);
     return {
-      ...allowlistItemsOf(parsed.entries),
-      expires_at: day === storedDay ? allowlist.expires_at : endOfDay(day),
+      ...allowlistChangeOf(stored, parsed.entries),
+      expires_at: day === storedDay ? undefined : endOfDay(day),
     };
   };
   return (
@@ -125,7 +127,7 @@ export function AllowlistDialog({
           <TextInput
             ref={dateInput}
             type="date"
-            max="9999-12-31"
+            max="9999-12-30"
             label={t("expiry")}
             description={t("expiryHint")}
             {...form.getInputProps("day")}

@@ -1,19 +1,25 @@
 // Shows the CVE allowlist of a project or of the system.
 
 import { Badge, Button, Group, Stack, Text } from "@mantine/core";
-import { type ApiCveAllowlist, allowlistEntriesOf } from "@sampan/registry/schema";
+import {
+  type AllowlistEntry,
+  type ApiCveAllowlist,
+  allowlistEntriesOf,
+} from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { request } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
+import { type Column, LocalTable } from "../../components/data-table.tsx";
+import { useListState } from "../../components/list-state.ts";
 import { Section } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { AllowlistDialog } from "./allowlist-dialog.tsx";
+import { hasExpired } from "./allowlist-input.ts";
 import { useAllowlistText } from "./allowlist-messages.ts";
+import { changeProjectAllowlist, systemTarget, usesSystemAllowlist } from "./allowlist-requests.ts";
 import { usePolicyText } from "./policy-messages.ts";
-
-const systemTarget = "/system/CVEAllowlist";
 
 export function SystemAllowlistPage(): ReactNode {
   const t = usePolicyText();
@@ -35,7 +41,7 @@ export function SystemAllowlistPage(): ReactNode {
           {isEditing && (
             <AllowlistDialog
               allowlist={allowlist}
-              save={(body) => request("PUT", systemTarget, { body })}
+              save={(body) => request("PATCH", systemTarget, { body })}
               onClose={() => setEditing(false)}
             />
           )}
@@ -49,16 +55,9 @@ export function ProjectAllowlist(): ReactNode {
   const t = usePolicyText();
   const { project, can } = useProject();
   const [isEditing, setEditing] = useState(false);
-  const usesSystem = project.metadata["reuse_sys_cve_allowlist"] !== "false";
+  const usesSystem = usesSystemAllowlist(project);
   const system = useJson<ApiCveAllowlist>(systemTarget, { enabled: usesSystem });
   const own = project.cve_allowlist ?? {};
-  const save = (allowlist: ApiCveAllowlist | null): Promise<Response> =>
-    request("PUT", path`/projects/${project.name}`, {
-      body: {
-        metadata: { reuse_sys_cve_allowlist: String(allowlist === null) },
-        cve_allowlist: allowlist,
-      },
-    });
   return (
     <Section
       title={t("allowlist")}
@@ -80,7 +79,7 @@ export function ProjectAllowlist(): ReactNode {
         <AllowlistDialog
           allowlist={own}
           usesSystem={usesSystem}
-          save={save}
+          save={(change) => changeProjectAllowlist(project, change)}
           onClose={() => setEditing(false)}
         />
       )}
@@ -92,31 +91,43 @@ function Entries({ allowlist }: { allowlist: ApiCveAllowlist }): ReactNode {
   const t = usePolicyText();
   const format = useFormats();
   const text = useAllowlistText();
+  const list = useListState({ prefix: "allowlist_" });
   const items = allowlistEntriesOf(allowlist);
   if (items.length === 0) return <Text size="sm">{t("emptyAllowlist")}</Text>;
   const expiry = allowlist.expires_at ? new Date(allowlist.expires_at * 1000) : null;
   const isExpired = expiry !== null && expiry.getTime() <= Date.now();
+  const columns: Column<AllowlistEntry>[] = [
+    {
+      title: t("ids"),
+      cell: ({ id, reason, expiresS }) => (
+        <div className="wrap-anywhere">
+          <Group gap={6} fw={500}>
+            {id}
+            {(isExpired || hasExpired(expiresS)) && <Badge color="gray">{text("expired")}</Badge>}
+          </Group>
+          <Text size="xs" c="dimmed">
+            {reason}
+          </Text>
+        </div>
+      ),
+    },
+    {
+      title: text("expires"),
+      width: "35%",
+      cell: ({ expiresS }) =>
+        expiresS === null ? "—" : format.dateTime(new Date(expiresS * 1000)),
+    },
+  ];
   return (
     <Stack gap="sm">
-      <Group gap={6}>
-        {items.map(({ id, expiresS }) => (
-          <Badge
-            key={id}
-            color="gray"
-            size="lg"
-            fz="xs"
-            td={
-              isExpired || (expiresS !== null && expiresS * 1000 <= Date.now())
-                ? "line-through"
-                : undefined
-            }
-          >
-            {id}
-            {expiresS !== null &&
-              ` · ${text("until", { time: format.dateTime(new Date(expiresS * 1000)) })}`}
-          </Badge>
-        ))}
-      </Group>
+      <LocalTable
+        label={t("allowlist")}
+        columns={columns}
+        rows={items}
+        rowKey={({ id }) => id}
+        list={list}
+        empty={null}
+      />
       <Text size="sm" c={isExpired ? "red" : "dimmed"}>
         {expiry === null
           ? t("neverExpires")

@@ -86,6 +86,9 @@ export const { useText: useArtifactText } = defineMessages(
     "wrong-digest": "Wrong digest",
     attestation: "Attestation",
     invalid: "Invalid",
+    exportReport: "Export report",
+    allowlistFinding: "Allowlist {{id}}",
+    exemptionEnds: "Exemption ends",
   },
   {
     notScanned: "未扫描",
@@ -167,5 +170,8 @@ export const { useText: useArtifactText } = defineMessages(
     "wrong-digest": "摘要不符",
     attestation: "证明",
     invalid: "无效",
+    exportReport: "导出报告",
+    allowlistFinding: "特赦 {{id}}",
+    exemptionEnds: "特赦到期",
   },
 );

@@ -13,6 +13,7 @@ import { useArtifactText } from "./artifact-messages.ts";
 import { type ArtifactTabProps, artifactTarget } from "./artifact-tab.ts";
 import { scanOf } from "./findings.ts";
 import { FindingsTable } from "./findings-table.tsx";
+import { ReportExport } from "./report-export.tsx";
 import { ScanControls } from "./scan-controls.tsx";
 import { SeverityBadges } from "./severity.tsx";
 
@@ -27,19 +28,23 @@ export function ArtifactVulnerabilities(props: ArtifactTabProps): ReactNode {
   });
   if (!isImage) return <EmptyState icon={ShieldOff} title={t("notImage")} />;
   return (
-    <Loaded query={current}>
-      {(artifact) => <Scan target={target} scan={scanOf(artifact)} />}
-    </Loaded>
+    <Loaded query={current}>{(artifact) => <Scan image={props} scan={scanOf(artifact)} />}</Loaded>
   );
 }
 
-function Scan({ target, scan }: { target: string; scan: ApiScanSummary | undefined }): ReactNode {
+function Scan({
+  image,
+  scan,
+}: {
+  image: ArtifactTabProps;
+  scan: ApiScanSummary | undefined;
+}): ReactNode {
   const t = useArtifactText();
   const format = useFormats();
   const { can } = useProject();
   const controls = (
     <ScanControls
-      target={target}
+      target={artifactTarget(image)}
       type="vulnerability"
       latest={scan}
       startLabel={t(scan ? "scanAgain" : "scan")}
@@ -82,7 +87,7 @@ function Scan({ target, scan }: { target: string; scan: ApiScanSummary | undefin
       <Stack>
         <ScanStatus scan={scan} />
         {/* The key makes the report load again when a scan ends. */}
-        {summary && <Report key={scan.end_time} target={target} />}
+        {summary && <Report key={scan.end_time} {...image} />}
       </Stack>
     </Section>
   );
@@ -119,9 +124,11 @@ function ScanStatus({ scan }: { scan: ApiScanSummary }): ReactNode {
   );
 }
 
-function Report({ target }: { target: string }): ReactNode {
+function Report(image: ArtifactTabProps): ReactNode {
   const t = useArtifactText();
-  const reports = useJson<Record<string, ApiReport>>(`${target}/additions/vulnerabilities`);
+  const reports = useJson<Record<string, ApiReport>>(
+    `${artifactTarget(image)}/additions/vulnerabilities`,
+  );
   return (
     <Loaded query={reports}>
       {(byType) => {
@@ -135,7 +142,16 @@ function Report({ target }: { target: string }): ReactNode {
             )}
             {warnings.length > 0 && <Gaps title={t("skippedFiles")} lines={warnings} />}
             {report.examined && <Examined {...report.examined} />}
-            <FindingsTable report={report} />
+            <FindingsTable
+              report={report}
+              actions={
+                <ReportExport
+                  repository={image.repository}
+                  digest={image.artifact.digest}
+                  report={report}
+                />
+              }
+            />
           </>
         );
       }}

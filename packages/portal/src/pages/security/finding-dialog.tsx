@@ -39,6 +39,10 @@ export function FindingDialog({ finding, onClose }: FindingDialogProps): ReactNo
     [t("layer"), finding.layer && <ShortDigest key="layer" digest={finding.layer} />],
     [t("published"), finding.published_time && <Time key="time" value={finding.published_time} />],
     [t("justification"), finding.justification],
+    [
+      t("exemptionEnds"),
+      finding.exemption_end_time && <Time key="end" value={finding.exemption_end_time} />,
+    ],
     [t("references"), links.length > 0 && references],
   ];
   return (

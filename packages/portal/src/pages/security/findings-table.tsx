@@ -1,14 +1,16 @@
 // The findings of a vulnerability report, with filters and sorting.
 
-import { Anchor, Checkbox, Group, Text } from "@mantine/core";
+import { ActionIcon, Anchor, Checkbox, Group, Text, Tooltip } from "@mantine/core";
 import type { ApiReport, ApiReportItem } from "@sampan/registry/schema";
-import { SearchX, ShieldCheck, ShieldQuestion } from "lucide-react";
-import { type ReactNode, useMemo } from "react";
+import { ListPlus, SearchX, ShieldCheck, ShieldQuestion } from "lucide-react";
+import { type ReactNode, useMemo, useState } from "react";
+import { useProject } from "../../api/session.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { type ListState, useListState } from "../../components/list-state.ts";
 import { EmptyState } from "../../components/states.tsx";
 import { Toolbar } from "../../components/toolbar.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { AllowFindingDialog } from "./allow-finding-dialog.tsx";
 import { useArtifactText } from "./artifact-messages.ts";
 import { ExemptionBadge, FindingDialog } from "./finding-dialog.tsx";
 import { scoreOf, selectFindings } from "./findings.ts";
@@ -19,8 +21,17 @@ function keyOf(item: ApiReportItem): string {
   return [item.id, item.package, item.version, item.package_path ?? ""].join(" ").trim();
 }
 
-export function FindingsTable({ report }: { readonly report: ApiReport }): ReactNode {
+export function FindingsTable({
+  report,
+  actions,
+}: {
+  report: ApiReport;
+  actions: ReactNode;
+}): ReactNode {
   const t = useArtifactText();
+  const common = useCommonText();
+  const { can } = useProject();
+  const [allowing, setAllowing] = useState<string | null>(null);
   const list = useListState({ defaultSort: "-severity" });
   const all = report.vulnerabilities;
   const { search, sort, page } = list;
@@ -34,7 +45,7 @@ export function FindingsTable({ report }: { readonly report: ApiReport }): React
   const open = openKey === "" ? undefined : all.find((item) => keyOf(item) === openKey);
   const show = (finding: string): void => list.set({ finding, page: page > 1 ? page : null });
 
-  const columns: Column<ApiReportItem>[] = [
+  const columns: (Column<ApiReportItem> | false)[] = [
     {
       title: t("vulnerability"),
       sort: "id",
@@ -52,6 +63,9 @@ export function FindingsTable({ report }: { readonly report: ApiReport }): React
             </Anchor>
             <ExemptionBadge exemption={item.exemption} />
           </Group>
+          <Text size="xs" c="dimmed" hiddenFrom="sm" className="wrap-anywhere">
+            {item.package}
+          </Text>
           <Text
             size="xs"
             c="dimmed"
@@ -77,21 +91,40 @@ export function FindingsTable({ report }: { readonly report: ApiReport }): React
       visibleFrom: "sm",
       cell: (item) => scoreOf(item)?.toFixed(1) ?? "—",
     },
-    { title: t("package"), sort: "package", cell: (item) => item.package },
+    { title: t("package"), sort: "package", visibleFrom: "sm", cell: (item) => item.package },
     { title: t("installed"), visibleFrom: "sm", cell: (item) => item.version },
     {
       title: t("fixedIn"),
       visibleFrom: "sm",
       cell: (item) => <FixVersion version={item.fix_version} />,
     },
+    can("project:update") && {
+      title: common("actions"),
+      align: "right",
+      cell: ({ id, exemption }) =>
+        exemption === undefined && (
+          <Tooltip label={t("allowlistFinding", { id })}>
+            <ActionIcon
+              variant="subtle"
+              color="gray"
+              aria-label={t("allowlistFinding", { id })}
+              onClick={() => setAllowing(id)}
+            >
+              <ListPlus size={16} />
+            </ActionIcon>
+          </Tooltip>
+        ),
+    },
   ];
   return (
     <div>
-      {all.length > 0 && (
-        <Toolbar list={list} placeholder={t("filterFindings")}>
-          <FindingFilters list={list} />
-        </Toolbar>
-      )}
+      <Toolbar
+        list={all.length > 0 ? list : undefined}
+        placeholder={t("filterFindings")}
+        actions={actions}
+      >
+        {all.length > 0 && <FindingFilters list={list} />}
+      </Toolbar>
       <LocalTable
         label={t("vulnerabilities")}
         columns={columns}
@@ -100,6 +133,7 @@ export function FindingsTable({ report }: { readonly report: ApiReport }): React
         list={list}
         empty={<NoFindings report={report} />}
       />
+      {allowing && <AllowFindingDialog id={allowing} onClose={() => setAllowing(null)} />}
       {open && <FindingDialog finding={open} onClose={() => show("")} />}
     </div>
   );

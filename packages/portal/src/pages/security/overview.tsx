@@ -1,17 +1,6 @@
 // The security overview: totals, findings by severity, and the most dangerous images and CVEs.
 
-import {
-  Anchor,
-  Button,
-  Flex,
-  Group,
-  Paper,
-  Progress,
-  RingProgress,
-  SimpleGrid,
-  Stack,
-  Text,
-} from "@mantine/core";
+import { Anchor, Button, Group, Paper, Progress, SimpleGrid, Stack, Text } from "@mantine/core";
 import type { ApiDangerousCve, ApiSecuritySummary } from "@sampan/registry/schema";
 import { ScanSearch, SearchX } from "lucide-react";
 import type { ReactNode } from "react";
@@ -20,7 +9,7 @@ import { useJson } from "../../api/queries.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { Section, Stat } from "../../components/page.tsx";
 import { EmptyState, Loaded } from "../../components/states.tsx";
-import { useFormats } from "../../components/values.tsx";
+import { SeverityIcon, useFormats } from "../../components/values.tsx";
 import { useAdminText } from "./admin-messages.ts";
 import { useArtifactText } from "./artifact-messages.ts";
 import { type FindingSeverity, nonZeroCounts } from "./findings.ts";
@@ -166,41 +155,26 @@ function SeverityChart({ summary }: { summary: ApiSecuritySummary }): ReactNode 
   const largest = Math.max(...counts.map(([, count]) => count));
   return (
     <Section title={t("bySeverity")}>
-      <Flex gap="xl" align="center" justify="center" wrap="wrap">
-        <RingProgress
-          aria-hidden
-          size={170}
-          thickness={16}
-          label={
-            <Text ta="center" fz={22} fw={600}>
-              {number(summary.total_vuls)}
+      <Stack gap="xs" fz="sm">
+        {counts.map(([severity, count]) => (
+          <Group key={severity} wrap="nowrap" gap="xs">
+            <SeverityIcon severity={severity} />
+            <Anchor component={Link} to={searchLink({ severity })} w={76}>
+              {nameOf(severity)}
+            </Anchor>
+            <Progress
+              aria-hidden
+              flex={1}
+              size={10}
+              color={shadeOf(severity)}
+              value={(100 * count) / largest}
+            />
+            <Text inherit fw={600} miw={48} ta="right">
+              {number(count)}
             </Text>
-          }
-          sections={counts.map(([severity, count]) => ({
-            value: (100 * count) / summary.total_vuls,
-            color: shadeOf(severity),
-          }))}
-        />
-        <Stack gap="xs" flex="1 1 16rem" fz="sm">
-          {counts.map(([severity, count]) => (
-            <Group key={severity} wrap="nowrap">
-              <Anchor component={Link} to={searchLink({ severity })} w={76}>
-                {nameOf(severity)}
-              </Anchor>
-              <Progress
-                aria-hidden
-                flex={1}
-                size={10}
-                color={shadeOf(severity)}
-                value={(100 * count) / largest}
-              />
-              <Text inherit fw={600} miw={48} ta="right">
-                {number(count)}
-              </Text>
-            </Group>
-          ))}
-        </Stack>
-      </Flex>
+          </Group>
+        ))}
+      </Stack>
     </Section>
   );
 }

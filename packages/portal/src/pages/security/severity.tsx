@@ -3,7 +3,7 @@
 import { Badge, Group, NativeSelect, VisuallyHidden } from "@mantine/core";
 import type { ReactNode } from "react";
 import type { ListState } from "../../components/list-state.ts";
-import { severityColors, useFormats } from "../../components/values.tsx";
+import { SeverityIcon, severityColors, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useArtifactText } from "./artifact-messages.ts";
 import {
@@ -27,12 +27,16 @@ export function useSeverityName(): (severity: FindingSeverity) => string {
 export function FindingSeverityBadge({ severity }: { readonly severity: string }): ReactNode {
   const nameOf = useSeverityName();
   const known = findingSeverityOf(severity);
-  return <Badge color={colorOf(known)}>{nameOf(known)}</Badge>;
+  return (
+    <Badge color={colorOf(known)} leftSection={<SeverityIcon severity={known} />}>
+      {nameOf(known)}
+    </Badge>
+  );
 }
 
 export interface SeverityBadgesProps {
   readonly counts: SeverityCounts;
-  /** Names only the highest severity, to fit in a table row. The others get a tooltip. */
+  /** Names only the highest severity, to fit in a table row. The others get their initial and a tooltip. */
   readonly isCompact?: boolean;
 }
 
@@ -45,15 +49,18 @@ export function SeverityBadges({ counts, isCompact = false }: SeverityBadgesProp
       {nonZeroCounts(counts).map(([severity, count], index) => {
         const number = format.number(count);
         const name = nameOf(severity);
+        const isShort = isCompact && index > 0;
         return (
           <Badge
             key={severity}
             color={colorOf(severity)}
+            leftSection={isShort ? null : <SeverityIcon severity={severity} />}
             px={7}
             pos="relative"
             title={t("severityCount", { severity: name, number })}
           >
-            {number} {isCompact && index > 0 ? <VisuallyHidden>{name}</VisuallyHidden> : name}
+            {number} {isShort ? name.charAt(0) : name}
+            {isShort && <VisuallyHidden>{name.slice(1)}</VisuallyHidden>}
           </Badge>
         );
       })}

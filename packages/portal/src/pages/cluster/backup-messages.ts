@@ -1,0 +1,48 @@
+// Messages of the page about backups.
+
+import { defineMessages } from "../../i18n/messages.ts";
+
+export const { useText } = defineMessages(
+  "backups",
+  {
+    title: "Backups",
+    description: "A backup holds the metadata, images, keys and settings of one point in time.",
+    runningSince: "A backup has been running since {{time}}.",
+    scheduled: "Scheduled backups",
+    settings: "To {{destination}} · {{cron}} (UTC)",
+    keepsAll: "keeps all",
+    keeps: "keeps the newest {{keep}}",
+    unencrypted:
+      "These backups are not encrypted, and contain the registry's keys. Set " +
+      "--backup-passphrase-file.",
+    noSchedule:
+      "No backups are scheduled. Set backup.enabled in the Helm chart, or start the registry like " +
+      "this:",
+    manual: "Manual backups",
+    manualHint: "The results that this command has reported.",
+    lastSuccess: "Last success",
+    lastFailure: "Last failure",
+    next: "Next backup",
+    nextRetry: "Next attempt",
+    failing_one: "The last backup failed",
+    failing_other: "The last {{count}} attempts failed",
+  },
+  {
+    title: "备份",
+    description: "备份包含某一时刻的元数据、镜像、密钥和设置。",
+    runningSince: "有一个备份自 {{time}} 起正在运行。",
+    scheduled: "定时备份",
+    settings: "目标 {{destination}} · {{cron}}（UTC）",
+    keepsAll: "保留全部",
+    keeps: "保留最新的 {{keep}} 个",
+    unencrypted: "这些备份未加密，且包含仓库的密钥。请设置 --backup-passphrase-file。",
+    noSchedule: "未设置定时备份。请在 Helm Chart 中设置 backup.enabled，或使用以下命令启动仓库：",
+    manual: "手动备份",
+    manualHint: "以下命令上报的结果。",
+    lastSuccess: "上次成功",
+    lastFailure: "上次失败",
+    next: "下次备份",
+    nextRetry: "下次重试",
+    failing: "最近 {{count}} 次备份失败",
+  },
+);

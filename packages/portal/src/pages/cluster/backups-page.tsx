@@ -1,0 +1,130 @@
+// /admin/backups: the results of scheduled and manual backups, and what is running or next.
+
+import { Alert, Loader, SimpleGrid, Stack } from "@mantine/core";
+import type { ApiBackupSchedule, ApiBackupStatus } from "@sampan/registry/schema";
+import { CircleAlert, LockOpen } from "lucide-react";
+import type { ReactNode } from "react";
+import { useJson } from "../../api/queries.ts";
+import { CopyLine } from "../../components/code.tsx";
+import { PageHeader, Section, Stat } from "../../components/page.tsx";
+import { Loaded } from "../../components/states.tsx";
+import { Time, useFormats } from "../../components/values.tsx";
+import { useCommonText } from "../../i18n/shared-messages.ts";
+import { useText } from "./backup-messages.ts";
+import { live } from "./figures.ts";
+
+export function BackupsPage(): ReactNode {
+  const t = useText();
+  const { dateTime } = useFormats();
+  const status = useJson<ApiBackupStatus>("/system/backups", live);
+  return (
+    <>
+      <PageHeader title={t("title")} description={t("description")} />
+      <Loaded query={status}>
+        {({ running_since: [since], schedule, manual }) => (
+          <Stack gap="xl" className="wrap-anywhere">
+            {since && (
+              <Alert role="status" color="blue" icon={<Loader size={16} color="blue" />}>
+                {t("runningSince", { time: dateTime(new Date(since)) })}
+              </Alert>
+            )}
+            {schedule ? (
+              <Scheduled schedule={schedule} />
+            ) : (
+              <Section title={t("scheduled")} description={t("noSchedule")} bare>
+                <CopyLine text="sampan up --backup-to /mnt/backups --backup-passphrase-file FILE" />
+              </Section>
+            )}
+            <Section title={t("manual")} description={t("manualHint")} bare>
+              <Stack>
+                <CopyLine text="sampan backup create /mnt/backups" />
+                <Outcomes
+                  {...manual}
+                  failures={Number(
+                    (manual.last_failure?.time ?? "") > (manual.last_success?.time ?? ""),
+                  )}
+                />
+              </Stack>
+            </Section>
+          </Stack>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function Scheduled({ schedule }: { readonly schedule: ApiBackupSchedule }): ReactNode {
+  const t = useText();
+  const common = useCommonText();
+  const { destination, cron, keep, failures } = schedule;
+  const kept = keep === undefined ? t("keepsAll") : t("keeps", { keep });
+  const label = t(failures > 0 ? "nextRetry" : "next");
+  return (
+    <Section
+      title={t("scheduled")}
+      description={`${t("settings", { destination, cron })} · ${kept}`}
+      bare
+    >
+      <Stack>
+        <Outcomes {...schedule}>
+          {schedule.running ? (
+            <Stat label={label} value={common("running")} />
+          ) : (
+            <Moment label={label} time={schedule.next_time} />
+          )}
+        </Outcomes>
+        {!schedule.encrypted && (
+          <Alert role="note" color="yellow" icon={<LockOpen size={18} />}>
+            {t("unencrypted")}
+          </Alert>
+        )}
+      </Stack>
+    </Section>
+  );
+}
+
+function Outcomes(
+  props: ApiBackupStatus["manual"] & { failures: number; children?: ReactNode },
+): ReactNode {
+  const t = useText();
+  const { last_success: success, last_failure: failure, failures: count } = props;
+  return (
+    <>
+      {count > 0 && (
+        <Alert color="red" icon={<CircleAlert size={18} />} title={t("failing", { count })}>
+          {failure?.error}
+        </Alert>
+      )}
+      <SimpleGrid cols={{ base: 1, sm: 3 }}>
+        <Moment label={t("lastSuccess")} time={success?.time} detail={success?.destination} />
+        <Moment
+          label={t("lastFailure")}
+          time={failure?.time}
+          detail={count > 0 ? failure?.destination : failure?.error}
+        />
+        {props.children}
+      </SimpleGrid>
+    </>
+  );
+}
+
+function Moment({
+  label,
+  time,
+  detail,
+}: {
+  label: string;
+  time?: string;
+  detail?: string;
+}): ReactNode {
+  const common = useCommonText();
+  const { dateTime } = useFormats();
+  if (time === undefined) return <Stat label={label} value={common("never")} />;
+  const hint = (
+    <>
+      {dateTime(new Date(time))}
+      <div>{detail}</div>
+    </>
+  );
+  return <Stat label={label} value={<Time value={time} />} hint={hint} />;
+}
