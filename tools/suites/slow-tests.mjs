@@ -154,6 +154,7 @@ export const slowTests = [
   "packages/sim/src/simulations/registry.test.ts",
   "packages/sim/src/simulations/replication.test.ts",
   "packages/sim/src/swarm/play.test.ts",
+  "test/clients/swarm/overview.test.ts",
   "test/clients/harbor/content-faults.test.ts",
   "test/clients/harbor/import-access.test.ts",
   "test/clients/harbor/import-faults.test.ts",

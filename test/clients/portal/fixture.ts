@@ -1,6 +1,7 @@
 // What the portal's checks share: the demo registry, one browser, and ways to find things on a page.
 
 import { deepEqual } from "node:assert/strict";
+import { readFile } from "node:fs/promises";
 import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-core";
 import type { Check } from "../client.ts";
 import { openTab, type Tab } from "./browser.ts";
@@ -73,6 +74,12 @@ export async function openDialog(page: Page, name: string): Promise<Locator> {
 export async function submit(dialog: Locator, name: string): Promise<void> {
   await button(dialog, name).click();
   await dialog.waitFor({ state: "detached" });
+}
+
+/** Clicks the control, and returns the text of the file that the browser saves. */
+export async function downloaded(control: Locator): Promise<string> {
+  const [download] = await Promise.all([control.page().waitForEvent("download"), control.click()]);
+  return readFile(await download.path(), "utf8");
 }
 
 /** Returns the portal's path of the artifact that a tag points to. */

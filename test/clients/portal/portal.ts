@@ -7,6 +7,8 @@ import { startDemo } from "./demo/demo.ts";
 import { inNewTab } from "./fixture.ts";
 import { flows } from "./flows.ts";
 import { limitFlow } from "./limit-flow.ts";
+import { operationFlows } from "./operation-flows.ts";
+import { reportFlow } from "./report-flow.ts";
 import { retentionFlow } from "./retention-flow.ts";
 import { tours } from "./tour.ts";
 import { undoFlows } from "./undo-flows.ts";
@@ -36,6 +38,8 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
     limitFlow,
     untrustedText,
     ...usability,
+    reportFlow,
+    ...operationFlows,
   ];
   return checks.map((check) => inNewTab({ ...demo, browser }, check));
 }

@@ -114,7 +114,9 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
     ["/admin/jobs/queues", "Image scan"],
     ["/admin/jobs/schedules", "Schedules"],
     ["/admin/gc", "Succeeded"],
-    ["/admin/p2p", "runs no supernode"],
+    ["/admin/p2p", "From peers"],
+    ["/admin/backups", "Next backup"],
+    ["/explorer", "Requires"],
     ["/admin/preheat", "Built in"],
     ["/admin/store", "Accepts writes"],
   ];

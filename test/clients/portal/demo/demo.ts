@@ -15,11 +15,13 @@ import { addDeletions } from "./deletions.ts";
 import { buildDemoImage } from "./images.ts";
 import { addRepositories } from "./repositories.ts";
 import { administrator, type DemoSite, password, startDemoSite, waitUntil } from "./site.ts";
+import { type DemoSwarm, startDemoSwarm } from "./swarm.ts";
 import { startWebhookTarget, type WebhookTarget } from "./webhook-target.ts";
 
 export interface Demo {
   readonly site: DemoSite;
   readonly secondSite: DemoSite;
+  readonly swarm: DemoSwarm;
   readonly webhookTarget: WebhookTarget;
 }
 
@@ -50,10 +52,17 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
   const feed = join(folder, "feed");
   await writeDemoFeed(feed, options.advisories ?? []);
   const free = await freeEndpoint();
+  const swarm = await startDemoSwarm(folder, listen ?? free.host, options.atEnd);
   const site = await startDemoSite(join(folder, "first"), {
     ...free,
     ...(listen !== undefined && { listen, host: listen }),
-    environment: { SAMPAN_ADVISORY_FEED: feed, ...loopbackWebhooks },
+    environment: {
+      SAMPAN_ADVISORY_FEED: feed,
+      SAMPAN_BACKUP_TO: join(folder, "backups"),
+      SAMPAN_BACKUP_KEEP: "7",
+      ...loopbackWebhooks,
+      ...swarm.environment,
+    },
   });
   options.atEnd(site.stop);
   const secondSite = await startDemoSite(join(folder, "second"), await freeEndpoint());
@@ -79,7 +88,8 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
   await addPreheatPolicy(site);
   await addRetentionPolicy(site, shopId);
   await collectGarbage(site);
-  return { site, secondSite, webhookTarget };
+  await swarm.pullImages();
+  return { site, secondSite, swarm, webhookTarget };
 }
 
 /** Returns the ID of the project `shop`. */

@@ -1,0 +1,95 @@
+// The demo's P2P network: the registry's supernode, one that runs apart, and agents that pull images.
+
+import { randomUUID } from "node:crypto";
+import { join } from "node:path";
+import { freeAddress } from "@sampan/env/testing/ports";
+import { createRegistryClient, type RegistryClient } from "../../replication/registry-client.ts";
+import {
+  type AgentNode,
+  type Supernode,
+  startAgent,
+  startSupernode,
+  until,
+} from "../../swarm/cluster.ts";
+import { administrator } from "./site.ts";
+
+export interface DemoSwarm {
+  readonly supernode: Supernode;
+  readonly agents: readonly AgentNode[];
+  /** The settings with which the registry takes part. */
+  readonly environment: Readonly<Record<string, string>>;
+  /** Starts the agents, and pulls through each in turn. The registry must have its images by then. */
+  pullImages(): Promise<void>;
+}
+
+const zones = ["east", "east", "west"];
+const images = [
+  ["library/base", "12.4"],
+  ["library/base", "12.8"],
+  ["analytics/models/recommender", "0.9.2"],
+] as const;
+
+export async function startDemoSwarm(
+  folder: string,
+  host: string,
+  atEnd: (stop: () => Promise<void>) => void,
+): Promise<DemoSwarm> {
+  const preheatListen = await freeAddress();
+  const shared = {
+    SAMPAN_PREHEAT_TOKEN: randomUUID(),
+    SAMPAN_SOURCES: host,
+    SAMPAN_PLAIN_HTTP: host,
+  };
+  const supernode = await startSupernode(join(folder, "supernode"), {
+    ...shared,
+    SAMPAN_PREHEAT_LISTEN: preheatListen,
+  });
+  atEnd(() => supernode.daemon.stop());
+  const { invitation } = supernode;
+  const agents: AgentNode[] = [];
+  return {
+    supernode,
+    agents,
+    environment: {
+      ...shared,
+      SAMPAN_SUPERNODE_LISTEN: await freeAddress(),
+      SAMPAN_SUPERNODES: invitation.address,
+      SAMPAN_SUPERNODE_URLS: `http://${preheatListen}`,
+      SAMPAN_CLUSTER_KEYS: join(folder, "supernode", "data", "cluster"),
+    },
+    async pullImages() {
+      for (const [index, zone] of zones.entries()) {
+        const environment = {
+          SAMPAN_ZONE: zone,
+          SAMPAN_DEFAULT_REGISTRY: host,
+          SAMPAN_PLAIN_HTTP: host,
+        };
+        const agent = await startAgent({
+          folder: join(folder, `agent-${index}`),
+          invitation,
+          environment,
+        });
+        atEnd(agent.stop);
+        agents.push(agent);
+        await until(
+          async () =>
+            (await agent.status()).supernodes.filter((each) => each.reachable).length === 2,
+        );
+        const mirror = createRegistryClient(`http://${agent.mirror}`, administrator);
+        for (const [repository, tag] of images) await pull(mirror, repository, tag);
+      }
+    },
+  };
+}
+
+async function pull(mirror: RegistryClient, repository: string, reference: string): Promise<void> {
+  const get = async (path: string) => {
+    const response = await mirror.request("GET", `/v2/${repository}/${path}`);
+    if (!response.ok) throw new Error(`cannot pull ${repository}: ${await response.text()}`);
+    return response;
+  };
+  const manifest = await (await get(`manifests/${reference}`)).json();
+  const { manifests = [], layers = [] } = manifest as Record<string, { digest: string }[]>;
+  for (const { digest } of manifests) await pull(mirror, repository, digest);
+  for (const { digest } of layers) await (await get(`blobs/${digest}`)).arrayBuffer();
+}
