@@ -105,7 +105,10 @@ test("robots log in with the secret that was shown once, until it is renewed", a
   await sampan("whoami", /team-a\+ci/, as(second));
   await sampan("robot update team-a+ci --allow repository:pull --description builds");
   await sampan("robot show team-a+ci", /description +builds\n +in team-a +repository:pull\n/);
+  await sampan("robot update team-a+ci --repository web/** --repository api");
   await sampan("robot disable team-a+ci");
+  await sampan("robot show team-a+ci", /in team-a\/web\/\*\* team-a\/api +repository:pull\n/);
+  await sampan("robot update team-a+ci --all-repositories");
   await sampan("robot list --project team-a", /^robot\$team-a\+ci +disabled /m);
   const disabled = /robot team-a\+ci is disabled; .*: sampan robot enable team-a\+ci/;
   await sampan("whoami", disabled, { ...as(second), code: 1 });

@@ -1,7 +1,7 @@
 // Limits a grant to some of a project's repositories. A limit is a list of wildcard patterns, which
 // omit the project: `app`, `team/**`.
 
-import { err, ok, type Result } from "@sampan/env";
+import type { Result } from "@sampan/env";
 import { matchesPattern, type Pattern, parsePattern, type Term } from "./doublestar.ts";
 import { patternProblem } from "./pattern-check.ts";
 
@@ -90,6 +90,8 @@ function staysInComponent(term: Term): boolean {
 /** The limits of all members must fit in the transaction that deletes their project. */
 const limitCharsMax = 1_000;
 
+const err = (error: string) => ({ ok: false, error }) as const;
+
 /** Checks the patterns that a client sent, and returns them without duplicates. */
 export function parseRepositoryLimit(
   patterns: readonly string[],
@@ -109,5 +111,5 @@ export function parseRepositoryLimit(
     const problem = patternProblem(pattern, { kind: "repository", ...(project && { project }) });
     if (problem !== null) return err(problem);
   }
-  return ok(distinct);
+  return { ok: true, value: distinct };
 }

@@ -21,6 +21,7 @@ import { requestFor, type SampleRequest, type Targets } from "./testing/sample-r
 
 const v2 = "/api/v2.0";
 const team = `${v2}/projects/team`;
+const withBin = { metadata: { trash_retention: "7d" } };
 const inTeam = { project: "team" as ProjectName, actor: "admin", nowMs: 0 };
 const get = (path: string): SampleRequest => ({ method: "GET", path, body: null });
 
@@ -109,6 +110,7 @@ function allRequests(targets: Targets): SampleRequest[] {
 test("no route reveals a repository outside the limit, or whether it exists", () =>
   withRegistry(async (world) => {
     const { store, send } = world;
+    await send({ method: "PUT", path: team, body: JSON.stringify(withBin) }, admin);
     const limit = ["app", "none"];
     const logins = [
       await makeLimitedUser(world, limit),
@@ -324,6 +326,7 @@ check(
 
 check("the recycle bin and the event stream have only the caller's repositories", async (api) => {
   const { ask, authorization } = await addLead(api);
+  await api.call(`PUT ${team}`, { body: withBin });
   for (const name of ["db", "web%2Fa"])
     await api.call(`DELETE ${team}/repositories/${name}/artifacts/v1`);
   const { id } = (await api.call(`GET ${team}/trash?repository=db`)).json[0];
