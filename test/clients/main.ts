@@ -23,6 +23,7 @@ import { podman } from "./registry/podman.ts";
 import { regctl } from "./registry/regctl.ts";
 import { skopeo } from "./registry/skopeo.ts";
 import { foreignWay, shortened, type Way, ways } from "./registry/ways.ts";
+import { mirror } from "./replication/mirror.ts";
 import { replication } from "./replication/replication.ts";
 import { scanPeers } from "./scan/peers/peers.ts";
 import { scan } from "./scan/scan.ts";
@@ -47,7 +48,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
   ],
   swarm: [agent, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
-  features: [scan, trust, undo, portal, replication, monitoring, ...logins, scanPeers],
+  features: [scan, trust, undo, portal, replication, mirror, monitoring, ...logins, scanPeers],
   kv: kvClients,
 };
 const clients = Object.values(parts).flat();

@@ -62,6 +62,7 @@ import { createReplicationFeature, usedByPolicy } from "./features/replication/i
 import type { Replication } from "./features/replication/replication.ts";
 import { createRetentionFeature } from "./features/retention/index.ts";
 import { createRobotsFeature } from "./features/robots/index.ts";
+import { createResolveName, createRoutingFeature } from "./features/routing/index.ts";
 import { createSbomFeature, createSbomScans } from "./features/sbom/index.ts";
 import { createScannersFeature, createSelectScanner } from "./features/scanners/index.ts";
 import { createScanning } from "./features/scanning/index.ts";
@@ -199,6 +200,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createLoginsFeature(),
     createOidcFeature(env, deps),
     createProjectsFeature(),
+    createRoutingFeature(),
     createMembersFeature(),
     createGroupsFeature(),
     createRobotsFeature(),
@@ -288,6 +290,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
       pulls: pulls.counter,
       pullPolicy: createPullPolicy(env, { store, blobs, auth, checks }),
       findMissHandler: proxyCache.findMissHandler,
+      resolveName: createResolveName(env, { store, auth }),
     },
     {
       uploadExpiryMs,

@@ -89,8 +89,12 @@ export function planChanges(current: Document, desired: Document, options: PlanO
 const compacted = (document: Document) =>
   documentField.parse(document, [], { problems: [], omitsDefaults: true });
 
+const rankOf = ({ kind, value }: Entry) => (isMapping(value) && kind.rank?.(value)) || 0;
+
 const inOrder = (entries: readonly Entry[]) =>
-  entries.toSorted((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind));
+  entries.toSorted(
+    (a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind) || rankOf(a) - rankOf(b),
+  );
 
 /** Gives each problem to the innermost object that contains it, with a path from that object. */
 function groupByEntry(draft: Draft, entries: readonly Entry[], problems: readonly Problem[]) {

@@ -46,6 +46,12 @@ export function upstreamOf(of: Repository, upstreams: readonly Upstream[]): Repo
   return { registry: upstream.host, repository: `${prefix}${fullRepository(of)}` };
 }
 
+/** Returns the query that names the registry to its mirror, as containerd does. A prefix needs none. */
+export function mirrorQuery(registry: string, upstreams: readonly Upstream[]): string {
+  if (findUpstream(registry, upstreams)?.prefix !== "") return "";
+  return `?ns=${encodeURIComponent(upstreamHost(registry, []))}`;
+}
+
 /** Returns the host that the registry is read from, the same for every spelling of its name. */
 export function upstreamHost(registry: string, upstreams: readonly UpstreamHost[]): string {
   const host = (findUpstream(registry, upstreams)?.host ?? registry).toLowerCase();

@@ -339,6 +339,9 @@ test("a mapped registry is read from its upstream, if both are allowed", async (
   const source = open(context, { upstreams, registries: [registry, host], stallMs: 60_000 });
   ok((await source.find(wanted, signal)).ok);
   deepEqual(paths, [`/v2/cache/a/b/blobs/${wanted.digest}`]);
+  const mirror = open(context, { upstreams: [{ registry, host, prefix: "" }], stallMs: 60_000 });
+  ok((await mirror.find(wanted, signal)).ok);
+  equal(paths[1], `/v2/a/b/blobs/${wanted.digest}?ns=${encodeURIComponent(registry)}`);
 });
 
 test("a mapping covers Docker Hub's aliases and official images, but no other port", () => {

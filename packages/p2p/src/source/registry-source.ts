@@ -30,6 +30,7 @@ import {
   isListed,
   type LocationOptions,
   locationOf,
+  mirrorQuery,
   type RegistryLocation,
   type Upstream,
   upstreamOf,
@@ -107,8 +108,11 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     options.at === undefined ? http : allAt(http, options.at),
   );
 
-  const urlOf = ({ base, repository }: RegistryLocation, path: string): URL =>
-    new URL(`/v2/${repository}/${path}`, options.at ?? base);
+  const urlOf = ({ base, repository }: RegistryLocation, path: string, registry: string): URL =>
+    new URL(
+      `/v2/${repository}/${path}${mirrorQuery(registry, options.upstreams ?? [])}`,
+      options.at ?? base,
+    );
 
   const tokenScopeOf = ({ base, repository }: RegistryLocation) => {
     const registry = new URL(base);
@@ -127,7 +131,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
         return err(refusal(502, `${name} ${declinedText.notAllowed}`));
       }
     }
-    const url = urlOf(location, path);
+    const url = urlOf(location, path, of.registry);
     const host = options.at === undefined ? {} : { host: of.registry };
     const known = { "accept-encoding": "identity", ...host, ...headers };
     const request = { method, url, headers: known, repeatable: true, signal };
@@ -151,7 +155,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     isDelayed: (wanted) => {
       const location = locationOf(upstreamOf(wanted, options.upstreams ?? []), options);
       if (location === null) return false;
-      const url = urlOf(location, blobPath(wanted));
+      const url = urlOf(location, blobPath(wanted), wanted.registry);
       return retryAfter.isDelayed({ method: "GET", url, credential: wanted.credential });
     },
     pullCredential: async (of, signal) => {

@@ -90,7 +90,7 @@ function keysOf({
 }: Omit<LimitedRequest, "signal">): ReadonlyMap<number, string> {
   const client = createHash("sha256").update(credential).digest("base64");
   return new Map([
-    [429, `${client} ${method} ${new URL(".", url).href}`],
+    [429, `${client} ${method} ${new URL(".", url).href}${url.search}`],
     [503, `${client} ${method} ${url.href}`],
   ]);
 }

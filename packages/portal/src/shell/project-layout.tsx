@@ -32,6 +32,9 @@ const tabs = [
   { path: "settings", label: "settings", needs: "project:update" },
 ] as const;
 
+/** The other tabs concern content, of which a virtual project has none. */
+const virtualTabs = ["", "members", "robots", "audit-log", "settings"];
+
 export function ProjectRoot(): ReactNode {
   const t = useText();
   const session = useSession();
@@ -68,7 +71,9 @@ export function ProjectTabs(): ReactNode {
   const { user } = useSession();
   const { project, can } = useProject();
   const active = useLocation().pathname.split("/")[3] ?? "";
-  const allowed = tabs.filter(({ needs }) => can(needs));
+  const allowed = tabs.filter(
+    ({ path, needs }) => can(needs) && (!project.virtual_members || virtualTabs.includes(path)),
+  );
   const isAllowed = allowed.some((tab) => tab.path === active);
   if (!isAllowed && user === null) return <SignInFirst />;
   return (
@@ -98,6 +103,10 @@ export function ProjectBadges({ project }: { project: ApiProject }): ReactNode {
     <>
       <Badge color={isPublic ? "green" : "gray"}>{t(isPublic ? "public" : "private")}</Badge>
       {Boolean(project.registry_id) && <Badge color="blue">{t("proxyCache")}</Badge>}
+      {project.mirror_host && (
+        <Badge color="blue">{t("mirrorOf", { host: project.mirror_host })}</Badge>
+      )}
+      {project.virtual_members && <Badge color="blue">{t("virtual")}</Badge>}
     </>
   );
 }

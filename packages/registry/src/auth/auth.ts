@@ -21,7 +21,7 @@ import type { AuthFailure } from "./failure.ts";
 import {
   accountRefused,
   challengeFor,
-  denied,
+  insufficientAccess,
   providerUnavailable,
   readOnly,
   robotEnded,
@@ -315,13 +315,7 @@ function decideVerified(store: Store, verified: Verified, { caller, need }: Requ
   const identity = verified.value;
   caller.noteUser?.(actorOf(identity));
   const may = mayDo(store, identity, need);
-  // A token gets a new challenge instead of 403, so that the client requests one with this scope.
-  const refusal = () => err(identity.type === "token" ? narrow(identity) : denied(need, identity));
-  const narrow = ({ name }: Identity & { readonly type: "token" }) => {
-    const challenge = challengeFor(caller.origin, need, "insufficient_scope");
-    // A client that is already logged in is not told to log in.
-    return name === null ? challenge : { ...challenge, message: denied(need, identity).message };
-  };
+  const refusal = () => err(insufficientAccess(caller.origin, need, identity));
   if (!(may instanceof Promise)) return may ? verified : refusal();
   return may.then((allowed) => (allowed ? verified : refusal()));
 }
@@ -333,7 +327,10 @@ function mayDo(store: Store, identity: Identity, need: Need): boolean | Promise<
     case "catalog":
       return mayList(identity);
     case "repository":
-      return mayUse(store, identity, need);
+      if (!need.isAlias) return mayUse(store, identity, need);
+      return (
+        identity.type !== "token" || identity.access.some(({ name }) => name === need.repository)
+      );
   }
 }
 

@@ -86,6 +86,16 @@ export function denied(need: Need, identity: Identity): AuthFailure {
   return { code: "denied", message: unauthorizedText(need, cause) };
 }
 
+/** A token gets a new challenge instead of 403, so that the client requests one with this scope. */
+export function insufficientAccess(origin: string, need: Need, identity: Identity): AuthFailure {
+  if (identity.type !== "token") return denied(need, identity);
+  const challenge = challengeFor(origin, need, "insufficient_scope");
+  // A client that is already logged in is not told to log in.
+  return identity.name === null
+    ? challenge
+    : { ...challenge, message: denied(need, identity).message };
+}
+
 /** Uses the same error code as Harbor's read-only mode. */
 export const readOnly: AuthFailure = {
   code: "denied",

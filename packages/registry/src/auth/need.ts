@@ -13,4 +13,6 @@ export type Need =
       readonly repository: RepositoryName;
       /** All of them are required. A push also requires pull, as docker requests it. */
       readonly actions: readonly RepositoryAction[];
+      /** The name stands for another repository, which is authorized later. A token must only list it. */
+      readonly isAlias?: boolean;
     };

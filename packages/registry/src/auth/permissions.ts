@@ -9,6 +9,7 @@ import { projectOf } from "../core/project-name.ts";
 import type { RepositoryAction, Subject } from "../core/rbac.ts";
 import {
   type AskedProject,
+  mayInSystem,
   mayUseRepository,
   type RoleGrant,
   repositoriesFor,
@@ -30,6 +31,11 @@ export interface RepositoryUse {
 
 export function isAdmin(identity: Identity): boolean {
   return identity.type === "user" && identity.admin;
+}
+
+export function administersProjects(identity: Identity): boolean {
+  if (identity.type !== "robot") return isAdmin(identity);
+  return mayInSystem({ type: "robot", grants: identity.grants }, "project:create");
 }
 
 /** Returns a promise only if the project must be read. Hot path. */

@@ -17,6 +17,7 @@ import { createDistribution, type Distribution } from "./distribution.ts";
 import { createHttpEdge, type HttpEdge } from "./http/edge.ts";
 import { createLocalRepositories } from "./local/repository.ts";
 import type { FindMissHandler } from "./miss-handler.ts";
+import type { ResolveName } from "./name-resolution.ts";
 import type { PullPolicy } from "./pull-policy.ts";
 import { HashPool } from "./uploads/hash-pool.ts";
 import { createUploadIntake } from "./uploads/intake.ts";
@@ -43,6 +44,8 @@ export interface DistributionDeps {
   readonly pullPolicy?: PullPolicy;
   /** If absent, a miss is a 404 in every project. */
   readonly findMissHandler?: FindMissHandler;
+  /** If absent, every name stands for itself. */
+  readonly resolveName?: ResolveName;
 }
 
 export interface DistributionOptions {
@@ -87,6 +90,7 @@ export function createDistributionServices(
     pullPolicy: deps.pullPolicy ?? { check: () => null },
     deletions: createDeletionGate(env, deps.store),
     findMissHandler: deps.findMissHandler,
+    resolveName: deps.resolveName,
     sparseIndexes: options.sparseIndexes,
     pool,
     hashes,

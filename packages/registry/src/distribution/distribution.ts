@@ -8,6 +8,7 @@ import type { AuthFailure, Identity, Need, RepositoryAction } from "../auth/auth
 import type { DistributionContext } from "./context.ts";
 import { createMatcher, type Match } from "./matcher.ts";
 import { dispatch } from "./miss-handler.ts";
+import type { Resolution } from "./name-resolution.ts";
 import { diskFullReply, failureReply, type Reply, tryAgainReply } from "./reply.ts";
 import type { DistributionRequest } from "./request.ts";
 import { type RegistryRoute, type RepositoryNeed, type RepositoryRoute, routes } from "./routes.ts";
@@ -25,6 +26,7 @@ const actions: Readonly<Record<RepositoryNeed, readonly RepositoryAction[]>> = {
 };
 const versionNeed: Need = { type: "version" };
 const catalogNeed: Need = { type: "catalog" };
+const direct: Resolution = { isAlias: false, serve: dispatch };
 /** The identity when authentication is disabled. */
 const anyone: Identity = { type: "anonymous" };
 
@@ -92,14 +94,19 @@ async function answerRepository(
   const parsed = parseRepositoryName(name);
   if (!parsed.ok) return failureReply(parsed.error, { detail: { name: name.slice(0, 255) } });
   const repository = parsed.value;
+  // Without credentials, every name gets the same challenge.
+  const isChallenged = context.auth !== null && request.headers.authorization === undefined;
+  const resolving =
+    route.needs === "pull" && !isChallenged && context.resolveName?.(repository, request);
+  const { isAlias, serve } = (resolving && (await resolving)) || direct;
   if (context.auth === null) {
-    return dispatch(context, route, { request, repository, argument, identity: anyone });
+    return serve(context, route, { request, repository, argument, identity: anyone });
   }
-  const need: Need = { type: "repository", repository, actions: actions[route.needs] };
+  const need: Need = { type: "repository", repository, actions: actions[route.needs], isAlias };
   const checking = context.auth.check(callerOf(request), need);
   const checked = checking instanceof Promise ? await checking : checking;
   if (!checked.ok) return authFailure(checked.error);
-  return dispatch(context, route, { request, repository, argument, identity: checked.value });
+  return serve(context, route, { request, repository, argument, identity: checked.value });
 }
 
 function callerOf(request: DistributionRequest) {
@@ -107,7 +114,7 @@ function callerOf(request: DistributionRequest) {
   return { authorization: headers.authorization ?? null, clientAddress, origin, noteUser };
 }
 
-function authFailure(failure: AuthFailure): Reply {
+export function authFailure(failure: AuthFailure): Reply {
   const { code, message } = failure;
   switch (code) {
     case "unauthorized":

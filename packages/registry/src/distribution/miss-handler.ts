@@ -78,6 +78,14 @@ function handle(
   );
 }
 
+/** The handler of a virtual project, which stores nothing. Its pulls are resolved before they get here. */
+export const refuseChanges: MissHandler = (context, route, call) => {
+  if (route.needs === "pull") return route.handle(context, call);
+  const action = route.needs === "push" ? "push to" : "delete from";
+  const message = `cannot ${action} ${projectOf(call.repository)}: it is a virtual project; use one of its members`;
+  return failureReply("denied", { message });
+};
+
 /** For callers in this process, which read only what is stored but may not push either. */
 export function forPushesOnly(find: FindMissHandler | undefined): FindMissHandler {
   return async (project) => {

@@ -49,9 +49,7 @@ export interface Call {
   readonly identity: Identity;
 }
 
-/**
- * Returns the query parameters. Handlers ignore unknown ones, such as the `ns` of mirror requests.
- */
+/** Returns the query parameters. Handlers ignore unknown ones. */
 export function queryOf(request: DistributionRequest): URLSearchParams {
   return new URLSearchParams(request.query);
 }

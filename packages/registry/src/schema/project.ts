@@ -59,6 +59,8 @@ export const cveAllowlistSchema = {
 } as const;
 export type ApiCveAllowlist = XStatic<typeof cveAllowlistSchema>;
 
+export const virtualMembersMax = 16;
+
 export const projectSchema = {
   type: "object",
   required: ["project_id", "name", "owner_name", "creation_time", "update_time", "metadata"],
@@ -73,6 +75,11 @@ export const projectSchema = {
     repo_count: { type: "integer" },
     /** The upstream registry of a proxy cache project. Absent for other projects. */
     registry_id: { type: "integer" },
+    /** Both are present if the proxy cache project answers for this host without its prefix. */
+    mirror: { type: "boolean" },
+    mirror_host: { type: "string" },
+    /** The projects that a virtual project serves, in order. Absent for other projects. */
+    virtual_members: { type: "array", items: { type: "string" } },
     /** The caller's role. Absent if the caller is not a member. */
     current_user_role_id: { type: "integer" },
     current_user_role_ids: { type: "array", items: { type: "integer" } },
@@ -99,6 +106,14 @@ const settings = {
   cve_allowlist: { ...cveAllowlistSchema, type: ["object", "null"] },
   storage_limit: { type: ["integer", "null"] },
   registry_id: { type: ["integer", "null"] },
+  mirror: { type: ["boolean", "null"] },
+  /** The default is the host of the upstream registry. */
+  mirror_host: { type: ["string", "null"], maxLength: 255 },
+  virtual_members: {
+    type: ["array", "null"],
+    maxItems: virtualMembersMax,
+    items: { type: "string", maxLength: 255 },
+  },
 } as const;
 
 export const projectRequestSchema = {

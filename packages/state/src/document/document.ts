@@ -5,11 +5,21 @@ import * as checks from "@sampan/registry/checks";
 import {
   preheatScopes,
   retentionRulesMax,
+  virtualMembersMax,
   webhookEventTypes,
   webhookPayloadFormats,
   webhookTargetsMax,
 } from "@sampan/registry/schema";
-import { about, type Field, listOf, mapOf, object, setOf, type ValueOf } from "./field.ts";
+import {
+  about,
+  type Field,
+  listOf,
+  mapOf,
+  object,
+  setOf,
+  type ValueOf,
+  withoutDefault,
+} from "./field.ts";
 import {
   choice,
   cron,
@@ -344,11 +354,25 @@ const replicationPolicy = object(
   ["name"],
 );
 
+const mirrorHost = text(255, (given) => {
+  const host = checks.parseMirrorHost(given);
+  return host === null ? err("must be HOST or HOST:PORT, such as quay.io") : ok(host);
+});
+
 const project = object(
   {
     name: projectName,
     public: flag("Anyone can pull"),
     proxy_cache: about("The registry that this project caches", name()),
+    mirror: withoutDefault(flag("The proxy cache answers for its upstream without a prefix")),
+    mirror_host: about(
+      "The host in the mirrored image names; the default is the upstream's",
+      mirrorHost,
+    ),
+    virtual_members: about(
+      "The projects that a virtual project serves, in order",
+      withoutDefault(listOf(projectName, virtualMembersMax)),
+    ),
     quota: about("Storage limit; the default is storage_per_project", size),
     scanner: about("The name of a scanner; the default is default_scanner", name()),
     metadata: about("Scanning, pull policies and proxy cache settings", metadata, {}),

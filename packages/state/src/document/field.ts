@@ -61,6 +61,12 @@ export function scalar<T>(schema: Field<T>["schema"], parse: (text: string) => R
   );
 }
 
+/** For a field whose absence means something else than its default. */
+export function withoutDefault<T>(inner: Field<T>): Field<T> {
+  const { default: _, ...schema } = inner.schema;
+  return { ...inner, schema };
+}
+
 /** Adds a description, and the value that an omitted field has. */
 export function about<T>(description: string, inner: Field<T>, fallback?: NoInfer<T>): Field<T> {
   const schema = { description, ...inner.schema };

@@ -85,6 +85,8 @@ export interface Kind<T = unknown> {
   /** If a change of that kind fails in a project, no change of this kind is made there. */
   readonly guardedBy?: Kind;
 
+  /** Objects of this kind are changed in ascending rank, and deleted in descending rank. */
+  rank?(value: T): number;
   /** For an object that always exists: its value if an export omits it. */
   implied?(planning: Planning<T>): T;
   /** The value to which pruning resets it, if that differs from the implied one. */

@@ -14,41 +14,85 @@ export async function readMetadata(scope: Scope): Promise<Record<string, string>
   return { ...(await scope.cached<ApiProject>(projectPath(scope))).metadata };
 }
 
+const routingOf = ({ mirror, mirror_host, virtual_members }: Partial<Project>) => ({
+  mirror,
+  mirror_host,
+  virtual_members,
+});
+
 export const project: Kind<Project> = {
   name: "project",
   at: ["projects"],
   key: byName,
-  merge: (wanted, { before }) => ({ proxy_cache: before?.proxy_cache, ...wanted }),
-  references: ({ proxy_cache: key }) =>
-    key === undefined ? [] : [{ kind: registry, key, at: ["proxy_cache"] }],
-  check: (value, { before = value }) =>
-    before.proxy_cache === value.proxy_cache
+  // Members precede their virtual project, and a host's old mirror precedes its new one.
+  rank: (value) => (value.virtual_members ? 2 : (value.mirror ?? value.mirror_host) ? 1 : 0),
+  merge({ mirror, mirror_host, ...wanted }, { before, prune }) {
+    const isMirror = mirror ?? (mirror_host !== undefined || (!prune && before?.mirror));
+    return {
+      proxy_cache: before?.proxy_cache,
+      ...(isMirror && { mirror: true, mirror_host: mirror_host ?? before?.mirror_host }),
+      ...(before?.virtual_members && { virtual_members: before.virtual_members }),
+      ...wanted,
+    };
+  },
+  references: ({ proxy_cache: key, virtual_members = [] }) => [
+    ...(key === undefined ? [] : [{ kind: registry, key, at: ["proxy_cache"] }]),
+    ...virtual_members.map((key) => ({ kind: project, key, at: ["virtual_members"] })),
+  ],
+  check({ name, proxy_cache, mirror, virtual_members: members }, { before }) {
+    if (before && before.proxy_cache !== proxy_cache)
+      return "proxy_cache can be set only when a project is created";
+    if (mirror && proxy_cache === undefined)
+      return "mirror applies only to a project with proxy_cache";
+    if (members === undefined) return null;
+    if (before && !before.virtual_members)
+      return "a project can be made virtual only when it is created";
+    if (proxy_cache !== undefined)
+      return "a project cannot have both proxy_cache and virtual_members";
+    return new Set([name, ...members]).size > members.length
       ? null
-      : "proxy_cache can be set only when a project is created",
+      : "virtual_members must list other projects, each once";
+  },
   keep: ({ name }, { facts }) => (facts.projectsWithImages.includes(name) ? "it has images" : null),
   async read(scope) {
     const registries = new Map(
       (await scope.all(registry)).map(({ id, value }) => [id, value.name]),
     );
     return (await list<ApiProject>(scope.api, "/projects")).map(
-      ({ project_id: id, name, metadata, registry_id }) => {
+      ({ project_id: id, name, metadata, registry_id, mirror, mirror_host, virtual_members }) => {
         const proxy_cache = registry_id
           ? (registries.get(registry_id) ?? `#${registry_id}`)
           : undefined;
-        return { id, value: { name, public: /^(true|1)$/i.test(metadata?.public), proxy_cache } };
+        const routing = {
+          ...(mirror && { mirror, mirror_host }),
+          ...(virtual_members && { virtual_members }),
+        };
+        return {
+          id,
+          value: { name, public: /^(true|1)$/i.test(metadata?.public), proxy_cache, ...routing },
+        };
       },
     );
   },
   async create({ api, idOf }, { name, proxy_cache, ...value }) {
     const registry_id = proxy_cache === undefined ? null : await idOf(registry, proxy_cache);
-    await call(api, "POST", "/projects", { project_name: name, public: value.public, registry_id });
+    await call(api, "POST", "/projects", {
+      project_name: name,
+      public: value.public,
+      registry_id,
+      ...routingOf(value),
+    });
     // The server adds the caller as a member, but the result must not depend on who applies.
     const members = `/projects/${name}/members`;
     for (const { id } of await list<ApiMember>(api, members))
       await call(api, "DELETE", `${members}/${id}`);
   },
-  update: ({ api }, { after }) =>
-    call(api, "PUT", `/projects/${after.name}`, { public: after.public === true }),
+  update: ({ api }, { after, fields }) =>
+    call(api, "PUT", `/projects/${after.name}`, {
+      public: after.public === true,
+      ...routingOf(after),
+      ...(fields.includes("mirror") && { mirror: after.mirror === true }),
+    }),
   // The server refuses if the project has received an image since the plan.
   remove: ({ api }, _id, name) => call(api, "DELETE", `/projects/${name}`),
 };

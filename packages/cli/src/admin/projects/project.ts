@@ -31,10 +31,17 @@ import {
 } from "../trash/notices.ts";
 import { policyVerb } from "./policy.ts";
 import { type ProxyOptions, proxyFacts, proxyMetadata, proxyOptions } from "./proxy.ts";
+import {
+  describeRouting,
+  type RoutingOptions,
+  releaseVerb,
+  routingOf,
+  routingOptions,
+} from "./routing.ts";
 
 const projectWord = { "<PROJECT>": "the project name" } as const;
 
-type Settings = ProxyOptions & { readonly trashRetention?: string };
+type Settings = ProxyOptions & RoutingOptions & { readonly trashRetention?: string };
 
 const create = verb<{ public?: boolean; quota?: number; proxy?: string } & Settings>({
   name: "create",
@@ -46,12 +53,14 @@ const create = verb<{ public?: boolean; quota?: number; proxy?: string } & Setti
     periodOption,
     { flags: "--proxy <REGISTRY>", means: "cache this registry endpoint" },
     ...proxyOptions,
+    ...routingOptions,
   ],
   quiet: "the name",
   examples: [
     "sampan project create team-a --quota 50GiB",
     "sampan project create base --public --password-stdin < password.txt",
     "sampan project create hub --proxy docker-hub --public",
+    "sampan project create all --virtual team-a,hub",
   ],
   async run(call, name) {
     const { server, options } = call;
@@ -60,19 +69,25 @@ const create = verb<{ public?: boolean; quota?: number; proxy?: string } & Setti
     if (options.proxy === undefined && Object.keys(settings).length > 0) {
       throw new CommandFailure("the --proxy-* options need --proxy REGISTRY", 2);
     }
+    const routing = routingOf(options);
+    if (options.proxy === undefined && routing?.mirror)
+      throw new CommandFailure("--mirror needs --proxy REGISTRY", 2);
     const upstream = options.proxy === undefined ? null : await findRegistry(server, options.proxy);
     const project: ApiProjectRequest = {
       project_name: name,
+      ...routing,
       metadata: { public: String(isPublic), ...settings, ...trashMetadata(options) },
       ...(upstream?.id === undefined ? {} : { registry_id: upstream.id }),
       ...(options.quota === undefined ? {} : { storage_limit: options.quota }),
     };
     await server.demand("POST", api`/projects`, project);
     const kind = isPublic ? "public" : "private";
-    const action = upstream === null ? "push to" : `pull images of ${options.proxy} as`;
+    const source = routing?.virtual_members ? "its members" : options.proxy;
+    const action = source === undefined ? "push to" : `pull images of ${source} as`;
     const usage = `${action} ${new URL(server.url).host}/${name}/IMAGE:TAG`;
     const quota = options.quota === undefined ? "" : `storage quota: ${limitSize(options.quota)}\n`;
-    const text = `created ${kind} project ${name}\n${quota}${usage}`;
+    const routed = routing === null ? "" : `\n${await describeRouting(server, name, routing)}`;
+    const text = `created ${kind} project ${name}\n${quota}${usage}${routed}`;
     printDone(call, { text, json: { name, public: isPublic }, name });
   },
 });
@@ -120,6 +135,8 @@ const show = verb({
         storage: used && `${limitSize(used.storage)}, limit: ${limitSize(hard?.storage)}`,
         members: membersOf(summary),
         trash: period,
+        "mirror of": project.mirror_host,
+        serves: project.virtual_members && (project.virtual_members.join(", ") || "no project"),
         ...proxyFacts(project, summary),
       },
       json: { ...project, summary },
@@ -131,12 +148,14 @@ const update = verb<{ public?: boolean; private?: boolean; yes?: boolean } & Set
   name: "update",
   words: projectWord,
   description:
-    "Make a project public or private, or change its recycle bin or proxy cache settings.",
+    "Make a project public or private, or change its recycle bin, proxy cache, mirror or virtual members.",
   options: [
     { flags: "--public", means: "allow anonymous pulls" },
     { flags: "--private", means: "allow only members to pull" },
     periodOption,
     ...proxyOptions,
+    ...routingOptions,
+    { flags: "--no-mirror", means: "answer only for names with the project's prefix" },
     yesOption,
   ],
   notes: `A shorter period also applies to what is in the recycle bin; off empties it.
@@ -145,12 +164,15 @@ To change the storage quota, use: sampan quota set`,
     "sampan project update team-a --public",
     "sampan project update team-a --trash-retention 30d",
     "sampan project update hub --proxy-filter 'library/**'",
+    "sampan project update hub --mirror",
   ],
   async run(call, name) {
     const { server, options } = call;
     const settings = { ...proxyMetadata(options), ...trashMetadata(options) };
     const hasSettings = Object.keys(proxyMetadata(options)).length > 0;
-    const keepsAccess = Object.keys(settings).length > 0 && !options.public && !options.private;
+    const routing = routingOf(options);
+    const keepsAccess =
+      Object.keys({ ...settings, ...routing }).length > 0 && !options.public && !options.private;
     const isPublic = keepsAccess ? undefined : oneOf(options);
     // The server ignores these settings for other projects.
     if (hasSettings && !(await readProject(server, name)).registry_id) {
@@ -158,10 +180,11 @@ To change the storage quota, use: sampan quota set`,
     }
     if (options.trashRetention) await confirmPeriod(call, options.trashRetention, name);
     const metadata = isPublic === undefined ? settings : { public: String(isPublic), ...settings };
-    await server.demand("PUT", api`/projects/${name}`, { metadata });
+    await server.demand("PUT", api`/projects/${name}`, { metadata, ...routing });
     const lines = [
       ...(isPublic === undefined ? [] : [`${name} is now ${isPublic ? "public" : "private"}`]),
       ...(hasSettings ? [`updated the proxy cache settings of ${name}`] : []),
+      ...(routing === null ? [] : [await describeRouting(server, name, routing)]),
     ];
     if (options.trashRetention !== undefined) {
       const answer = await server.ask("GET", api`/projects/${name}`);
@@ -169,7 +192,10 @@ To change the storage quota, use: sampan quota set`,
       if (period === undefined) throw new CommandFailure(`${server.url} has no recycle bin`);
       lines.push(`the period of the recycle bin of ${name} is now ${period}`);
     }
-    printDone(call, { text: lines.join("\n"), json: { name, public: isPublic, ...settings } });
+    printDone(call, {
+      text: lines.join("\n"),
+      json: { name, public: isPublic, ...settings, ...routing },
+    });
   },
 });
 
@@ -251,7 +277,7 @@ export const projectNoun: Noun = {
   description:
     "Create and manage projects. A project groups repositories and controls who can pull " +
     "and push.",
-  verbs: [create, list, show, update, policyVerb, remove],
+  verbs: [create, list, show, update, policyVerb, remove, releaseVerb],
 };
 
 async function readProject(server: ServerClient, name: string) {

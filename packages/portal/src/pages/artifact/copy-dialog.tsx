@@ -42,8 +42,8 @@ export function CopyDialog({ repository, artifact, onClose }: ArtifactDialogProp
     query: { page_size: 100, q: contains("name", typed) },
   });
   const writable = projects.data?.rows.filter(
-    ({ registry_id: upstream, current_user_role_id: role }) =>
-      !upstream && (isAdmin || pushingRoles.includes(role ?? 0)),
+    ({ registry_id: upstream, virtual_members: members, current_user_role_id: role }) =>
+      !upstream && !members && (isAdmin || pushingRoles.includes(role ?? 0)),
   );
   const target = targetOf(form.values);
   const from = `${repository}@${artifact.digest}`;

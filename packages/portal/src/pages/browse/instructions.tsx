@@ -1,4 +1,4 @@
-// The commands that push to the current project, or pull through it if it is a proxy cache.
+// The commands that push to the current project, or pull through it if it is a proxy cache or virtual.
 
 import { SegmentedControl, Stack, Text } from "@mantine/core";
 import { type ReactNode, useState } from "react";
@@ -31,7 +31,7 @@ export function Instructions(): ReactNode {
     docker: [[t("stepPull"), `docker pull ${prefix}/REPOSITORY:TAG`]],
     helm: [[t("stepPull"), `helm pull oci://${prefix}/REPOSITORY --version VERSION${flags}`]],
   } as const;
-  const isProxy = Boolean(project.registry_id);
+  const isProxy = Boolean(project.registry_id || project.virtual_members);
   const needsLogin = user !== null && !(isProxy && project.metadata["public"] === "true");
   const login = [
     t("stepLogin"),

@@ -35,6 +35,7 @@ export const { useText } = defineMessages(
     upstream: "Proxy cache for",
     upstreamHint:
       "A proxy cache fetches images from another registry when they are pulled, and refuses pushes.",
+    virtualHint: "Serves several projects under one name, and stores nothing itself.",
     noUpstream: "None (a normal project)",
     noRegistries: "To create a proxy cache, first add its upstream under Registries.",
     projectCreated: "Project created",
@@ -92,6 +93,7 @@ export const { useText } = defineMessages(
     quota: "存储配额",
     upstream: "代理缓存的上游仓库",
     upstreamHint: "代理缓存会在拉取时从上游仓库获取镜像，且不接受推送。",
+    virtualHint: "以一个名称提供多个项目的镜像，自身不存储内容。",
     noUpstream: "无（普通项目）",
     noRegistries: "如需创建代理缓存，请先在“仓库管理”中添加上游仓库。",
     projectCreated: "项目已创建",

@@ -1,4 +1,4 @@
-// Creates a project. Administrators can also set its quota, or make it a proxy cache.
+// Creates a project. Administrators can also set its quota, or make it a proxy cache or virtual.
 
 import { Checkbox, NativeSelect, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
@@ -13,6 +13,7 @@ import { isStorageLimit, SizeInput } from "../../components/size-input.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { projectLink } from "../../links.ts";
+import { MembersInput } from "../project/members-input.tsx";
 import { useText } from "./messages.ts";
 
 /** One component of a repository name in the OCI distribution specification. */
@@ -35,8 +36,16 @@ export function NewProjectDialog({ onClose }: { readonly onClose: () => void }):
   // Null until the user changes it, so that the registry applies its default.
   const [quota, setQuota] = useState<number | null>(null);
   const form = useForm({
-    initialValues: { name: "", isPublic: false, registry: "" },
+    initialValues: {
+      name: "",
+      isPublic: false,
+      registry: "",
+      isVirtual: false,
+      members: [] as string[],
+    },
     validate: {
+      members: (members, { isVirtual }) =>
+        isVirtual && members.length === 0 ? common("required") : null,
       name: (typed) => {
         if (typed.trim() === "") return common("required");
         return nameForm.test(typed.trim()) ? null : t("nameInvalid");
@@ -48,8 +57,9 @@ export function NewProjectDialog({ onClose }: { readonly onClose: () => void }):
     const body: ApiProjectRequest = {
       project_name: name,
       metadata: { public: String(form.values.isPublic) },
-      storage_limit: quota,
-      registry_id: Number(form.values.registry) || null,
+      ...(form.values.isVirtual
+        ? { virtual_members: form.values.members }
+        : { storage_limit: quota, registry_id: Number(form.values.registry) || null }),
     };
     await request("POST", "/projects", { body }).catch((error: unknown) => {
       const isTaken = error instanceof ApiError && error.status === 409;
@@ -83,6 +93,20 @@ export function NewProjectDialog({ onClose }: { readonly onClose: () => void }):
         {...form.getInputProps("isPublic", { type: "checkbox" })}
       />
       {isAdmin && (
+        <Checkbox
+          label={common("virtual")}
+          description={t("virtualHint")}
+          {...form.getInputProps("isVirtual", { type: "checkbox" })}
+        />
+      )}
+      {form.values.isVirtual && (
+        <MembersInput
+          value={form.values.members}
+          error={form.errors["members"]}
+          onChange={(members) => form.setFieldValue("members", members)}
+        />
+      )}
+      {isAdmin && !form.values.isVirtual && (
         <>
           <SizeInput
             label={t("quota")}

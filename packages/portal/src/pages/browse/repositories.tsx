@@ -21,8 +21,14 @@ import { restoreRepository } from "../undo/outcomes.tsx";
 import { useRepositoryColumns } from "./columns.tsx";
 import { Instructions } from "./instructions.tsx";
 import { useText } from "./messages.ts";
+import { VirtualProject } from "./virtual-project.tsx";
 
 export function RepositoriesPage(): ReactNode {
+  const members = useProject().project.virtual_members;
+  return members ? <VirtualProject members={members} /> : <Repositories />;
+}
+
+function Repositories(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { project, can } = useProject();

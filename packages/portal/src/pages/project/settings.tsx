@@ -20,18 +20,24 @@ import { useLeaveProject } from "./leave-project.ts";
 import { useText } from "./messages.ts";
 import { ProxySection } from "./proxy-section.tsx";
 import { QuotaSection } from "./quota-section.tsx";
+import { MirrorSection, VirtualSection } from "./routing-sections.tsx";
 
 export function ProjectSettingsPage(): ReactNode {
   const summary = useJson<ApiProjectSummary>(path`/projects/${useProject().project.name}/summary`);
+  const isVirtual = useProject().project.virtual_members !== undefined;
   return (
     <Stack maw={860}>
       <Loaded query={summary}>
         {({ quota, registry, repo_count: repositories }) => (
           <>
             <VisibilitySection />
-            {quota && <QuotaSection used={quota.used.storage} limit={quota.hard.storage} />}
+            {isVirtual && <VirtualSection />}
+            {quota && !isVirtual && (
+              <QuotaSection used={quota.used.storage} limit={quota.hard.storage} />
+            )}
             {registry && <ProxySection upstream={registry} />}
-            {!registry && <PeriodSection />}
+            {registry && <MirrorSection />}
+            {!registry && !isVirtual && <PeriodSection />}
             <DeleteSection repositories={repositories} />
           </>
         )}

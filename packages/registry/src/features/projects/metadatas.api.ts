@@ -8,6 +8,7 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../management/rout
 import { projectIn, projectParams, read, reply } from "../../management/route.ts";
 import { type ApiMetadata, metadataSchema } from "../../schema/index.ts";
 import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
+import { mirrorExists, virtualPolicyProblem } from "../routing/settings.api.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
 import { apiMetadata } from "./project.api.ts";
 import { readMetadata } from "./project-metadata.api.ts";
@@ -130,11 +131,13 @@ async function write(
   key: string,
   value: string | null,
 ): Promise<ApiReply> {
-  const { name, metadata } = projectIn(request);
+  const { name, metadata, virtualOf } = projectIn(request);
   if (key === "retention_id" && Object.hasOwn(metadata, key)) {
     return failed("bad-request", "cannot remove retention_id; delete the retention policy instead");
   }
-  const problem = filterChangeProblem(metadata, { [key]: value ?? "" });
+  const problem = virtualOf
+    ? virtualPolicyProblem({ [key]: value }, projectIn(request))
+    : filterChangeProblem(metadata, { [key]: value ?? "" });
   if (problem !== null) return failed("bad-request", problem);
   if (key === "public" && value === "true") {
     const refused = await read(context, (reader) =>
@@ -148,6 +151,7 @@ async function write(
   const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
   const changed = await changeProject(context.store, { name, ...change, ...by });
   if (changed.ok) return reply(200, null);
+  if (changed.error.code === "mirror-exists") return mirrorExists(changed.error);
   if (changed.error.code !== "project-unknown") return commitFailed(changed.error);
   return failed("not-found", `project ${name} not found`);
 }

@@ -26,7 +26,7 @@ import {
   type RepositoryDeletion,
 } from "../../content/repositories/repository-removal.ts";
 import { removeProjectTombstones } from "../../content/tags/tag-versions.ts";
-import type { ProjectName } from "../../core/project-name.ts";
+import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { endProjectLog } from "../../events/event-index.ts";
 import { readHead } from "../../events/log.ts";
 import { createOutbox } from "../../events/outbox.ts";
@@ -55,6 +55,7 @@ import { unlinkUpstream } from "../proxy-cache/upstream-links.store.ts";
 import { repositoryPullsKey } from "../pulls/pull-keys.store.ts";
 import { deletePage } from "../replication/records.store.ts";
 import { removeProjectRobots } from "../robots/robots.store.ts";
+import { mirrorKey, reserveName } from "../routing/names.store.ts";
 import { keepDescription } from "../trash/entries/capture.store.ts";
 import { auditPurge } from "../trash/entries/purge.store.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
@@ -119,6 +120,8 @@ function condemn(
     if (what.isPermanent)
       auditPurge(transaction, what, { resource: "repository", name: repository });
     else await keepDescription(transaction, repository);
+    const owner = await findProject(transaction, projectOf(repository) as ProjectName);
+    if (owner?.registryId === undefined) reserveName(transaction, repository);
     transaction.delete(repositoryDescriptionKey(repository));
     transaction.delete(repositoryPullsKey(repository));
     transaction.delete(importedRepositoryKey(repository));
@@ -288,6 +291,8 @@ async function removeProject(
   transaction.delete(projectIdKey(project.id));
   if (project.public) transaction.delete(publicProjectKey(name));
   if (project.registryId !== undefined) unlinkUpstream(transaction, project.registryId, name);
+  else reserveName(transaction, name);
+  if (project.mirrorHost !== undefined) transaction.delete(mirrorKey(project.mirrorHost));
   for (const cleanup of projectCleanups) await cleanup(transaction, project);
   await removeProjectMembers(transaction, name);
   if (what.isPermanent) auditPurge(transaction, what, { resource: "project", name });

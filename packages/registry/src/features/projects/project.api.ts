@@ -11,6 +11,7 @@ import { isoTime } from "../../management/time.ts";
 import type { ApiProject } from "../../schema/index.ts";
 import type { Assignment } from "../members/members.store.ts";
 import { findRoles, withPermissions } from "../members/roles.store.ts";
+import { apiRouting } from "../routing/settings.api.ts";
 import { apiAllowlist } from "./allowlist.api.ts";
 import type { Project } from "./projects.store.ts";
 
@@ -31,6 +32,7 @@ export async function apiProjects(
     const seen = seenRepositories(caller.type === "user" ? { ...caller, grants } : caller, project);
     return {
       ...projectBody(project),
+      ...(await apiRouting(reader, project, identity)),
       repo_count: await countRepositories(reader, project, seen),
       ...roleBody(grants),
     };

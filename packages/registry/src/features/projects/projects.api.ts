@@ -3,14 +3,13 @@
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../auth/auth.ts";
-import { isAdmin, subjectsIn } from "../../auth/permissions.ts";
+import { administersProjects, isAdmin, subjectsIn } from "../../auth/permissions.ts";
 import {
   type ReachableProject,
   reachableProjects,
   seenRepositories,
 } from "../../auth/visible-projects.ts";
 import { parseProjectName } from "../../core/project-name.ts";
-import { mayInSystem } from "../../core/rbac.ts";
 import { formatTrashPeriod } from "../../core/trash-period.ts";
 import { denyPublishing } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
@@ -34,6 +33,7 @@ import { purgedSchema } from "../../schema/trash.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { storageLimitProblem } from "../quotas/quota.core.ts";
 import { setStorageLimit } from "../quotas/quotas.api.ts";
+import { mirrorExists, readRouting } from "../routing/settings.api.ts";
 import { type PermanentQuery, permanentQuery } from "../trash/entries/permanent.api.ts";
 import { purgeEntries } from "../trash/entries/purge.store.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
@@ -236,11 +236,14 @@ async function create(
   const storageLimitBytes = asked || configuration.storage_per_project;
   const problem = storageLimitProblem(storageLimitBytes);
   if (problem !== null) return failed("bad-request", problem);
+  const routing = await read(context, (reader) => readRouting(reader, request, null));
+  if (!routing.ok) return routing.error;
   const created = await createProject(context.store, {
     name,
     public: false,
     ...settings.value,
     storageLimitBytes,
+    routing: routing.value,
     ...(registryId === null ? {} : { registryId }),
     actor: actorOf(identity),
     ...(identity.type === "user" ? { ownerId: identity.id } : {}),
@@ -255,6 +258,7 @@ async function create(
   if (created.error.code === "registry-unknown") {
     return failed("bad-request", `invalid registry_id: registry ${registryId} not found`);
   }
+  if (created.error.code === "mirror-exists") return mirrorExists(created.error);
   if (created.error.code !== "project-exists") return commitFailed(created.error);
   return failed("conflict", `The project named ${name} already exists`);
 }
@@ -262,11 +266,6 @@ async function create(
 /** Terraform always sends a limit, -1 by default, so that of another caller cannot be refused. */
 function withoutLimit(answer: ApiReply, limit: number | null | undefined): ApiReply {
   return withWarnings(answer, [(limit ?? 0) > 0 && "storage_limit: only administrators set it"]);
-}
-
-function administersProjects(identity: Identity): boolean {
-  if (identity.type !== "robot") return isAdmin(identity);
-  return mayInSystem({ type: "robot", grants: identity.grants }, "project:create");
 }
 
 export const nameRule =
@@ -302,17 +301,21 @@ async function update(
     );
     if (refused !== null) return refused;
   }
+  const routing = await read(context, (reader) => readRouting(reader, request, projectIn(request)));
+  if (!routing.ok) return routing.error;
   const denied = await denyShorterPeriod(context, request, settings.value.metadata);
   if (denied !== null) return denied;
   const changed = await changeProject(context.store, {
     name,
     ...settings.value,
+    routing: routing.value,
     actor: actorOf(request.identity),
     nowMs: context.env.clock.now(),
   });
   if (changed.ok && storage !== null) return setStorageLimit(context, request, { id, storage });
   if (changed.ok) return withoutLimit(reply(200, null), request.body.storage_limit);
   if (changed.error.code === "project-unknown") return projectGone(name);
+  if (changed.error.code === "mirror-exists") return mirrorExists(changed.error);
   return commitFailed(changed.error);
 }
 

@@ -16,6 +16,7 @@ import { putMember } from "../members/members.store.ts";
 import { linkUpstream } from "../proxy-cache/upstream-links.store.ts";
 import { unlimitedBytes } from "../quotas/quota.core.ts";
 import { addQuota } from "../quotas/quotas.store.ts";
+import { type MirrorExists, moveMirror } from "../routing/names.store.ts";
 import { userIdKey } from "../users/user-keys.store.ts";
 import { type CveAllowlist, emptyAllowlist, replacedAllowlist } from "./allowlist.core.ts";
 import { auditPolicyChange } from "./policy-audit.store.ts";
@@ -32,7 +33,14 @@ export type { CveAllowlist };
 
 const projectVersion = 1;
 
-export interface Project {
+export interface Routing {
+  /** The host for which a proxy cache project answers without its prefix. */
+  readonly mirrorHost?: string | undefined;
+  /** The members of a virtual project, in order. The name is used only after a member's deletion. */
+  readonly virtualOf?: readonly { readonly id: number; readonly name: ProjectName }[];
+}
+
+export interface Project extends Routing {
   readonly id: number;
   readonly name: ProjectName;
   /** Anyone may pull. */
@@ -181,6 +189,7 @@ export interface ProjectCreation {
   readonly cveAllowlist?: CveAllowlist;
   /** Makes the project a proxy cache of this registry. */
   readonly registryId?: number;
+  readonly routing?: Routing;
   /** Becomes the owner. */
   readonly actor: string;
   /**
@@ -192,6 +201,7 @@ export interface ProjectCreation {
 }
 
 export type ProjectCreationFailure =
+  | MirrorExists
   | { readonly code: "project-exists" }
   | { readonly code: "registry-unknown" };
 
@@ -208,6 +218,8 @@ export function createProject(
     if (registryId !== undefined && !(await linkUpstream(transaction, registryId, name))) {
       return err({ code: "registry-unknown" });
     }
+    const taken = await moveMirror(transaction, { name, ...creation.routing });
+    if (taken !== null) return err(taken);
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     return ok(await addProject(transaction, outbox, creation));
   });
@@ -231,10 +243,12 @@ export async function addProject(
     metadata: withPolicyDefaults({}, metadata),
     cveAllowlist: replacedAllowlist(emptyAllowlist, cveAllowlist),
     ...(creation.registryId === undefined ? {} : { registryId: creation.registryId }),
+    ...creation.routing,
     createdMs: nowMs,
     updatedMs: nowMs,
   };
   insertProject(transaction, outbox, project);
+  auditRouting(outbox, {}, project);
   const { storageLimitBytes: hardBytes = unlimitedBytes } = creation;
   addQuota(transaction, name, { hardBytes, nowMs });
   if (ownerId !== 0) {
@@ -283,6 +297,7 @@ export interface ProjectChange {
   readonly name: ProjectName;
   /** Absent fields, and absent keys of `metadata`, are left unchanged. */
   readonly public?: boolean;
+  readonly routing?: Routing;
   /** A null value removes the key. */
   readonly metadata?: Readonly<Record<string, string | null>>;
   readonly cveAllowlist?: CveAllowlist;
@@ -293,16 +308,19 @@ export interface ProjectChange {
   readonly nowMs: number;
 }
 
+type ProjectChangeFailure = { readonly code: "project-unknown" } | MirrorExists;
+
 export function changeProject(
   store: Store,
   change: ProjectChange,
-): Promise<Result<Project, { readonly code: "project-unknown" } | CommitFailure>> {
+): Promise<Result<Project, ProjectChangeFailure | CommitFailure>> {
   const { name, actor, nowMs } = change;
-  return runTransaction(store, async (transaction) => {
+  return runTransaction<Project, ProjectChangeFailure>(store, async (transaction) => {
     const record = await findRecord(transaction, name);
     if (record === null) return err({ code: "project-unknown" as const });
     const changed = {
       ...record,
+      ...change.routing,
       public: change.public ?? record.public,
       metadata: changedMetadata(record.metadata, change.metadata ?? {}),
       cveAllowlist: change.cveAllowlist
@@ -310,12 +328,30 @@ export function changeProject(
         : (change.editAllowlist?.(record.cveAllowlist) ?? record.cveAllowlist),
     };
     if (isDeepStrictEqual(changed, record)) return ok(projectIn(record));
+    const taken = await moveMirror(transaction, changed, record.mirrorHost);
+    if (taken !== null) return err(taken);
     putProject(transaction, { ...changed, updatedMs: nowMs });
     if (changed.public !== record.public) putIsPublic(transaction, changed);
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     outbox.add({ type: "project.updated", project: name, public: changed.public });
     auditPolicyChange(outbox, record, changed);
+    auditRouting(outbox, record, changed);
     return ok({ ...projectIn(changed), updatedMs: nowMs });
+  });
+}
+
+function auditRouting(outbox: Outbox, before: Routing, after: Project): void {
+  const [from, to] = [before, after].map(({ mirrorHost = "off", virtualOf }) =>
+    virtualOf ? `virtual_members=${virtualOf.map(({ name }) => name)}` : `mirror=${mirrorHost}`,
+  );
+  if (from === to) return;
+  const project = after.name;
+  outbox.add({
+    type: "managed",
+    resource: "project",
+    operation: "update",
+    name: `${project}: ${to}`,
+    project,
   });
 }
 

@@ -16,6 +16,11 @@ export function fetchFailureReply(
   failure: FetchFailure,
   unknown: "manifest-unknown" | "blob-unknown",
 ): Reply {
+  const isUpstreamFailure = failure.code === "failed" || failure.code === "too-many-requests";
+  return { ...replyTo(failure, unknown), isUpstreamFailure };
+}
+
+function replyTo(failure: FetchFailure, unknown: "manifest-unknown" | "blob-unknown"): Reply {
   switch (failure.code) {
     case "not-found":
       return failureReply(unknown, { message: "not found in the upstream registry" });

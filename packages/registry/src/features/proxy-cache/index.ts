@@ -2,7 +2,7 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import type { FindMissHandler } from "../../distribution/miss-handler.ts";
+import { type FindMissHandler, refuseChanges } from "../../distribution/miss-handler.ts";
 import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
 import { createConnect } from "../registries/connection.ts";
 import { createEviction, type Eviction, type EvictionDeps } from "./eviction.job.ts";
@@ -59,6 +59,7 @@ export function createProxyCacheFeature(
   return {
     unsentReports: { run: resumeReports },
     findMissHandler: createProjectCache(env, deps, async (project) => {
+      if (project.virtualOf !== undefined) return refuseChanges;
       if (project.registryId === undefined) return null;
       return (await load()).handlerOf(project, project.registryId);
     }),

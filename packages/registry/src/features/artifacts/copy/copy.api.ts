@@ -45,6 +45,12 @@ async function copy(context: Context, request: CopyRequest, deps: CopyDeps): Pro
   if (projectIn(request).registryId !== undefined) {
     return failed("method-not-allowed", "cannot copy an artifact into a proxy cache project");
   }
+  if (projectIn(request).virtualOf !== undefined) {
+    return failed(
+      "method-not-allowed",
+      "cannot copy an artifact into a virtual project; use one of its members",
+    );
+  }
   const source = await sourceOf(context, request);
   if (!source.ok) return source.error;
   const { from, digest, shown } = source.value;

@@ -24,6 +24,9 @@ import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { createHttpClient } from "../../../distribution/testing/http-client.ts";
 import { createHttpServer, createRegistry, initialise } from "../../../registry.ts";
 
+const adminPassword = "correct-horse-1";
+export const adminLogin = `Basic ${btoa(`admin:${adminPassword}`)}`;
+
 export interface Upstream {
   /** `METHOD PATH` of each request so far, without `/v2/`. */
   readonly requests: string[];
@@ -31,17 +34,19 @@ export interface Upstream {
   readonly reports: string[];
   /** The headers of the response to a report. By default it is counted, as by a Sampan registry. */
   reportHeaders: Readonly<Record<string, string>>;
-  /** The content by path, without `/v2/`. `add` puts images into the repository `team/app`. */
+  /** The content by path, without `/v2/`. `add` puts images into `team/app` by default. */
   readonly contents: Map<string, Pick<Content, "mediaType" | "bytes"> & { digest?: string }>;
   /** Returns true if it handles the request, which it may leave unanswered. */
   intercept: (request: string, response: ServerResponse) => boolean;
-  add(image: TestImage, tag?: string): void;
+  add(image: TestImage, tag?: string, repository?: string): void;
 }
 
 export interface ProxyWorldOptions {
   readonly metadata?: Readonly<Record<string, string>>;
   readonly storageLimit?: number;
   readonly revalidationWaitMs?: number;
+  /** Turns authentication on. Only `api` then logs in. */
+  readonly hasLogins?: boolean;
   readonly onDisk?: boolean;
   /** Runs the event consumers and jobs. */
   readonly runsJobs?: boolean;
@@ -68,11 +73,11 @@ function createUpstream(): { upstream: Upstream; server: Server } {
     reportHeaders: { [pulledAgoHeader]: "0" },
     contents: new Map(),
     intercept: () => false,
-    add({ manifest, config, layers }, tag) {
-      upstream.contents.set(`team/app/manifests/${manifest.digest}`, manifest);
-      if (tag !== undefined) upstream.contents.set(`team/app/manifests/${tag}`, manifest);
+    add({ manifest, config, layers }, tag, repository = "team/app") {
+      upstream.contents.set(`${repository}/manifests/${manifest.digest}`, manifest);
+      if (tag !== undefined) upstream.contents.set(`${repository}/manifests/${tag}`, manifest);
       for (const blob of [config, ...layers]) {
-        upstream.contents.set(`team/app/blobs/${blob.digest}`, blob);
+        upstream.contents.set(`${repository}/blobs/${blob.digest}`, blob);
       }
     },
   };
@@ -102,7 +107,7 @@ export async function openProxyWorld(context: TestContext, options: ProxyWorldOp
   const monotonic = () => real.clock.monotonic() + skippedMs;
   const env = { ...real, clock: { ...real.clock, now, monotonic } };
   const store = await openTestStore(real, { engine: createMemoryEngine(real, {}) });
-  assert.ok((await initialise(env, store, { adminPassword: "correct-horse-1" })).ok);
+  assert.ok((await initialise(env, store, { adminPassword })).ok);
   const root = options.onDisk === true ? await mkdtemp(join(tmpdir(), "proxy-cache-")) : null;
   const blobs =
     root === null
@@ -114,7 +119,7 @@ export async function openProxyWorld(context: TestContext, options: ProxyWorldOp
     {
       version: "1.2.3",
       externalUrl: null,
-      auth: "none",
+      auth: options.hasLogins === true ? "password" : "none",
       uploadExpiryMs: 60_000,
       graceMs: 60_000,
       instance: "test",
@@ -139,8 +144,12 @@ export async function openProxyWorld(context: TestContext, options: ProxyWorldOp
   const port = await listen(server);
   const { send } = createHttpClient(port);
   const api = (method: string, path: string, body?: unknown) => {
-    const json = { headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
-    return send(method, `/api/v2.0${path}`, body === undefined ? {} : json);
+    const headers = { authorization: adminLogin };
+    const json = {
+      headers: { ...headers, "content-type": "application/json" },
+      body: JSON.stringify(body),
+    };
+    return send(method, `/api/v2.0${path}`, body === undefined ? { headers } : json);
   };
   const url = `http://127.0.0.1:${await listen(upstreamServer)}`;
   const endpoint = await api("POST", "/registries", { name: "up", type: "docker-registry", url });

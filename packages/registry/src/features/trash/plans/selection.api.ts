@@ -59,6 +59,11 @@ export async function selectionOf(
   if (project?.registryId !== undefined) {
     return err(failed("method-not-allowed", "cannot restore into a proxy cache project"));
   }
+  if (project?.virtualOf !== undefined) {
+    return err(
+      failed("method-not-allowed", "cannot restore into a virtual project; use one of its members"),
+    );
+  }
   const atMs = body.at === undefined ? undefined : Date.parse(body.at);
   if (project !== null && atMs !== undefined) {
     for (const permission of ["artifact:delete", "tag:delete"] as const) {

@@ -1,0 +1,59 @@
+// Stores the mirror of each host, and the names of deleted projects and repositories. These names stay
+// reserved, so that a deletion does not hand an internal name to an upstream.
+//
+//   routing 1  host:text   the project's name
+//   routing 2  name:text   (empty)
+
+import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { ProjectName } from "../../core/project-name.ts";
+import { textSegment } from "../../meta/key-segments.ts";
+import { bytes, featurePrefix, under } from "../../meta/keys.ts";
+
+const mirrorsPrefix = featurePrefix("routing", 1);
+
+export const mirrorKey = (host: string): Key => bytes(mirrorsPrefix + textSegment(host));
+
+export const reservedNameKey = (name: string): Key =>
+  bytes(featurePrefix("routing", 2) + textSegment(name));
+
+export async function findMirror(reader: Reader, host: string): Promise<ProjectName | null> {
+  const value = await reader.get(mirrorKey(host));
+  return value === null ? null : (Buffer.from(value).toString() as ProjectName);
+}
+
+export async function hasMirrors(reader: Reader): Promise<boolean> {
+  return (await reader.scan(under(mirrorsPrefix), { limit: 1, keysOnly: true })).length > 0;
+}
+
+export interface MirrorExists {
+  readonly code: "mirror-exists";
+  readonly host: string;
+  readonly project: ProjectName;
+}
+
+/** Makes the project the mirror of `mirrorHost`, if it has one, instead of `formerHost`. */
+export async function moveMirror(
+  transaction: Transaction,
+  {
+    name,
+    mirrorHost: host,
+  }: { readonly name: ProjectName; readonly mirrorHost?: string | undefined },
+  formerHost?: string,
+): Promise<MirrorExists | null> {
+  if (host === formerHost) return null;
+  if (host !== undefined) {
+    const project = await findMirror(transaction, host);
+    if (project !== null) return { code: "mirror-exists", host, project };
+    transaction.put(mirrorKey(host), Buffer.from(name));
+  }
+  if (formerHost !== undefined) transaction.delete(mirrorKey(formerHost));
+  return null;
+}
+
+export function reserveName(transaction: Transaction, name: string): void {
+  transaction.put(reservedNameKey(name), Buffer.alloc(0));
+}
+
+export async function isReserved(reader: Reader, name: string): Promise<boolean> {
+  return (await reader.get(reservedNameKey(name))) !== null;
+}

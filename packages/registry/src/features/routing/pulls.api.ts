@@ -1,0 +1,156 @@
+// Answers a pull from the repositories that its name stands for. Each gets the request under its own
+// name, so its permissions, pull policy, pull times and audit entries are those of a direct pull.
+//
+// A client requests its token for the name that it knows, and without `ns`. The token must have that name
+// in its scope, and its account must be allowed to pull from the real repository.
+
+import { parseReference, type RepositoryName, uncountedHeader } from "@sampan/oci/model";
+import { insufficientAccess } from "../../auth/failure.ts";
+import { grants } from "../../auth/identity.ts";
+import { findBlob } from "../../content/blobs/blob-links.ts";
+import { statManifest } from "../../content/manifests/manifests.ts";
+import { projectOf } from "../../core/project-name.ts";
+import type { DistributionContext } from "../../distribution/context.ts";
+import { authFailure } from "../../distribution/distribution.ts";
+import { getBlob } from "../../distribution/endpoints/blobs.ts";
+import { getTags } from "../../distribution/endpoints/tags.ts";
+import { dispatch } from "../../distribution/miss-handler.ts";
+import type { Resolution } from "../../distribution/name-resolution.ts";
+import { failureReply, type Reply } from "../../distribution/reply.ts";
+import { type Call, headerOf, queryOf } from "../../distribution/request.ts";
+import type { RepositoryRoute } from "../../distribution/routes.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import type { Project } from "../projects/projects.store.ts";
+import { isList, mergeLists } from "./lists.api.ts";
+import { findCandidates, sharedProject } from "./sources.store.ts";
+
+export function throughMirror(source: RepositoryName): Resolution {
+  return {
+    isAlias: true,
+    async serve(context, route, call) {
+      const may = await permissionsOf(context, call);
+      const isLocal =
+        isBeforePush(call) || (mayPrecedePush(route, call) && (await may(call.repository, "push")));
+      const repository = isLocal ? call.repository : source;
+      if (!(await may(repository, "pull"))) return refusal(call);
+      const reply = await dispatch(context, route, { ...call, repository });
+      return (isList(route) && mergeLists(route, call, [reply])) || reply;
+    },
+  };
+}
+
+export function throughVirtual(project: Project): Resolution {
+  return {
+    isAlias: false,
+    async serve(context, route, call) {
+      if (isBeforePush(call)) return notFound(route, call);
+      const may = await permissionsOf(context, call);
+      const path = call.repository.slice(project.name.length + 1);
+      const candidates = await withSnapshot(context.store, (reader) =>
+        findCandidates(reader, project, path),
+      );
+      const allowed = await filter(candidates, ({ repository }) => may(repository, "pull"));
+      if (allowed.length === 0 && candidates.length > 0) return refusal(call);
+      const calls = allowed
+        .filter(({ isSource }) => isSource)
+        .map(({ repository }) => ({ ...call, repository }));
+      const reply = isList(route)
+        ? mergeLists(
+            route,
+            call,
+            await Promise.all(calls.map((each) => dispatch(context, route, each))),
+          )
+        : await firstFound(context, route, calls);
+      if (reply !== null) return reply;
+      // The response does not show whether a member that the caller cannot read has the name.
+      return allowed.length < candidates.length && needsLogin(call)
+        ? refusal(call)
+        : notFound(route, call);
+    },
+  };
+}
+
+/** Returns null if every source returns 404. A refusal is final. */
+async function firstFound(
+  context: DistributionContext,
+  route: RepositoryRoute,
+  calls: readonly Call[],
+): Promise<Reply | null> {
+  const stored =
+    calls.length > 1 ? await filter(calls, (call) => isStored(context, route, call)) : [];
+  // A digest names the same content everywhere, so a stored copy saves the requests to upstreams.
+  const isDigest = calls[0]?.argument.includes(":");
+  let outage: Reply | null = null;
+  for (const call of isDigest ? new Set([...stored, ...calls]) : calls) {
+    // An outage of one upstream must not let a later one introduce a tag.
+    if (outage !== null && !isDigest && !stored.includes(call)) continue;
+    const reply = await dispatch(context, route, call);
+    if (reply.isUpstreamFailure) outage ??= reply;
+    else if (reply.status !== 404 || reply.reason !== undefined) return reply;
+  }
+  return outage;
+}
+
+async function isStored(
+  { store }: DistributionContext,
+  route: RepositoryRoute,
+  { repository, argument }: Call,
+): Promise<boolean> {
+  const parsed = parseReference(argument);
+  if (!parsed.ok) return false;
+  const reference = parsed.value;
+  const found = await withSnapshot<unknown>(store, (reader) =>
+    route.handle === getBlob && reference.type === "digest"
+      ? findBlob(reader, repository, reference.digest)
+      : statManifest(reader, repository, reference),
+  );
+  return found !== null;
+}
+
+async function permissionsOf({ auth }: DistributionContext, { identity }: Call) {
+  const person = (await auth?.personOf(identity)) ?? identity;
+  return async (repository: RepositoryName, action: "pull" | "push") =>
+    auth === null || auth.may(person, repository, action);
+}
+
+/** A client skips the upload of whatever a HEAD finds, so it must not find another repository's content. */
+function isBeforePush({ identity, repository: name, request }: Call): boolean {
+  if (request.method !== "HEAD" || identity.type !== "token") return false;
+  return grants(identity.access, "repository", { name, actions: ["push"] });
+}
+
+/** Some clients check for blobs before they have a token to push, and so does replication for manifests. */
+function mayPrecedePush(route: RepositoryRoute, { repository, request }: Call): boolean {
+  if (projectOf(repository) !== sharedProject || queryOf(request).has("ns")) return false;
+  return (
+    (route.handle === getBlob && request.method === "HEAD") ||
+    headerOf(request, uncountedHeader) !== null
+  );
+}
+
+/** An agent passes on its client's login only after a 401. A missing signature tag must stay a 404. */
+function needsLogin({ identity, argument }: Call): boolean {
+  return identity.type === "token" && identity.name === null && !argument.startsWith("sha256-");
+}
+
+function refusal({ request, repository, identity }: Call): Reply {
+  return authFailure(
+    insufficientAccess(
+      request.origin,
+      { type: "repository", repository, actions: ["pull"] },
+      identity,
+    ),
+  );
+}
+
+function notFound({ handle }: RepositoryRoute, { repository: name }: Call): Reply {
+  const message = "not found in the members of the virtual project that you may pull from";
+  const error =
+    handle === getTags ? "name-unknown" : handle === getBlob ? "blob-unknown" : "manifest-unknown";
+  return failureReply(error, { message, detail: { name } });
+}
+
+async function filter<T>(items: readonly T[], test: (item: T) => Promise<boolean>): Promise<T[]> {
+  const passed = await Promise.all(items.map(test));
+  return items.filter((_, index) => passed[index]);
+}

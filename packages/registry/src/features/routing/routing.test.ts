@@ -1,0 +1,273 @@
+import { deepEqual, equal, match } from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { buildArtifact, content, type TestImage } from "@sampan/oci/testing";
+import { adminLogin, imageOf, openProxyWorld } from "../proxy-cache/testing/proxy-world.ts";
+import { parseMirrorHost } from "./hosts.core.ts";
+
+const [outside, inside, other] = [imageOf("outside"), imageOf("inside"), imageOf("other")];
+const [outsideDigest, insideDigest, otherDigest] = [outside, inside, other].map(
+  ({ manifest }) => manifest.digest,
+);
+const json = ({ body }: { readonly body: Buffer }) => JSON.parse(body.toString());
+
+/** `hub` is the public mirror of Docker Hub, and `corp` is a private project. */
+async function open(context: TestContext) {
+  const world = await openProxyWorld(context, { hasLogins: true, metadata: { public: "true" } });
+  const { send } = world;
+  async function api(status: number, method: string, path: string, body?: object) {
+    const answer = await world.api(method, path, body);
+    equal(answer.status, status, answer.body.toString());
+    return answer;
+  }
+  async function token(scope: string, login?: string) {
+    const headers = login === undefined ? {} : { authorization: login };
+    const issued = await send("GET", `/service/token?scope=repository:${scope}`, { headers });
+    return { headers: { authorization: `Bearer ${json(issued).token}` } };
+  }
+  const get = async (name: string, path: string, login?: string) =>
+    send("GET", `/v2/${name}/${path}`, await token(`${name}:pull`, login));
+  const create = (name: string, fields: object = {}, status = 201) =>
+    api(status, "POST", "/projects", { project_name: name, public: true, ...fields });
+  await api(200, "PUT", "/projects/hub", { mirror_host: "index.docker.io" });
+  await create("corp", { public: false });
+  return {
+    ...world,
+    api,
+    token,
+    get,
+    create,
+    /** Returns the digest, or the status of a failure. */
+    async resolve(name: string, reference = "v1", login?: string) {
+      const { status, headers } = await get(name, `manifests/${reference}`, login);
+      return status === 200 ? headers["docker-content-digest"] : status;
+    },
+    async push(name: string, { manifest, config, layers }: TestImage, tag = "v1") {
+      const headers = { authorization: adminLogin, "content-type": manifest.mediaType };
+      for (const { digest, bytes } of [config, ...layers]) {
+        await send("POST", `/v2/${name}/blobs/uploads/?digest=${digest}`, { headers, body: bytes });
+      }
+      equal(
+        (await send("PUT", `/v2/${name}/manifests/${tag}`, { headers, body: manifest.bytes }))
+          .status,
+        201,
+      );
+    },
+    async addUser(roles: Record<string, object>) {
+      const [username, password] = ["ann", "Correct-horse-2"];
+      await api(201, "POST", "/users", {
+        username,
+        password,
+        email: "ann@example.com",
+        realname: "Ann",
+      });
+      for (const [project, role] of Object.entries(roles)) {
+        await api(201, "POST", `/projects/${project}/members`, {
+          member_user: { username },
+          ...role,
+        });
+      }
+      return `Basic ${btoa(`${username}:${password}`)}`;
+    },
+  };
+}
+
+test("a host has one name for all its spellings", () => {
+  for (const [text, host] of [
+    ["Registry-1.Docker.io:443", "docker.io"],
+    ["https://hub.docker.com/", "docker.io"],
+    ["r.example:8080", "r.example:8080"],
+    ["docker.io.example", "docker.io.example"],
+    ["r.example/path", null],
+    ["", null],
+  ] as const)
+    equal(parseMirrorHost(text), host);
+});
+
+test("a mirror answers for its host only, with the permissions of its project", async (context) => {
+  const { upstream, api, create, resolve, get, send, token, stored, addUser, flushPulls } =
+    await open(context);
+  upstream.add(outside, "v1");
+  upstream.add(other, "v1", "library/nginx");
+  for (const query of ["", "?ns=docker.io", "?ns=registry-1.docker.io"]) {
+    for (const name of ["team/app", "hub/team/app"])
+      equal(await resolve(name, `v1${query}`), outsideDigest);
+    for (const name of ["nginx", "library/nginx"])
+      equal(await resolve(name, `v1${query}`), otherDigest);
+  }
+  equal(await resolve("library/nginx", "v1?ns=quay.io"), 404);
+  await stored("v1");
+  await resolve("team/app");
+  await flushPulls();
+  match(
+    (await api(200, "GET", "/projects/hub/repositories/team%252Fapp")).body.toString(),
+    /"pull_count":[1-9]/,
+  );
+
+  upstream.contents.set(
+    "team/app/tags/list",
+    content("application/json", Buffer.from('{"tags":["v2"]}')),
+  );
+  const tags = await get("team/app", "tags/list?ns=docker.io&n=1");
+  deepEqual(json(tags), { name: "team/app", tags: ["v1"] });
+  equal(tags.headers["link"], '</v2/team/app/tags/list?ns=docker.io&n=1&last=v1>; rel="next"');
+
+  await api(200, "PUT", "/projects/hub", { public: false });
+  const ann = await addUser({ hub: { role_id: 1 } });
+  equal(await resolve("library/nginx"), 401);
+  equal(await resolve("team/app", "v1", ann), outsideDigest);
+  const unscoped = await send(
+    "GET",
+    "/v2/team/app/manifests/v1",
+    await token("library/x:pull", ann),
+  );
+  match(unscoped.headers["www-authenticate"] ?? "", /scope="repository:team\/app:pull"/);
+  const headers = { authorization: ann, "content-type": "application/json" };
+  for (const [mirror, status] of [
+    [true, 200],
+    [false, 403],
+  ]) {
+    equal(
+      (await send("PUT", "/api/v2.0/projects/hub", { headers, body: JSON.stringify({ mirror }) }))
+        .status,
+      status,
+    );
+  }
+
+  const second = { registry_id: 1, mirror_host: "docker.io" };
+  await api(400, "PUT", "/projects/corp", { mirror: true });
+  await create("second", second, 409);
+  await api(200, "PUT", "/projects/hub", { mirror: false });
+  equal(await resolve("library/nginx"), 404);
+  await create("second", second);
+  await api(200, "DELETE", "/projects/second");
+  await create("third", second);
+});
+
+test("a mirror sends no local name upstream, even before its push or after its deletion", async (context) => {
+  const { upstream, api, resolve, push, send, token } = await open(context);
+  for (const name of ["library/nginx", "corp/app"]) upstream.add(outside, "v2", name);
+  for (const [path, actions] of [
+    ["manifests/v2", "pull,push"],
+    [`blobs/${outside.config.digest}`, "pull"],
+  ]) {
+    equal(
+      (
+        await send(
+          "HEAD",
+          `/v2/library/nginx/${path}`,
+          await token(`library/nginx:${actions}`, adminLogin),
+        )
+      ).status,
+      404,
+    );
+  }
+  await push("library/nginx", inside);
+  equal(await resolve("library/nginx", "v1?ns=docker.io"), insideDigest);
+  const expectMisses = async () => {
+    for (const name of ["library/nginx", "nginx", "corp/app"])
+      equal(await resolve(name, "v2?ns=docker.io", adminLogin), 404);
+    equal(await resolve("corp/app", "v2"), 401);
+  };
+  await expectMisses();
+  await api(404, "DELETE", "/reserved-names?name=corp");
+  await api(200, "DELETE", "/projects/library/repositories/nginx");
+  await api(200, "DELETE", "/projects/corp");
+  await expectMisses();
+  deepEqual(upstream.requests, []);
+  for (const name of ["library/nginx", "corp"])
+    await api(200, "DELETE", `/reserved-names?name=${name}`);
+  for (const name of ["library/nginx", "corp/app"]) equal(await resolve(name, "v2"), outsideDigest);
+});
+
+test("a virtual project sends no name of a local member upstream, whatever the order", async (context) => {
+  const { upstream, api, create, resolve, push, get, addUser } = await open(context);
+  await create("all", { virtual_members: ["hub", "corp"] });
+  for (const name of ["app", "corp/app", "public"]) upstream.add(outside, "v1", name);
+  for (const name of ["corp/app", "corp/mine"]) await push(name, inside);
+  const ann = await addUser({ corp: { role_id: 3, repositories: ["mine"] } });
+  for (const name of ["all/app", "all/corp/app"])
+    equal(await resolve(name, "v1", adminLogin), insideDigest);
+  equal(await resolve("all/app", "v2", adminLogin), 404);
+  equal(await resolve("all/app"), 401);
+  equal(await resolve("all/mine", "v1", ann), insideDigest);
+  for (const path of ["manifests/v1", "tags/list", `blobs/${inside.config.digest}`])
+    equal((await get("all/app", path, ann)).status, 404);
+  const hidden = (await get("all/app", "manifests/v1", ann)).body.toString();
+
+  for (const name of ["app", "mine"])
+    await api(200, "DELETE", `/projects/corp/repositories/${name}`);
+  equal(await resolve("all/app", "v1", adminLogin), 404);
+  await api(200, "DELETE", "/projects/corp");
+  await create("corp");
+  await push("corp/app", other);
+  equal(await resolve("all/app", "v1", adminLogin), 404);
+  deepEqual(json(await api(200, "GET", "/projects/all")).virtual_members, ["hub"]);
+  deepEqual(upstream.requests, []);
+  equal(
+    (await get("all/none", "manifests/v1", ann)).body.toString(),
+    hidden.replace("all/app", "all/none"),
+  );
+  equal(await resolve("all/public"), outsideDigest);
+  await api(200, "PUT", "/projects/all", { public: false });
+  equal(await resolve("all/public"), 401);
+});
+
+test("a virtual project merges its members in order, stops at a refusal and takes no changes", async (context) => {
+  const { api, create, resolve, push, get, send } = await open(context);
+  await create("all", { virtual_members: ["corp", "library"] });
+  const sbom = buildArtifact(
+    "application/spdx+json",
+    content("text/plain", Buffer.from("x")),
+    inside.manifest,
+  );
+  for (const tag of ["v1", "v3"]) await push("corp/app", inside, tag);
+  for (const tag of ["v1", "v2"]) await push("library/app", other, tag);
+  await push("corp/app", sbom, sbom.manifest.digest);
+  equal(await resolve("all/app", "v1", adminLogin), insideDigest);
+  equal(await resolve("all/app", "v2", adminLogin), otherDigest);
+  const first = await get("all/app", "tags/list?n=2", adminLogin);
+  deepEqual(json(first).tags, ["v1", "v2"]);
+  equal(first.headers["link"], '</v2/all/app/tags/list?n=2&last=v2>; rel="next"');
+  deepEqual(json(await get("all/app", "tags/list?n=2&last=v2", adminLogin)).tags, ["v3"]);
+  equal(
+    json(await get("all/app", `referrers/${insideDigest}`, adminLogin)).manifests[0].digest,
+    sbom.manifest.digest,
+  );
+  deepEqual(json(await get("all/app", `referrers/${insideDigest}`)).manifests, []);
+  deepEqual(json(await send("GET", "/api/v2.0/projects/all")).virtual_members, ["library"]);
+
+  const policy = { metadata: { enable_content_trust_cosign: "true" } };
+  await api(400, "PUT", "/projects/all", policy);
+  await api(200, "PUT", "/projects/corp", policy);
+  equal(await resolve("all/app", "v1", adminLogin), 412);
+  await api(200, "PUT", "/projects/all", { virtual_members: ["library", "corp"] });
+  equal(await resolve("all/app", "v1", adminLogin), otherDigest);
+
+  for (const [method, path] of [
+    ["POST", `blobs/uploads/?mount=${inside.config.digest}&from=corp/app`],
+    ["PUT", "manifests/v1"],
+    ["DELETE", "manifests/v1"],
+  ] as const) {
+    const refused = await send(method, `/v2/all/app/${path}`, {
+      headers: { authorization: adminLogin },
+    });
+    match(`${refused.status} ${refused.body}`, /^403 .*it is a virtual project/);
+  }
+  await api(405, "POST", "/projects/all/repositories/app/artifacts?from=library/app:v1");
+  for (const members of [["all"], ["none"], ["hub", "hub"]])
+    await create("bad", { virtual_members: members }, 400);
+  await api(400, "PUT", "/projects/corp", { virtual_members: ["hub"] });
+});
+
+test("while an upstream is down, a later member serves only the tags that it has cached", async (context) => {
+  const { upstream, create, resolve, stored } = await open(context);
+  await create("first", { registry_id: 1 });
+  await create("all", { virtual_members: ["first", "hub"] });
+  upstream.add(outside, "v1");
+  await resolve("hub/team/app");
+  await stored("v1");
+  upstream.intercept = (_, response) => Boolean(response.writeHead(500).end());
+  equal(await resolve("all/team/app"), outsideDigest);
+  equal(await resolve("all/team/app", "v2"), 503);
+  equal(upstream.requests.filter((request) => request.endsWith("/v2")).length, 1);
+});
