@@ -19,6 +19,7 @@ import type { BlobStore } from "./blobs/blobs.ts";
 import type { OpenLocalRepository } from "./content/repositories/local-repository.ts";
 import { createDistributionServices } from "./distribution/create.ts";
 import type { Distribution } from "./distribution/distribution.ts";
+import type { PullFor } from "./distribution/local/pulls.ts";
 import { createPullPolicy } from "./distribution/pull-policy.ts";
 import { createEventConsumers } from "./events/consumer.ts";
 import { createSequencer } from "./events/sequencer.ts";
@@ -31,6 +32,7 @@ import {
 } from "./features/artifacts/index.ts";
 import { createAuditFeature } from "./features/audit/index.ts";
 import { type BackupHost, createBackupFeature } from "./features/backup/index.ts";
+import { createChartsFeature } from "./features/charts/index.ts";
 import { createConfigurationFeature } from "./features/configuration/index.ts";
 import { createGcFeature } from "./features/gc/index.ts";
 import { createGroupsFeature } from "./features/groups/index.ts";
@@ -63,6 +65,7 @@ import type { Replication } from "./features/replication/replication.ts";
 import { createRetentionFeature } from "./features/retention/index.ts";
 import { createRobotsFeature } from "./features/robots/index.ts";
 import { createResolveName, createRoutingFeature } from "./features/routing/index.ts";
+import { createRolesFeature } from "./features/roles/index.ts";
 import { createSbomFeature, createSbomScans } from "./features/sbom/index.ts";
 import { createScannersFeature, createSelectScanner } from "./features/scanners/index.ts";
 import { createScanning } from "./features/scanning/index.ts";
@@ -173,6 +176,7 @@ export interface FeatureDeps
   extends StoreCheckDeps,
     Pick<RegistryDeps, "rootCertificate" | "infrastructure" | "swarm"> {
   readonly localRepository: OpenLocalRepository;
+  readonly pullFor?: PullFor;
   readonly replication: Feature;
   readonly backup: Feature;
   /** Resolves when every process has written the pulls that it served before `sinceMs`. */
@@ -202,6 +206,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createProjectsFeature(),
     createRoutingFeature(),
     createMembersFeature(),
+    createRolesFeature(),
     createGroupsFeature(),
     createRobotsFeature(),
     createAccountImportFeature(),
@@ -213,6 +218,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createScannersFeature(),
     createSecurityHubFeature(env, { store: deps.store, reports: scanning.reports }),
     createLabelsFeature(),
+    createChartsFeature(env, deps),
     createTagHistoryFeature(env, deps),
     createTrashFeature(env, deps),
     createImportedContentFeature(),
@@ -270,7 +276,8 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   );
   const { infrastructure, swarm, rootCertificate } = deps;
   const featureDeps = { store, blobs, hash, localRepository, replication, infrastructure, swarm };
-  const pullDeps = { flushPulls, awaitReports: pulls.counter.awaitReports };
+  const pullFor: PullFor = (...pull) => services.pullFor(...pull);
+  const pullDeps = { pullFor, flushPulls, awaitReports: pulls.counter.awaitReports };
   const features = [
     pulls,
     diskGuard,
@@ -339,7 +346,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
       return;
     }
     if (expectsContinue) response.writeContinue();
-    if (/^\/(?:api|service|c)\//.test(path)) {
+    if (/^\/(?:api|service|c|chartrepo)\//.test(path)) {
       management().routing(request, response);
     } else portal(request, response);
   }

@@ -93,7 +93,17 @@ export function missingFor(subject: Subject, grant: WantedGrant): string | null 
   return grant.permissions.find((permission) => !has(permission)) ?? null;
 }
 
-/** Like `missingFor`, for a member's role. A robot needs only the permissions that robots can have. */
+/** For each permission that only users can have, the one that a robot needs in order to give it. */
+const robotEquivalents: Partial<Record<ProjectPermission, ProjectPermission>> = {
+  "configuration:read": "project:read",
+  "configuration:update": "project:update",
+  "export-cve:list": "export-cve:read",
+  "repository:create": "repository:push",
+  "robot:update": "robot:create",
+  "tag-retention:operate": "tag-retention:update",
+};
+
+/** Like `missingFor`, for a member's role. */
 export function missingForRole(
   subject: Subject,
   project: AskedProject,
@@ -101,8 +111,8 @@ export function missingForRole(
 ): string | null {
   const { repositories } = grant;
   const permissions = [...grant.permissions]
-    .filter((one) => subject.type !== "robot" || projectCatalogue.has(one))
-    .filter((one) => repositories === undefined || limitablePermissions.has(one));
+    .filter((one) => repositories === undefined || limitablePermissions.has(one))
+.map((one) => (subject.type === "robot" && robotEquivalents[one]) || one);
   return missingFor(subject, { kind: "project", project, permissions, repositories });
 }
 

@@ -15,6 +15,7 @@ import type { DistributionContext } from "./context.ts";
 import { createDeletionGate } from "./deletion-gate.ts";
 import { createDistribution, type Distribution } from "./distribution.ts";
 import { createHttpEdge, type HttpEdge } from "./http/edge.ts";
+import { createPullFor, type PullFor } from "./local/pulls.ts";
 import { createLocalRepositories } from "./local/repository.ts";
 import type { FindMissHandler } from "./miss-handler.ts";
 import type { ResolveName } from "./name-resolution.ts";
@@ -61,6 +62,7 @@ export interface DistributionServices {
   readonly edge: HttpEdge;
   readonly sweep: Sweep;
   readonly localRepository: OpenLocalRepository;
+  readonly pullFor: PullFor;
   /** Computes the digest of stored bytes. */
   hash(body: BlobBody, algorithm: DigestAlgorithm): Promise<Digest>;
   /** Stops the worker threads. Call it after the last request. */
@@ -107,6 +109,7 @@ export function createDistributionServices(
     close: () => hashes.close(),
     distribution,
     localRepository: createLocalRepositories(env, context),
+    pullFor: createPullFor(context),
     hash: (body, algorithm) => hashStored({ pool, hashes }, body, algorithm),
     edge: createHttpEdge(env, { distribution, pool, originOf: deps.originOf }),
     sweep: createSweep(env, { store: deps.store, blobs: deps.blobs, sessions }, options),

@@ -50,6 +50,12 @@ export function bareReply(status: number, headers: readonly string[]): Reply {
   return { status, headers: [...headers, ...everywhere], body: null };
 }
 
+/** `name` is in lower case. */
+export function replyHeader({ headers }: Reply, name: string): string | null {
+  const index = headers.findIndex((text, at) => at % 2 === 0 && text.toLowerCase() === name);
+  return index === -1 ? null : (headers[index + 1] ?? null);
+}
+
 export interface Content {
   readonly type: string;
   /** Bytes of the body. */

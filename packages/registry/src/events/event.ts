@@ -137,6 +137,7 @@ export type ManagedResource =
   | "repository"
   | "retention-policy"
   | "robot"
+  | "role"
   | "scanner"
   | "schedule"
   | "tag"

@@ -13,6 +13,7 @@ import type { Assignment } from "../features/members/members.store.ts";
 import { findPermissions, listRoles, withPermissions } from "../features/members/roles.store.ts";
 import { findProjects } from "../features/projects/projects.store.ts";
 import { expiryOf, type Robot } from "../features/robots/robots.store.ts";
+import { findRoleName } from "../features/roles/role-records.store.ts";
 import type { User } from "../features/users/users.store.ts";
 import { failed } from "./failure.ts";
 import type { ApiReply } from "./route.ts";
@@ -127,7 +128,7 @@ export async function denyTakeover(
 const membershipsCheckedMax = 1_000;
 
 /** Returns true if the role can make lasting credentials, itself or through another member. */
-function administers({ permissions }: RoleGrant): boolean {
+export function administers({ permissions }: RoleGrant): boolean {
   return [...permissions].some((permission) => /^(robot|member):(create|update)$/.test(permission));
 }
 
@@ -146,7 +147,16 @@ export async function denyAssignment(
   }
   const where = `in project ${project.name}${limit ? ` for ${limit.join(", ")}` : ""}`;
   const message = `${actorOf(identity)} lacks the permission ${missing} ${where}`;
-  return failed("forbidden", `cannot grant the role ${role}: ${message}`);
+  return failed("forbidden", `cannot grant the role ${await findRoleName(reader, role)}: ${message}`);
+}
+
+/** Returns a 403 reply if the member has a permission that the caller lacks, and null otherwise. */
+export async function denyMemberChange(reader: Reader, identity: Identity, project: AskedProject, { role, repositories }: Assignment): Promise<ApiReply | null> {
+  const grant = { permissions: await findPermissions(reader, role), repositories };
+  const missing = missingForRole(await subjectIn(reader, identity, project.name), project, grant);
+  if (missing === null) return null;
+  const cause = `it has the permission ${missing}, which ${actorOf(identity)} lacks`;
+  return failed("forbidden", `cannot change this member of project ${project.name}: ${cause}`);
 }
 
 /** Returns a 403 reply if making the project public would let the caller pull more than it can. */

@@ -4,8 +4,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
+import { roleCatalogue } from "../features/roles/role.core.ts";
+import { withImpliedPermissions } from "../schema/index.ts";
 import {
-  makeLimitedUser,
+  makeLimitedUser, makeCustomMember,
   makePeople,
   makeRobot,
   makeTargets,
@@ -97,6 +99,26 @@ test("a robot needs one of the permissions that the table names, and no other he
       const others = everyPermission.filter((permission) => !needed.includes(permission));
       await check(others, "403", "a robot with all others");
       for (const permission of needed) await check([permission], "ok", `with ${permission} alone`);
+    }
+    assert.deepEqual(wrong, []);
+  }));
+
+test("a custom role needs one of the project permissions that the table names, and no other helps", () =>
+  withRegistry(async (world) => {
+    const memberWith = await makeCustomMember(world);
+    const wrong: string[] = [];
+    for (const row of rows) {
+      const request = requestOf(row, await makeTargets(world, world.team));
+      const resultOf = (caller: (typeof callers)[number]) => row.private[callers.indexOf(caller)];
+      const check = async (permissions: readonly string[], expected: string | undefined, what: string) => {
+        const answer = await world.ask(request, await memberWith(permissions));
+        if (answer !== expected) wrong.push(`${row.name}, ${what}: ${answer}, not ${expected}`);
+      };
+      const needed = typeof row.robots === "string" ? [] : row.robots.filter((each) => roleCatalogue.has(each));
+      const others = [...roleCatalogue].filter((each) => !needed.includes(each));
+      await check([], resultOf("user"), "with none");
+      await check(others, resultOf(needed.length > 0 ? "user" : "projectAdmin"), "with all others");
+      for (const each of needed) await check(withImpliedPermissions([each]), "ok", `with ${each}`);
     }
     assert.deepEqual(wrong, []);
   }));

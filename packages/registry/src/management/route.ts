@@ -80,6 +80,8 @@ export interface ApiRequest<Params = unknown, Query = unknown, Body = unknown> e
 
 export interface ApiReply {
   readonly status: number;
+  /** Appended to the status line, for a client that shows no body. */
+  readonly reason?: string | undefined;
   readonly headers?: Readonly<Record<string, string>>;
   /**
    * An object or a boolean is sent as JSON; a string, a stream or a Buffer is sent as it is. A Buffer

@@ -183,6 +183,7 @@ export const featureBytes = {
   importedContent: 26,
   trash: 27,
   tagHistory: 28,
+  roles: 30,
   routing: 29,
 } as const;
 

@@ -36,6 +36,7 @@ export * from "./restore.ts";
 export * from "./retention.ts";
 export * from "./retention-rule.ts";
 export * from "./robot.ts";
+export * from "./role.ts";
 export * from "./rule-matches.ts";
 export * from "./sbom.ts";
 export * from "./scan.ts";

@@ -2,6 +2,7 @@
 
 import type { XStatic } from "typebox/schema";
 import { groupRequestSchema } from "./group.ts";
+import { repositoryLimitSchema } from "./robot.ts";
 
 export const memberSchema = {
   type: "object",
@@ -16,6 +17,8 @@ export const memberSchema = {
     entity_type: { type: "string" },
     role_id: { type: "integer" },
     role_name: { type: "string" },
+    /** Absent if the role holds for the whole project. */
+    repositories: repositoryLimitSchema,
     /** Only an LDAP group has it. */
     sampan_ldap_group_dn: { type: "string" },
   },
@@ -27,6 +30,7 @@ export const memberRequestSchema = {
   required: ["role_id"],
   properties: {
     role_id: { type: "integer" },
+    repositories: repositoryLimitSchema,
     member_user: {
       type: ["object", "null"],
       properties: {
@@ -42,6 +46,9 @@ export type ApiMemberRequest = XStatic<typeof memberRequestSchema>;
 export const roleRequestSchema = {
   type: "object",
   required: ["role_id"],
-  properties: { role_id: { type: "integer" } },
+  properties: {
+ role_id: { type: "integer" },
+ /** If absent, the limit stays unchanged. An empty list removes it. */
+ repositories: repositoryLimitSchema },
 } as const;
 export type ApiRoleRequest = XStatic<typeof roleRequestSchema>;

@@ -151,6 +151,8 @@ export const projectSummarySchema = {
     developer_count: { type: "integer" },
     guest_count: { type: "integer" },
     limited_guest_count: { type: "integer" },
+    /** The members that have a custom role. Absent if there are none. */
+    custom_role_count: { type: "integer" },
     quota: {
       type: "object",
       required: ["hard", "used"],

@@ -4,7 +4,7 @@ import { IoError } from "@sampan/env";
 import type { HttpClient, HttpRequest, HttpResponse } from "@sampan/oci/remote";
 import { streamBlobBody } from "../../blobs/body-stream.ts";
 import type { Distribution } from "../distribution.ts";
-import type { Reply } from "../reply.ts";
+import { type Reply, replyHeader } from "../reply.ts";
 import type { RequestBody, TakeChunk } from "../request.ts";
 
 export function createLocalTransport(distribution: Distribution): HttpClient {
@@ -78,10 +78,10 @@ function responseOf({ method, signal }: HttpRequest, reply: Reply): HttpResponse
   return {
     status: reply.status,
     // A caller in this process must not wait a minute for a full disk, so it uses its own backoff.
-    header: (name) => (name === "retry-after" ? null : headerOf(reply, name)),
+    header: (name) => (name === "retry-after" ? null : replyHeader(reply, name)),
     stream,
     async bytes(limit: number): Promise<Uint8Array> {
-      if (Number(headerOf(reply, "content-length")) > limit) {
+      if (Number(replyHeader(reply, "content-length")) > limit) {
         throw new IoError("too-large", `the response is larger than ${limit} bytes`);
       }
       const parts: Uint8Array[] = [];
@@ -90,9 +90,4 @@ function responseOf({ method, signal }: HttpRequest, reply: Reply): HttpResponse
     },
     discard: () => {},
   };
-}
-
-function headerOf({ headers }: Reply, name: string): string | null {
-  const index = headers.findIndex((text, at) => at % 2 === 0 && text.toLowerCase() === name);
-  return index === -1 ? null : (headers[index + 1] ?? null);
 }

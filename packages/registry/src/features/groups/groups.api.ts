@@ -4,7 +4,8 @@ import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { isAdmin } from "../../auth/permissions.ts";
 import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
-import { denyIfExpiring } from "../../management/delegation.ts";
+import { withPermissions } from "../members/roles.store.ts";
+import { administers, denyIfExpiring } from "../../management/delegation.ts";
 import { failed } from "../../management/failure.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
@@ -218,7 +219,8 @@ async function denyHandover(
       `cannot rename group ${group.name}: its project roles would pass to other users; ask an administrator`,
     );
   }
-  return memberships.some(({ role }) => role === "projectAdmin")
+  const grants = await read(context, (reader) => withPermissions(reader, memberships));
+  return grants.some(administers)
     ? denyIfExpiring(identity, "rename an OIDC group that administers a project")
     : null;
 }

@@ -43,6 +43,11 @@ export function membersOfKindRange(project: ProjectName, kind: keyof typeof memb
   return under(keyPrefixes.member + textSegment(project) + u8Segment(memberKinds[kind]));
 }
 
+/** Ordered by project name. */
+export function allMembersRange(): Range {
+  return under(keyPrefixes.member);
+}
+
 /** Ordered by kind and id. */
 export function membersRange(project: ProjectName): Range {
   return under(keyPrefixes.member + textSegment(project));

@@ -6,13 +6,17 @@ import type { Reader } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
-import { idOfRole, type Role, roleIds, roleOfId } from "../../core/rbac.ts";
-import { denyAssignment } from "../../management/delegation.ts";
+import { idOfRole, memberRoleOf, roleIds } from "../../core/rbac.ts";
+import { parseRepositoryLimit } from "../../core/repository-limit.ts";
+import type { CustomRole } from "../roles/role.core.ts";
+import { findCustomRole, listCustomRoles } from "../roles/role-records.store.ts";
+import { denyAssignment, denyMemberChange } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { projectIn, projectParams, read, reply } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { isSequenceNumber } from "../../meta/settings.ts";
 import type { ApiMember, ApiMemberRequest, ApiRoleRequest } from "../../schema/index.ts";
 import {
   arrayOf,
@@ -25,6 +29,7 @@ import { resolveGroup } from "../groups/group-request.api.ts";
 import type { Project } from "../projects/projects.store.ts";
 import { findUser, findUserById, findUserNames } from "../users/users.store.ts";
 import {
+  type Assignment,
   addMember,
   findNamedMember,
   idOf,
@@ -138,27 +143,23 @@ async function namedMembers(reader: Reader, project: Project): Promise<ApiMember
     reader,
     members.map(({ userId }) => userId),
   );
-  const users = members.flatMap(({ userId, role }) => {
-    const name = names.get(userId);
-    return name === undefined ? [] : apiMember(project, { userId }, { name, dn: "", role });
+  const custom = await listCustomRoles(reader);
+  const users = members.flatMap((member) => {
+    const name = names.get(member.userId);
+    return name === undefined ? [] : apiMember(project, { ...member, name, dn: "" }, custom);
   });
-  const roles = new Map(
-    (await listGroupMembers(reader, project.name)).map(({ groupId, role }) => [groupId, role]),
-  );
-  const groups = (await findGroupsById(reader, [...roles.keys()])).flatMap(({ id, name, dn }) => {
-    const role = roles.get(id);
-    return role === undefined ? [] : apiMember(project, { groupId: id }, { name, dn, role });
+  const byGroup = new Map((await listGroupMembers(reader, project.name)).map((member) => [member.groupId, member]));
+  const groups = (await findGroupsById(reader, [...byGroup.keys()])).flatMap(({ id, name, dn }) => {
+    const member = byGroup.get(id);
+    return member === undefined ? [] : apiMember(project, { ...member, name, dn }, custom);
   });
   return [...users, ...groups].sort((a, b) =>
     a.entity_name === b.entity_name ? a.id - b.id : a.entity_name < b.entity_name ? -1 : 1,
   );
 }
 
-function apiMember(
-  project: Project,
-  member: MemberRef,
-  { name, dn, role }: NamedMember,
-): ApiMember {
+function apiMember(project: Project, member: MemberRef & NamedMember, custom: readonly CustomRole[]): ApiMember {
+  const { name, dn, role, repositories } = member;
   return {
     id: memberIdOf(member),
     project_id: project.id,
@@ -166,7 +167,8 @@ function apiMember(
     entity_name: name,
     entity_type: "userId" in member ? "u" : "g",
     role_id: idOfRole(role),
-    role_name: String(role),
+    role_name: custom.find(({ id }) => id === role)?.name ?? String(role),
+...(repositories && { repositories: [...repositories] }),
     ...(dn === "" ? {} : { sampan_ldap_group_dn: dn }),
   };
 }
@@ -176,18 +178,18 @@ async function create(
   request: ApiRequest<XStatic<typeof projectParams>, unknown, ApiMemberRequest>,
 ): Promise<ApiReply> {
   const project = projectIn(request);
-  const role = readRole(request.body);
-  if (!role.ok) return role.error;
+  const wanted = await readAssignment(context, project, request.body);
+  if (!wanted.ok) return wanted.error;
   if (!namesMember(request.body)) {
     const message = "member_group, member_user.user_id or member_user.username is required";
     return failed("bad-request", message);
   }
   // This check comes first, because resolving the member may create a user or a group.
-  const missing = await missingRight(context, request, role.value);
-  if (missing !== null) return missing;
+  const denied = await read(context, (reader) => denyAssignment(reader, request.identity, project, wanted.value));
+  if (denied !== null) return denied;
   const member = await resolveMember(context, request);
   if (!member.ok) return member.error;
-  const change = { ...changeBy(context, request), ...member.value, role: role.value };
+  const change = { ...changeBy(context, request), ...member.value, ...wanted.value };
   const added = await addMember(context.store, change);
   if (!added.ok) return memberFailed(added.error, project.name);
   const location = `/api/v2.0/projects/${request.params.project}/members/${memberIdOf(member.value)}`;
@@ -244,26 +246,15 @@ async function resolveUser(
   }
 }
 
-function readRole({ role_id: id }: ApiRoleRequest): Result<Role, ApiReply> {
-  const role = roleOfId(id);
-  if (role !== null) return ok(role);
-  const known = Object.entries(roleIds).map(([name, number]) => `${number} (${name})`);
-  return err(failed("bad-request", `role_id must be one of ${known.join(", ")}`));
-}
-
-/**
- * Returns a 403 reply if the caller cannot give the role. A robot must have the role's permissions
- * itself. A project administrator can create lasting robots, so an expiring credential cannot
- * appoint one.
- */
-async function missingRight(
-  context: Context,
-  request: ApiRequest,
-  role: Role,
-): Promise<ApiReply | null> {
-  const { identity } = request;
-  const project = projectIn(request);
-  return read(context, (reader) => denyAssignment(reader, identity, project, { role }));
+async function readAssignment(context: Context, project: Project, { role_id: id, repositories }: ApiRoleRequest): Promise<Result<Assignment, ApiReply>> {
+  const role = memberRoleOf(id);
+  if (typeof role === "number" && (await read(context, (reader) => findCustomRole(reader, id))) === null) {
+    const known = Object.entries(roleIds).map(([name, number]) => `${number} (${name})`);
+    return err(failed("bad-request", `role_id must be one of ${known.join(", ")}, or the id of a custom role`));
+  }
+  if (repositories === undefined) return ok({ role });
+  const limit = parseRepositoryLimit(repositories, project.name);
+  return limit.ok ? ok({ role, repositories: limit.value }) : err(failed("bad-request", limit.error));
 }
 
 async function get(context: Context, request: ApiRequest<MemberParams>): Promise<ApiReply> {
@@ -274,31 +265,31 @@ async function get(context: Context, request: ApiRequest<MemberParams>): Promise
   );
   return member === null
     ? unknownMember(project.name)
-    : reply(200, apiMember(project, ref, member));
+    : reply(200, apiMember(project, { ...ref, ...member }, await read(context, listCustomRoles)));
 }
 
 async function update(
   context: Context,
   request: ApiRequest<MemberParams, unknown, ApiRoleRequest>,
 ): Promise<ApiReply> {
-  const role = readRole(request.body);
-  if (!role.ok) return role.error;
-  const { name } = projectIn(request);
-  const ref = memberOfId(request.params.member);
-  const member = await read(context, (reader) =>
-    findNamedMember(reader, { project: name, ...ref }),
-  );
-  if (member === null) return unknownMember(name);
-  const missing = await missingRight(context, request, role.value);
-  if (missing !== null) return missing;
-  const change = { ...changeBy(context, request), ...ref, role: role.value };
-  const changed = await setMemberRole(context.store, change);
+  const { identity } = request;
+  const project = projectIn(request);
+  const wanted = await readAssignment(context, project, request.body);
+  if (!wanted.ok) return wanted.error;
+  const member = memberOfId(request.params.member);
+  if (!isSequenceNumber(idOf(member))) return unknownMember(project.name);
+  const change = { ...changeBy(context, request), ...member, ...wanted.value };
+  const changed = await setMemberRole(context.store, change, async (reader, current) =>
+    (await denyAssignment(reader, identity, project, { ...current, ...wanted.value })) ?? denyMemberChange(reader, identity, project, current));
   return changed.ok ? reply(200, null) : memberFailed(changed.error, change.project);
 }
 
 async function remove(context: Context, request: ApiRequest<MemberParams>): Promise<ApiReply> {
   const change = { ...changeBy(context, request), ...memberOfId(request.params.member) };
-  const removed = await removeMember(context.store, change);
+  const { identity } = request;
+  // As in Harbor, a robot that removes departed people needs no access to the project's content.
+  const removed = await removeMember(context.store, change, async (reader, current) =>
+    identity.type === "robot" ? null : denyMemberChange(reader, identity, projectIn(request), current));
   return removed.ok ? reply(200, null) : memberFailed(removed.error, change.project);
 }
 
@@ -311,7 +302,8 @@ function unknownMember(project: string): ApiReply {
   return failed("not-found", `member not found in project ${project}`);
 }
 
-function memberFailed(failure: MemberFailure | CommitFailure, project: string): ApiReply {
+function memberFailed(failure: MemberFailure | CommitFailure | ApiReply, project: string): ApiReply {
+  if ("status" in failure) return failure;
   switch (failure.code) {
     case "project-unknown":
       return failed("not-found", `project ${project} not found`);
@@ -319,6 +311,8 @@ function memberFailed(failure: MemberFailure | CommitFailure, project: string): 
       return failed("bad-request", "the user was deleted");
     case "group-unknown":
       return failed("bad-request", "the group was deleted");
+    case "role-unknown":
+      return failed("bad-request", "the role was deleted");
     case "member-exists":
       return failed("conflict", `the user or group is already a member of project ${project}`);
     case "members-too-many":

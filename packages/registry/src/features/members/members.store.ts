@@ -19,9 +19,11 @@ import { isSequenceNumber } from "../../meta/settings.ts";
 import { groupKey } from "../groups/group-keys.store.ts";
 import { findGroupById } from "../groups/group-records.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
+import { findCustomRole, roleKey } from "../roles/role-records.store.ts";
 import { userIdKey, userKey } from "../users/user-keys.store.ts";
 import { findUserById } from "../users/users.store.ts";
 import {
+  allMembersRange,
   groupMembershipKeys,
   groupProjectsRange,
   memberKey,
@@ -170,6 +172,20 @@ export async function listGroupMemberships(
   return found.slice(0, limit);
 }
 
+/** Returns the first projects in which a member has the role. No index exists, so it reads all members. */
+export async function findProjectsWithRole(reader: Reader, role: MemberRole, limit: number): Promise<string[]> {
+  const projects = new Set<string>();
+  for (let range = allMembersRange(); ; ) {
+    const entries = await reader.scan(range, { limit: membersMax });
+    for (const { key, value } of entries) {
+      if (decodeAssignment(value).role === role) projects.add(readKey(key).text());
+    }
+    const last = entries[membersMax - 1];
+    if (last === undefined || projects.size >= limit) return [...projects].slice(0, limit);
+    range = { ...range, start: keyAfter(last.key) };
+  }
+}
+
 export interface MemberChange extends Assignment {
   readonly project: ProjectName;
   readonly userId: number;
@@ -188,10 +204,23 @@ export type MemberFailure =
   | { readonly code: "project-unknown" }
   | { readonly code: "user-unknown" }
   | { readonly code: "group-unknown" }
+  | { readonly code: "role-unknown" }
   | { readonly code: "member-exists" }
   /** The project already has `membersMax` members. */
   | { readonly code: "members-too-many" }
   | { readonly code: "member-unknown" };
+
+/** Checks the member's current assignment inside the transaction. Returns a refusal, or null. */
+type Guard<Refusal> = (reader: Reader, current: Assignment) => Promise<Refusal | null>;
+
+const roleKeys = ({ role }: Assignment) => (typeof role === "number" ? [roleKey(role)] : []);
+
+/** Returns false if the role does not exist. The lock conflicts with its deletion. */
+async function lockRole(transaction: Transaction, { role }: Assignment): Promise<boolean> {
+  if (typeof role === "string") return true;
+  await transaction.lock([roleKey(role)]);
+  return (await findCustomRole(transaction, role)) !== null;
+}
 
 /** The transaction must have found or created the project. */
 export function putMember(transaction: Transaction, what: Change, createdMs: number): void {
@@ -209,7 +238,8 @@ export function addMember(
   what: Change,
 ): Promise<Result<null, MemberFailure | CommitFailure>> {
   return runTransaction<null, MemberFailure>(store, async (transaction, attempt) => {
-    if (attempt.isRetry) await transaction.lock([projectKey(what.project)], { hot: true });
+    if (attempt.isRetry) await transaction.lock([projectKey(what.project), ...roleKeys(what)], { hot: true });
+    if (!(await lockRole(transaction, what))) return err({ code: "role-unknown" });
     const entity = await findEntity(transaction, what);
     if (entity === null) return err({ code: "userId" in what ? "user-unknown" : "group-unknown" });
     const keys = [projectKey(what.project), keysOf(what)[0]];
@@ -230,11 +260,9 @@ export function addMember(
 }
 
 /** Without `repositories` the limit stays unchanged. An empty list removes it. */
-export function setMemberRole(
-  store: Store,
-  what: Change,
-): Promise<Result<null, MemberFailure | CommitFailure>> {
-  return runTransaction<null, MemberFailure>(store, async (transaction) => {
+export function setMemberRole<Refusal = never>(store: Store, what: Change, guard?: Guard<Refusal>): Promise<Result<null, MemberFailure | CommitFailure | Refusal>> {
+  return runTransaction<null, MemberFailure | Refusal>(store, async (transaction, attempt) => {
+    if (attempt.isRetry) await transaction.lock([keysOf(what)[0], ...roleKeys(what)], { hot: true });
     const value = await readMembership(transaction, what);
     if (value === null) return err({ code: "member-unknown" });
     const {
@@ -243,22 +271,25 @@ export function setMemberRole(
       createdMs,
     } = decodeJson<MemberRecord>(value, limitedVersion);
     const { repositories = before } = what;
-    if (role === idOfRole(what.role) && repositories.join(" ") === before.join(" "))
-      return ok(null);
+    const isSame = role === idOfRole(what.role) && repositories.join(" ") === before.join(" ");
+    // The first attempt may have taken the caller's own permission away.
+    if (isSame && attempt.mayBeDone) return ok(null);
+    const refusal = await guard?.(transaction, decodeAssignment(value));
+    if (refusal) return err(refusal);
+    if (isSame) return ok(null);
+    if (!(await lockRole(transaction, what))) return err({ code: "role-unknown" });
     putMember(transaction, { ...what, repositories }, createdMs);
     await addEvent(transaction, what, "update");
     return ok(null);
   });
 }
 
-export function removeMember(
-  store: Store,
-  what: Removal,
-): Promise<Result<null, MemberFailure | CommitFailure>> {
-  return runTransaction<null, MemberFailure>(store, async (transaction, attempt) => {
-    if ((await readMembership(transaction, what)) === null) {
-      return attempt.mayBeDone ? ok(null) : err({ code: "member-unknown" });
-    }
+export function removeMember<Refusal = never>(store: Store, what: Removal, guard?: Guard<Refusal>): Promise<Result<null, MemberFailure | CommitFailure | Refusal>> {
+  return runTransaction<null, MemberFailure | Refusal>(store, async (transaction, attempt) => {
+    const value = await readMembership(transaction, what);
+    if (value === null) return attempt.mayBeDone ? ok(null) : err({ code: "member-unknown" });
+    const refusal = await guard?.(transaction, decodeAssignment(value));
+    if (refusal) return err(refusal);
     for (const key of keysOf(what)) transaction.delete(key);
     await addEvent(transaction, what, "delete");
     return ok(null);

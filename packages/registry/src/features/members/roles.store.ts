@@ -5,6 +5,7 @@ import type { Reader } from "@sampan/kv/txn";
 import type { ProjectPermission } from "../../core/permission.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { type MemberRole, permissionsOfRole, type RoleGrant } from "../../core/rbac.ts";
+import { findCustomRole } from "../roles/role-records.store.ts";
 import { userKey } from "../users/user-keys.store.ts";
 import { decodeUser, type User } from "../users/users.store.ts";
 import { groupMembershipKeys, memberKey } from "./member-keys.store.ts";
@@ -20,10 +21,11 @@ type UserRef = Pick<User, "id" | "name">;
 
 /** Returns the permissions of a role. An unknown role has none. */
 export async function findPermissions(
-  _reader: Reader,
+  reader: Reader,
   role: MemberRole,
 ): Promise<ReadonlySet<ProjectPermission>> {
-  return typeof role === "number" ? new Set() : permissionsOfRole(role);
+  if (typeof role === "string") return permissionsOfRole(role);
+  return new Set((await findCustomRole(reader, role))?.permissions);
 }
 
 /** Adds the permissions to each assignment, reading each role once. */
@@ -42,7 +44,7 @@ export async function withPermissions<Assigned extends Assignment>(
   return grants;
 }
 
-/** Costs one read for a user without groups, and two otherwise. Hot path. */
+/** Costs one read for a user without groups, two otherwise, and one for each custom role. Hot path. */
 export async function findGrants(
   reader: Reader,
   user: UserRef,

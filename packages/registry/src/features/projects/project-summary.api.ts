@@ -84,12 +84,14 @@ async function memberCounts(reader: Snapshot, project: Project) {
   const users = await listMembers(reader, project.name);
   const members = [...users, ...(await listGroupMembers(reader, project.name))];
   const count = (role: Role) => members.filter((member) => member.role === role).length;
+  const custom = members.filter(({ role }) => typeof role === "number").length;
   return {
     project_admin_count: count("projectAdmin"),
     maintainer_count: count("maintainer"),
     developer_count: count("developer"),
     guest_count: count("guest"),
     limited_guest_count: count("limitedGuest"),
+    ...(custom > 0 && { custom_role_count: custom }),
   };
 }
 

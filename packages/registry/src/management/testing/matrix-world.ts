@@ -16,6 +16,7 @@ import { addMember } from "../../features/members/members.store.ts";
 import { findProject, type Project } from "../../features/projects/projects.store.ts";
 import { savePolicy } from "../../features/retention/policies.ts";
 import { createRobot } from "../../features/robots/robots.store.ts";
+import { createRole, updateRole } from "../../features/roles/role-changes.store.ts";
 import { pushImage, repository, testImage, value } from "../../meta/testing/meta-world.ts";
 import { createRegistry } from "../../registry.ts";
 import { answerFaults } from "./answer-faults.ts";
@@ -233,6 +234,17 @@ export async function makeRobot(
   const given = grants.filter((grant) => grant.permissions.length > 0);
   value(await createRobot(world.store, { ...robotNamed(name, given), secretHash: hash }));
   return basic(`robot$${name}`, secret);
+}
+
+/** Creates a member of the private project. The result sets its role's permissions and returns its login. */
+export async function makeCustomMember({ store, addUser, team }: MatrixWorld) {
+  const { id: role } = value(await createRole(store, { name: "custom", description: "", permissions: [] }, by));
+  const { id: userId, authorization } = await addUser("custom");
+  value(await addMember(store, { project: team.name, userId, role, ...by }));
+  return async (permissions: readonly string[]) => {
+    value(await updateRole(store, role, { permissions: permissions as ProjectPermission[] }, by));
+    return authorization;
+  };
 }
 
 /** Creates a user who is a project administrator of both projects, but only for these repositories. */

@@ -1,0 +1,82 @@
+// Creates, updates and deletes custom roles. Every save locks the sequence of ids, which keeps names unique.
+// Giving a role to a member locks the role, so it conflicts with the role's deletion.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Store, Transaction } from "@sampan/kv/txn";
+import { createOutbox } from "../../events/outbox.ts";
+import { settingKey } from "../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { encodeJson } from "../../meta/record-bytes.ts";
+import { nextNumber } from "../../meta/settings.ts";
+import { customRolesMax } from "../../schema/role.ts";
+import { findProjectsWithRole } from "../members/members.store.ts";
+import type { CustomRole } from "./role.core.ts";
+import { findCustomRole, listCustomRoles, roleKey, roleVersion } from "./role-records.store.ts";
+
+const sequence = "role-id";
+/** Leaves the lower ids to Harbor. An id is never reused, because the recycle bin may still refer to it. */
+const idBase = 1_000;
+const projectsNamedMax = 10;
+
+export type RoleFields = Omit<CustomRole, "id">;
+
+export type RoleFailure =
+  | { readonly code: "role-unknown" }
+  | { readonly code: "roles-too-many" }
+  | { readonly code: "role-exists"; readonly name: string }
+  | { readonly code: "role-in-use"; readonly name: string; readonly projects: readonly string[] }
+  | CommitFailure;
+
+interface By {
+  readonly actor: string;
+  readonly nowMs: number;
+}
+
+export function createRole(store: Store, fields: RoleFields, by: By): Promise<Result<CustomRole, RoleFailure>> {
+  return runTransaction<CustomRole, RoleFailure>(store, async (transaction, attempt) => {
+    await transaction.lock([settingKey(sequence)], { hot: true });
+    const roles = await listCustomRoles(transaction);
+    const named = roles.find(({ name }) => name === fields.name);
+    if (named && attempt.mayBeDone && hasFields(named, fields)) return ok(named);
+    if (named) return err({ code: "role-exists", name: named.name });
+    if (roles.length >= customRolesMax) return err({ code: "roles-too-many" });
+    const role = { id: idBase + (await nextNumber(transaction, sequence)), ...fields };
+    write(transaction, "create", role, by);
+    return ok(role);
+  });
+}
+
+export function updateRole(store: Store, id: number, fields: Partial<RoleFields>, by: By): Promise<Result<CustomRole, RoleFailure>> {
+  return runTransaction<CustomRole, RoleFailure>(store, async (transaction) => {
+    await transaction.lock([settingKey(sequence)], { hot: true });
+    const roles = await listCustomRoles(transaction);
+    const before = roles.find((each) => each.id === id);
+    if (before === undefined) return err({ code: "role-unknown" });
+    const role = { ...before, ...fields };
+    if (roles.some((each) => each.name === role.name && each.id !== id)) return err({ code: "role-exists", name: role.name });
+    if (!hasFields(before, fields)) write(transaction, "update", role, by);
+    return ok(role);
+  });
+}
+
+export function deleteRole(store: Store, id: number, by: By): Promise<Result<null, RoleFailure>> {
+  return runTransaction<null, RoleFailure>(store, async (transaction, attempt) => {
+    const role = await findCustomRole(transaction, id);
+    if (role === null) return attempt.mayBeDone ? ok(null) : err({ code: "role-unknown" });
+    const projects = await findProjectsWithRole(transaction, id, projectsNamedMax);
+    if (projects.length > 0) return err({ code: "role-in-use", name: role.name, projects });
+    write(transaction, "delete", role, by);
+    return ok(null);
+  });
+}
+
+function hasFields(role: CustomRole, fields: Partial<RoleFields>): boolean {
+  return JSON.stringify({ ...role, ...fields }) === JSON.stringify(role);
+}
+
+function write(transaction: Transaction, operation: "create" | "update" | "delete", role: CustomRole, by: By): void {
+  if (operation === "delete") transaction.delete(roleKey(role.id));
+  else transaction.put(roleKey(role.id), encodeJson(roleVersion, role));
+  const outbox = createOutbox(transaction, { actor: by.actor, occurredMs: by.nowMs });
+  outbox.add({ type: "managed", resource: "role", project: null, operation, name: role.name });
+}

@@ -1,0 +1,136 @@
+// The routes of /api/v2.0/roles. Every account can read the roles, because members are shown with them.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { XStatic } from "typebox/schema";
+import { actorOf } from "../../auth/auth.ts";
+import type { ProjectPermission } from "../../core/permission.ts";
+import { permissionsOfRole, type Role, roleIds } from "../../core/rbac.ts";
+import { administers, denyIfExpiring } from "../../management/delegation.ts";
+import { commitFailed, failed } from "../../management/failure.ts";
+import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
+import { read, reply } from "../../management/route.ts";
+import { type ApiRole, type ApiRoleChange, arrayOf, builtInRoleOf, customRolesMax, newRoleSchema, roleChangeSchema, roleSchema, withImpliedPermissions } from "../../schema/index.ts";
+import { findPermissions } from "../members/roles.store.ts";
+import { type CustomRole, permissionsProblem, roleNameProblem } from "./role.core.ts";
+import { createRole, deleteRole, type RoleFailure, type RoleFields, updateRole } from "./role-changes.store.ts";
+import { listCustomRoles } from "./role-records.store.ts";
+
+const all = "/api/v2.0/roles";
+const one = `${all}/:role`;
+/** Only administrators have this permission. */
+const access = { system: "configuration:update" } as const;
+
+const params = { type: "object", required: ["role"], properties: { role: { type: "integer", minimum: 1 } } } as const;
+type Params = XStatic<typeof params>;
+
+const query = { type: "object", required: ["page", "page_size"], properties: { page: pageQuery.page, page_size: pageQuery.page_size } } as const;
+
+export const roleRoutes: readonly Route[] = [
+  { operation: "sampanListRoles", method: "GET", path: all, access: "user", schema: { query, reply: arrayOf(roleSchema) }, handle: list },
+  { operation: "sampanCreateRole", method: "POST", path: all, access, schema: { body: newRoleSchema, reply: roleSchema }, handle: create },
+  { operation: "sampanGetRole", method: "GET", path: one, access: "user", schema: { params, reply: roleSchema }, handle: get },
+  { operation: "sampanUpdateRole", method: "PUT", path: one, access, schema: { params, body: roleChangeSchema, reply: roleSchema }, handle: update },
+  { operation: "sampanDeleteRole", method: "DELETE", path: one, access, schema: { params }, handle: remove },
+];
+
+const builtIn = [
+  builtInRole("limitedGuest", "Pull"),
+  builtInRole("guest", "Pull and browse"),
+  builtInRole("developer", "Push and pull"),
+  builtInRole("maintainer", "Push, pull, delete, and manage labels and tags"),
+  builtInRole("projectAdmin", "Full access to the project, including its members"),
+];
+
+function builtInRole(role: Role, description: string): ApiRole {
+  const id = roleIds[role];
+  const permissions = [...permissionsOfRole(role)].sort();
+  return { id, name: builtInRoleOf(id) ?? role, description, permissions, built_in: true };
+}
+
+function apiRole(role: CustomRole): ApiRole {
+  return { ...role, permissions: [...role.permissions], built_in: false };
+}
+
+async function readRoles(context: Context): Promise<ApiRole[]> {
+  return [...builtIn, ...(await read(context, listCustomRoles)).map(apiRole)];
+}
+
+async function list(context: Context, request: ApiRequest<unknown, XStatic<typeof query>>): Promise<ApiReply> {
+  const roles = await readRoles(context);
+  return pagedReply(request.url, request.query, { total: roles.length, body: pageOf(roles, request.query) });
+}
+
+async function get(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
+  const role = (await readRoles(context)).find(({ id }) => id === request.params.role);
+  return role ? reply(200, role) : roleFailed({ code: "role-unknown" });
+}
+
+async function create(context: Context, request: ApiRequest<unknown, unknown, ApiRoleChange>): Promise<ApiReply> {
+  const fields = parseFields(request.body);
+  if (!fields.ok) return fields.error;
+  const role = { name: "", description: "", permissions: [], ...fields.value };
+  const created = await createRole(context.store, role, changeBy(context, request));
+  if (!created.ok) return roleFailed(created.error);
+  return { status: 201, headers: { Location: `${all}/${created.value.id}` }, body: apiRole(created.value) };
+}
+
+async function update(context: Context, request: ApiRequest<Params, unknown, ApiRoleChange>): Promise<ApiReply> {
+  const id = request.params.role;
+  if (builtInRoleOf(id)) return builtInRefusal(id, "change");
+  const fields = parseFields(request.body);
+  if (!fields.ok) return fields.error;
+  const permissions = new Set(fields.value.permissions);
+  const before = await read(context, (reader) => findPermissions(reader, id));
+  if (administers({ permissions }) && [...permissions].some((each) => !before.has(each))) {
+    const denied = denyIfExpiring(request.identity, "add permissions to a role that manages members or robots");
+    if (denied !== null) return denied;
+  }
+  const updated = await updateRole(context.store, id, fields.value, changeBy(context, request));
+  return updated.ok ? reply(200, apiRole(updated.value)) : roleFailed(updated.error);
+}
+
+async function remove(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
+  const id = request.params.role;
+  if (builtInRoleOf(id)) return builtInRefusal(id, "delete");
+  const deleted = await deleteRole(context.store, id, changeBy(context, request));
+  return deleted.ok ? reply(200, null) : roleFailed(deleted.error);
+}
+
+function parseFields({ name, description, permissions }: ApiRoleChange): Result<Partial<RoleFields>, ApiReply> {
+  const ofName = name === undefined ? null : roleNameProblem(name);
+  const problem = ofName ? `the role name "${name}" ${ofName}` : permissions && permissionsProblem(permissions);
+  if (problem) return err(failed("bad-request", problem));
+  return ok({
+    ...(name !== undefined && { name }),
+    ...(description !== undefined && { description }),
+    ...(permissions && { permissions: withImpliedPermissions(permissions) as ProjectPermission[] }),
+  });
+}
+
+function changeBy(context: Context, { identity }: ApiRequest) {
+  return { actor: actorOf(identity), nowMs: context.env.clock.now() };
+}
+
+function builtInRefusal(id: number, action: string): ApiReply {
+  return failed("bad-request", `cannot ${action} the role ${builtInRoleOf(id)}: it is built in`);
+}
+
+function roleFailed(failure: RoleFailure): ApiReply {
+  switch (failure.code) {
+    case "role-unknown":
+      return failed("not-found", "role not found");
+    case "role-exists":
+      return failed("conflict", `the role ${failure.name} already exists`);
+    case "roles-too-many":
+      return failed("bad-request", `there can be at most ${customRolesMax} custom roles`);
+    case "role-in-use":
+      return failed(
+        "precondition",
+        `cannot delete the role ${failure.name}: members of ${failure.projects.join(", ")} have it; ` +
+          "give them another role first",
+      );
+    default:
+      return commitFailed(failure);
+  }
+}
