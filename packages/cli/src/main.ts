@@ -24,6 +24,7 @@ import { replicationNoun } from "./admin/replication/replication.ts";
 import { repositoryNoun } from "./admin/repository.ts";
 import { retentionNoun } from "./admin/retention/retention.ts";
 import { robotNoun } from "./admin/robots/robot.ts";
+import { roleNoun } from "./admin/role.ts";
 import { sbomNoun } from "./admin/sbom.ts";
 import { scannerNoun } from "./admin/scanner.ts";
 import { scanNoun } from "./admin/scanning/scan.ts";
@@ -123,7 +124,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   program.commandsGroup("Access control:");
   addResetPassword(addNoun(program, terminal, userNoun), terminal);
   addNoun(program, terminal, groupNoun);
-  for (const noun of [memberNoun, robotNoun, tokenNoun]) addNoun(program, terminal, noun);
+  for (const noun of [memberNoun, roleNoun, robotNoun, tokenNoun]) addNoun(program, terminal, noun);
   addNoun(program, terminal, ldapNoun);
   addNoun(program, terminal, oidcNoun);
   program.commandsGroup("Administration:");

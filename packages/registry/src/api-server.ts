@@ -1,9 +1,10 @@
-// The Fastify instance that serves the management API (/api/v2.0, /service/token and /c). It routes,
-// validates, authenticates and authorizes each request, then calls the handler of a feature's route.
+// The Fastify instance that serves the management API (/api/v2.0, /service/token, /c and /chartrepo). It
+// routes, validates, authenticates and authorizes each request, then calls the handler of a feature's route.
 
-import type { IncomingMessage, ServerResponse } from "node:http";
+import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import { Readable } from "node:stream";
 import { type Env, errorCode, errorMessage, ok, type Result } from "@sampan/env";
+import { statusTextWith } from "@sampan/oci/model";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { fastify } from "fastify";
 import { noRepositories } from "./core/repository-limit.ts";
@@ -297,6 +298,8 @@ async function admit(
 function send(reply: FastifyReply, answer: ApiReply): FastifyReply {
   reply.code(answer.status).header("X-Request-Id", reply.request.id);
   reply.header("X-Content-Type-Options", "nosniff");
+  if (answer.reason)
+    reply.raw.statusMessage = statusTextWith(STATUS_CODES[answer.status] ?? "", answer.reason);
   const headers = headersFor(reply.request, answer);
   for (const [name, value] of Object.entries(headers)) reply.header(name, value);
   // Fastify would serialize a null body as "null".

@@ -64,8 +64,8 @@ import { createReplicationFeature, usedByPolicy } from "./features/replication/i
 import type { Replication } from "./features/replication/replication.ts";
 import { createRetentionFeature } from "./features/retention/index.ts";
 import { createRobotsFeature } from "./features/robots/index.ts";
-import { createResolveName, createRoutingFeature } from "./features/routing/index.ts";
 import { createRolesFeature } from "./features/roles/index.ts";
+import { createResolveName, createRoutingFeature } from "./features/routing/index.ts";
 import { createSbomFeature, createSbomScans } from "./features/sbom/index.ts";
 import { createScannersFeature, createSelectScanner } from "./features/scanners/index.ts";
 import { createScanning } from "./features/scanning/index.ts";

@@ -251,7 +251,12 @@ function resolveDependencies(
     if (reference.key === reference.kind.builtIn) continue;
     if (draft.listed.has(target) || draft.values.has(target)) needed.push(target);
     else if (!reference.mayBeAbsent)
-      report(draft, entry, `${target} is neither in the document nor on the server`, reference.at);
+      report(
+        draft,
+        entry,
+        `${target} is neither in the document nor on the server${reference.hint ?? ""}`,
+        reference.at,
+      );
   }
   if (kind.guardedBy && draft.faulty.has(subjectOf(kind.guardedBy, parent?.keys ?? []))) {
     return `the project's ${kind.guardedBy.name}s are incomplete`;

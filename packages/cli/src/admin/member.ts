@@ -1,16 +1,17 @@
 // `sampan member`: the members of a project and their roles.
 
-import type { ApiMember } from "@sampan/registry/schema";
-import { InvalidArgumentError } from "commander";
+import {
+  type ApiMember,
+  builtInRoleIds,
+  builtInRoleNamed,
+  builtInRoleOf,
+} from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
-import { printList, readAll } from "./client/lists.ts";
+import { printRows, readAll } from "./client/lists.ts";
 import { api, withQuery } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
-import { type Call, type Noun, verb } from "./client/verb.ts";
-
-/** Harbor's role IDs. */
-const roles = { admin: 1, maintainer: 4, developer: 2, guest: 3, "limited-guest": 5 } as const;
-type Role = keyof typeof roles;
+import { append, type Call, type Noun, verb } from "./client/verb.ts";
+import { findRole } from "./role.ts";
 
 const words = {
   "<PROJECT>": "the project name",
@@ -19,40 +20,48 @@ const words = {
 const groupOption = { flags: "--group", means: "the member is a group" };
 interface MemberOptions {
   readonly group?: boolean;
+  readonly repository?: readonly string[];
 }
-const roleOption = {
-  flags: "--role <ROLE>",
-  means: `${Object.keys(roles).slice(0, -1).join(", ")} or limited-guest`,
-  parse: parseRole,
-  required: true,
+const roleOption = { flags: "--role <ROLE>", means: "one of the roles below, or a custom role" };
+const repositoryOption = {
+  flags: "--repository <PATTERN>",
+  means: "limit the role to these repositories; repeatable",
+  parse: append,
+  repeatable: true,
 };
 const roleNotes = `Roles:
   admin          full access to the project, including its members
   maintainer     push, pull, delete, and manage labels and tags
   developer      push and pull
   guest          pull and browse
-  limited-guest  pull`;
+  limited-guest  pull
 
-const add = verb<MemberOptions & { role: Role }>({
+--repository switches off permissions for the project as a whole, such as
+managing members. In a public project, everyone can still pull everything.`;
+
+const add = verb<MemberOptions & { role: string }>({
   name: "add",
   words,
   description: "Add a user or a group to a project.",
-  options: [roleOption, groupOption],
+  options: [{ ...roleOption, required: true }, groupOption, repositoryOption],
   notes: roleNotes,
   examples: [
     "sampan member add team-a alice --role developer",
+    "sampan member add team-a bob --role developer --repository 'web/**'",
     "sampan member add team-a --group platform --role maintainer",
     "sampan member add team-a --group cn=qa,dc=example,dc=com --role guest",
   ],
   async run(call, project, user) {
-    const { role, group } = call.options;
+    const { group, repository: repositories } = call.options;
+    const { id, name: role } = await roleNamed(call, call.options.role);
+    await demandLimits(call);
     const who = group
       ? { member_group: { group_name: user } }
       : { member_user: { username: user } };
-    const member = { role_id: roles[role], ...who };
+    const member = { role_id: id, ...who, repositories };
     await call.server.demand("POST", api`/projects/${project}/members`, member);
-    const text = `added ${user} to ${project} as ${role}`;
-    printDone(call, { text, json: { project, ...named(call.options, user), role } });
+    const text = `added ${user} to ${project} as ${role}${limitText(repositories)}`;
+    printDone(call, { text, json: { project, ...named(call.options, user), role, repositories } });
   },
 });
 
@@ -62,33 +71,61 @@ const list = verb({
   description: "List the members of a project.",
   quiet: "the names",
   examples: ["sampan member list team-a"],
-  run: (call, project) =>
-    printList<ApiMember>(call, {
-      path: api`/projects/${project}/members`,
+  async run(call, project) {
+    const members = await readAll<ApiMember>(call.server, api`/projects/${project}/members`);
+    await printRows<ApiMember>(call, [members], {
       plural: `members of ${project}`,
       name: ({ entity_name }) => entity_name,
       columns: {
         NAME: ({ entity_name }) => entity_name,
         KIND: ({ entity_type }) => (entity_type === "g" ? "group" : "user"),
-        ROLE: ({ role_id }) => roleName(role_id),
+        ROLE: roleName,
+        ...(members.some(({ repositories }) => repositories) && {
+          REPOSITORIES: ({ repositories }: Partial<ApiMember>) =>
+            repositories?.join(" ") ?? "(all)",
+        }),
       },
-    }),
+    });
+  },
 });
 
-const update = verb<MemberOptions & { role: Role }>({
+const update = verb<MemberOptions & { role?: string; allRepositories?: boolean }>({
   name: "update",
   words,
-  description: "Change a member's role.",
-  options: [roleOption, groupOption],
+  description: "Change a member's role or repository limit.",
+  options: [
+    roleOption,
+    groupOption,
+    repositoryOption,
+    { flags: "--all-repositories", means: "remove the repository limit" },
+  ],
   notes: roleNotes,
-  examples: ["sampan member update team-a alice --role maintainer"],
+  examples: [
+    "sampan member update team-a alice --role maintainer",
+    "sampan member update team-a bob --all-repositories",
+  ],
   async run(call, project, user) {
-    const { role } = call.options;
-    const id = await memberId(call, project, user);
-    const change = { role_id: roles[role] };
-    await call.server.demand("PUT", api`/projects/${project}/members/${id}`, change);
-    const text = `${user} is now ${role} in ${project}`;
-    printDone(call, { text, json: { project, ...named(call.options, user), role } });
+    const { role: given, repository, allRepositories } = call.options;
+    if (repository && allRepositories)
+      throw new CommandFailure("pass either --repository or --all-repositories, not both", 2);
+    if ((given ?? repository ?? allRepositories) === undefined) {
+      throw new CommandFailure(
+        "nothing to update: pass --role, --repository or --all-repositories",
+        2,
+      );
+    }
+    const wanted = given === undefined ? undefined : await roleNamed(call, given);
+    await demandLimits(call);
+    const member = await findMember(call, project, user);
+    const change = {
+      role_id: wanted?.id ?? member.role_id,
+      repositories: allRepositories ? [] : repository,
+    };
+    await call.server.demand("PUT", api`/projects/${project}/members/${member.id}`, change);
+    const role = wanted?.name ?? roleName(member);
+    const repositories = change.repositories ?? member.repositories;
+    const text = `${user} is now ${role} in ${project}${limitText(repositories)}`;
+    printDone(call, { text, json: { project, ...named(call.options, user), role, repositories } });
   },
 });
 
@@ -99,7 +136,7 @@ const remove = verb<MemberOptions>({
   options: [groupOption],
   examples: ["sampan member remove team-a alice"],
   async run(call, project, user) {
-    const id = await memberId(call, project, user);
+    const { id } = await findMember(call, project, user);
     await call.server.demand("DELETE", api`/projects/${project}/members/${id}`);
     printDone(call, {
       text: `removed ${user} from ${project}`,
@@ -118,7 +155,7 @@ function named({ group }: MemberOptions, name: string) {
   return group ? { group: name } : { user: name };
 }
 
-async function memberId(call: Call<MemberOptions>, project: string, name: string): Promise<number> {
+async function findMember(call: Call<MemberOptions>, project: string, name: string) {
   const isGroup = call.options.group === true;
   const path = withQuery(api`/projects/${project}/members`, { entityname: name });
   // The server compares DNs. Harbor's filter also matches other names that contain this one.
@@ -130,7 +167,7 @@ async function memberId(call: Call<MemberOptions>, project: string, name: string
   if (found.length > 1) {
     throw new CommandFailure(`several groups in ${project} are named ${name}; give the DN`);
   }
-  if (found[0]?.id !== undefined) return found[0].id;
+  if (found[0]?.id !== undefined) return { ...found[0], id: found[0].id };
   throw new CommandFailure(
     isGroup
       ? `group ${name} is not a member of ${project}; see sampan member list ${project}`
@@ -138,17 +175,24 @@ async function memberId(call: Call<MemberOptions>, project: string, name: string
   );
 }
 
-/** Also accepts the names in the portal and in Harbor's API: `Project Admin`, `limitedGuest`. */
-function parseRole(text: string): Role {
-  const letters = text
-    .toLowerCase()
-    .replace(/[\s_-]/g, "")
-    .replace(/^(?:project)?admin(?:istrator)?$/, "admin");
-  const role = Object.keys(roles).find((name) => name.replace("-", "") === letters);
-  if (role !== undefined) return role as Role;
-  throw new InvalidArgumentError(`expected ${roleOption.means}`);
+async function roleNamed({ server }: Call, given: string): Promise<{ id: number; name: string }> {
+  const name = builtInRoleNamed(given);
+  return name === undefined ? findRole(server, given, 2) : { id: builtInRoleIds[name], name };
 }
 
-function roleName(id: number | undefined): string | undefined {
-  return Object.entries(roles).find(([, number]) => number === id)?.[0];
+/** Limits came with custom roles. A server without them would ignore a limit, and give the whole project. */
+async function demandLimits({ server, options }: Call<MemberOptions>): Promise<void> {
+  if (options.repository && (await server.ask("GET", api`/roles`)).status === 404) {
+    throw new CommandFailure(
+      `${server.url} cannot limit a member to repositories; nothing was changed`,
+    );
+  }
+}
+
+function roleName({ role_id, role_name }: Partial<ApiMember>): string | undefined {
+  return builtInRoleOf(role_id) ?? role_name;
+}
+
+function limitText(repositories: readonly string[] = []): string {
+  return repositories.length === 0 ? "" : `, limited to ${repositories.join(" ")}`;
 }

@@ -20,6 +20,7 @@ import {
   ShieldCheck,
   Tags,
   Trash2,
+  UserCog,
   Users,
   UsersRound,
 } from "lucide-react";
@@ -35,6 +36,7 @@ const groups = [
       ["security", "/admin/security", ShieldCheck],
       ["users", "/admin/users", Users],
       ["groups", "/admin/groups", UsersRound],
+      ["roles", "/admin/roles", UserCog],
       ["robots", "/admin/robots", Bot],
       ["registries", "/admin/registries", Server],
       ["replication", "/admin/replication", ArrowLeftRight],

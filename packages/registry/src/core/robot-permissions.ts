@@ -112,7 +112,7 @@ export function missingForRole(
   const { repositories } = grant;
   const permissions = [...grant.permissions]
     .filter((one) => repositories === undefined || limitablePermissions.has(one))
-.map((one) => (subject.type === "robot" && robotEquivalents[one]) || one);
+    .map((one) => (subject.type === "robot" && robotEquivalents[one]) || one);
   return missingFor(subject, { kind: "project", project, permissions, repositories });
 }
 

@@ -147,11 +147,19 @@ export async function denyAssignment(
   }
   const where = `in project ${project.name}${limit ? ` for ${limit.join(", ")}` : ""}`;
   const message = `${actorOf(identity)} lacks the permission ${missing} ${where}`;
-  return failed("forbidden", `cannot grant the role ${await findRoleName(reader, role)}: ${message}`);
+  return failed(
+    "forbidden",
+    `cannot grant the role ${await findRoleName(reader, role)}: ${message}`,
+  );
 }
 
 /** Returns a 403 reply if the member has a permission that the caller lacks, and null otherwise. */
-export async function denyMemberChange(reader: Reader, identity: Identity, project: AskedProject, { role, repositories }: Assignment): Promise<ApiReply | null> {
+export async function denyMemberChange(
+  reader: Reader,
+  identity: Identity,
+  project: AskedProject,
+  { role, repositories }: Assignment,
+): Promise<ApiReply | null> {
   const grant = { permissions: await findPermissions(reader, role), repositories };
   const missing = missingForRole(await subjectIn(reader, identity, project.name), project, grant);
   if (missing === null) return null;

@@ -7,7 +7,8 @@ import { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts"
 import { roleCatalogue } from "../features/roles/role.core.ts";
 import { withImpliedPermissions } from "../schema/index.ts";
 import {
-  makeLimitedUser, makeCustomMember,
+  makeCustomMember,
+  makeLimitedUser,
   makePeople,
   makeRobot,
   makeTargets,
@@ -110,11 +111,16 @@ test("a custom role needs one of the project permissions that the table names, a
     for (const row of rows) {
       const request = requestOf(row, await makeTargets(world, world.team));
       const resultOf = (caller: (typeof callers)[number]) => row.private[callers.indexOf(caller)];
-      const check = async (permissions: readonly string[], expected: string | undefined, what: string) => {
+      const check = async (
+        permissions: readonly string[],
+        expected: string | undefined,
+        what: string,
+      ) => {
         const answer = await world.ask(request, await memberWith(permissions));
         if (answer !== expected) wrong.push(`${row.name}, ${what}: ${answer}, not ${expected}`);
       };
-      const needed = typeof row.robots === "string" ? [] : row.robots.filter((each) => roleCatalogue.has(each));
+      const needed =
+        typeof row.robots === "string" ? [] : row.robots.filter((each) => roleCatalogue.has(each));
       const others = [...roleCatalogue].filter((each) => !needed.includes(each));
       await check([], resultOf("user"), "with none");
       await check(others, resultOf(needed.length > 0 ? "user" : "projectAdmin"), "with all others");

@@ -36,8 +36,8 @@ export {
 export { parseRegistryUrl, registryTypes } from "../features/registries/registry-type.core.ts";
 export { parsePolicyRequest } from "../features/replication/policies/policy-request.api.ts";
 export { parseRules as parseRetentionRules } from "../features/retention/rules.api.ts";
-export { parseMirrorHost } from "../features/routing/hosts.core.ts";
 export { permissionsProblem, roleCatalogue, roleNameProblem } from "../features/roles/role.core.ts";
+export { parseMirrorHost } from "../features/routing/hosts.core.ts";
 export { parseTarget as parseScannerTarget } from "../features/scanners/registration.core.ts";
 export { parseSignerRequest, signerRequestOf } from "../features/signing/signers-request.api.ts";
 export { skeletonsOf } from "../features/users/look-alike.core.ts";

@@ -47,8 +47,9 @@ export const roleRequestSchema = {
   type: "object",
   required: ["role_id"],
   properties: {
- role_id: { type: "integer" },
- /** If absent, the limit stays unchanged. An empty list removes it. */
- repositories: repositoryLimitSchema },
+    role_id: { type: "integer" },
+    /** If absent, the limit stays unchanged. An empty list removes it. */
+    repositories: repositoryLimitSchema,
+  },
 } as const;
 export type ApiRoleRequest = XStatic<typeof roleRequestSchema>;

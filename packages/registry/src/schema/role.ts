@@ -3,7 +3,13 @@
 import type { XStatic } from "typebox/schema";
 
 /** Harbor's role ids, by the names that commands and documents use. */
-export const builtInRoleIds = { admin: 1, maintainer: 4, developer: 2, guest: 3, "limited-guest": 5 } as const;
+export const builtInRoleIds = {
+  admin: 1,
+  maintainer: 4,
+  developer: 2,
+  guest: 3,
+  "limited-guest": 5,
+} as const;
 export type BuiltInRole = keyof typeof builtInRoleIds;
 export const builtInRoles = Object.keys(builtInRoleIds) as readonly BuiltInRole[];
 
@@ -45,6 +51,10 @@ export const newRoleSchema = { ...roleChangeSchema, required: ["name", "permissi
 export const roleSchema = {
   type: "object",
   required: ["id", "name", "description", "permissions", "built_in"],
-  properties: { id: { type: "integer" }, ...roleChangeSchema.properties, built_in: { type: "boolean" } },
+  properties: {
+    id: { type: "integer" },
+    ...roleChangeSchema.properties,
+    built_in: { type: "boolean" },
+  },
 } as const;
 export type ApiRole = XStatic<typeof roleSchema>;

@@ -3,6 +3,9 @@
 import { err, ok } from "@sampan/env";
 import * as checks from "@sampan/registry/checks";
 import {
+  builtInRoleNamed,
+  builtInRoles,
+  customRolesMax,
   preheatScopes,
   retentionRulesMax,
   virtualMembersMax,
@@ -97,11 +100,36 @@ const group = object(
   ["name"],
 );
 
+/** It has no default, because an omitted limit stays as it is, whereas an empty one is removed. */
+const limitPatterns = setOf(name(255), 50);
+const repositoryLimit = {
+  ...limitPatterns,
+  schema: { ...limitPatterns.schema, default: undefined },
+};
+
+const permissions = (catalogue: Iterable<string>) => setOf(choice([...catalogue]), 256);
+
+const customRole = object(
+  {
+    name: name(64, checks.roleNameProblem),
+    description: description(),
+    permissions: permissions(checks.roleCatalogue),
+  },
+  ["name", "permissions"],
+);
+
 const member = object(
   {
     user: text(255),
     group: about("The name of a group, or the DN of an LDAP group", trimmed(1024)),
-    role: choice(["admin", "maintainer", "developer", "guest", "limited-guest"]),
+    role: about(
+      `${builtInRoles.join(", ")} or a custom role`,
+      text(64, (given) => ok(builtInRoleNamed(given) ?? given.toLowerCase())),
+    ),
+    repositories: about(
+      "The only repositories that the role holds for; [] means all",
+      repositoryLimit,
+    ),
   },
   ["role"],
 );
@@ -202,12 +230,7 @@ const workloadIdentity = object(
   ["name", "issuer", "audience", "claims"],
 );
 
-const permissions = (catalogue: Iterable<string>) => setOf(choice([...catalogue]), 256);
 const projectPermissions = permissions(checks.projectCatalogue);
-
-/** It has no default, because an omitted limit stays as it is, whereas an empty one is removed. */
-const limitPatterns = setOf(name(255), 50);
-const robotLimit = { ...limitPatterns, schema: { ...limitPatterns.schema, default: undefined } };
 
 const robotFields = {
   name: about("Without the prefix and the project", robotName),
@@ -225,7 +248,7 @@ const robotFields = {
 const projectRobot = object(
   {
     ...robotFields,
-    repositories: about("The only repositories that it can use; [] means all", robotLimit),
+    repositories: about("The only repositories that it can use; [] means all", repositoryLimit),
   },
   ["name", "permissions"],
 );
@@ -240,7 +263,7 @@ const systemRobot = object(
     ),
     project_repositories: about(
       "The only repositories that it can use, by project; [] means all",
-      mapOf(robotLimit, 499),
+      mapOf(repositoryLimit, 499),
     ),
   },
   ["name"],
@@ -402,6 +425,7 @@ export const documentField = object({
   schedules,
   users: section(user),
   groups: section(group),
+  roles: section(customRole, customRolesMax),
   labels: section(label),
   registries: section(registry),
   scanners: section(scanner),
@@ -425,6 +449,7 @@ export type Allowlist = ValueOf<typeof allowlist>;
 export type Schedules = ValueOf<typeof schedules>;
 export type User = ValueOf<typeof user>;
 export type Group = ValueOf<typeof group>;
+export type CustomRole = ValueOf<typeof customRole>;
 export type Member = ValueOf<typeof member>;
 export type Label = ValueOf<typeof label>;
 export type Registry = ValueOf<typeof registry>;

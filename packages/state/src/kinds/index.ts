@@ -11,6 +11,7 @@ import { registry } from "./registries.ts";
 import { replicationPolicy } from "./replication.ts";
 import { retentionPolicy } from "./retention.ts";
 import { projectRobot, projectWorkloadIdentity, robot, workloadIdentity } from "./robots.ts";
+import { customRole } from "./roles.ts";
 import { defaultScanner, projectScanner, scanner } from "./scanners.ts";
 import { schedules } from "./schedules.ts";
 import { readOnlyMode, settings } from "./settings.ts";
@@ -25,6 +26,7 @@ export const kinds: readonly Kind[] = [
   systemAllowlist,
   user,
   group,
+  customRole,
   label,
   registry,
   scanner,

@@ -57,6 +57,8 @@ export interface Reference {
   readonly kind: Kind;
   readonly key: string;
   readonly mayBeAbsent?: boolean;
+  /** Appended to the message if the object does not exist. */
+  readonly hint?: string;
   /** Where the name stands in the referring object. */
   readonly at: readonly string[];
 }

@@ -1,19 +1,33 @@
 // The members of a project.
 
-import type { ApiMember } from "@sampan/registry/schema";
+import { parseRepositoryLimit } from "@sampan/registry/checks";
+import {
+  type ApiMember,
+  builtInRoleIds,
+  builtInRoleNamed,
+  builtInRoleOf,
+  builtInRoles,
+} from "@sampan/registry/schema";
 import { call, list } from "../api.ts";
 import type { Member } from "../document/document.ts";
-import { collection, type Kind, projectPath, type Scope } from "./kind.ts";
+import { suggest } from "../document/field.ts";
+import { collection, errorOf, type Kind, projectPath, type Scope } from "./kind.ts";
 import { project } from "./projects.ts";
+import { customRole } from "./roles.ts";
 import { group, groupKey, user } from "./users.ts";
 
-/** In the order of their ids, which start at 1. */
-const roles = ["admin", "developer", "guest", "maintainer", "limited-guest"] as const;
 /** A user's name has no colon. */
 const groupPrefix = "group:";
 
 const pathOf = (scope: Scope) => projectPath(scope, "/members");
-const roleOf = ({ role }: Member) => ({ role_id: roles.indexOf(role) + 1 });
+
+async function assignmentOf({ role, repositories = [] }: Member, scope: Scope) {
+  const builtIn = builtInRoleNamed(role);
+  return {
+    role_id: builtIn ? builtInRoleIds[builtIn] : await scope.idOf(customRole, role),
+    repositories,
+  };
+}
 
 export const member: Kind<Member> = {
   name: "member",
@@ -24,39 +38,62 @@ export const member: Kind<Member> = {
     const [named, other] = groups.filter(({ name }) => name === value.group);
     return groupPrefix + groupKey((other === undefined && named?.dn) || value.group);
   },
-  merge: (wanted, { before }) => ({ ...wanted, ...before, role: wanted.role }),
-  check: (value) =>
+  // A limit that the document omits stays as it is, so that an older document widens nothing.
+  merge(wanted, { before }) {
+    const { repositories: stored = [], ...rest } = { ...wanted, ...before, role: wanted.role };
+    const { repositories = stored } = wanted;
+    return { ...rest, ...(repositories.length > 0 && { repositories }) };
+  },
+  check: (value, planning) =>
     (value.user === undefined) === (value.group === undefined)
       ? "needs either user or group"
-      : null,
+      : errorOf(parseRepositoryLimit(value.repositories ?? [], planning.project?.name)),
   references(value, { key, settings }) {
+    const roles = builtInRoleNamed(value.role)
+      ? []
+      : [
+          {
+            kind: customRole,
+            key: value.role,
+            at: ["role"],
+            hint: `; ${suggest(value.role, builtInRoles)}`,
+          },
+        ];
     if (value.group !== undefined)
-      return [{ kind: group, key: key.slice(groupPrefix.length), at: ["group"] }];
+      return [{ kind: group, key: key.slice(groupPrefix.length), at: ["group"] }, ...roles];
     // The server finds a person in the directory who has no account yet.
     const mayBeAbsent = settings.auth_mode === "ldap_auth";
-    return value.user === undefined ? [] : [{ kind: user, key, at: ["user"], mayBeAbsent }];
+    return value.user === undefined
+      ? []
+      : [{ kind: user, key, at: ["user"], mayBeAbsent }, ...roles];
   },
   keep: (value, { facts }) => (value.user === facts.caller ? "it is your own membership" : null),
   async read(scope) {
     const groups = await scope.all(group);
+    const custom = await scope.all(customRole);
     return (await list<ApiMember>(scope.api, pathOf(scope))).flatMap((each) => {
-      const { id, entity_name: name } = each;
-      const role = roles[each.role_id - 1];
+      const { id, entity_name: name, repositories } = each;
+      const role =
+        builtInRoleOf(each.role_id) ??
+        custom.find((stored) => stored.id === each.role_id)?.value.name;
       if (role !== undefined && each.entity_type === "u")
-        return { id, value: { user: name, role } };
+        return { id, value: { user: name, role, repositories } };
       const found = groups.find((stored) => stored.id === each.entity_id)?.value;
       if (role !== undefined && found !== undefined)
-        return { id, value: { group: found.dn || found.name, role } };
+        return { id, value: { group: found.dn || found.name, role, repositories } };
       scope.note(name, "left out: its role or its type of group is not supported");
       return [];
     });
   },
-  ...collection(pathOf, roleOf),
+  ...collection(pathOf, assignmentOf),
   async create(scope, value, key) {
     const entity =
       value.group === undefined
         ? { member_user: { username: value.user } }
         : { member_group: { id: await scope.idOf(group, key.slice(groupPrefix.length)) } };
-    await call(scope.api, "POST", pathOf(scope), { ...entity, ...roleOf(value) });
+    await call(scope.api, "POST", pathOf(scope), {
+      ...entity,
+      ...(await assignmentOf(value, scope)),
+    });
   },
 };

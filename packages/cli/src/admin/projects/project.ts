@@ -138,6 +138,7 @@ const show = verb({
         "mirror of": project.mirror_host,
         serves: project.virtual_members && (project.virtual_members.join(", ") || "no project"),
         ...proxyFacts(project, summary),
+        charts: helmCommand(call.server, project),
       },
       json: { ...project, summary },
     });
@@ -290,6 +291,12 @@ function trashMetadata({ trashRetention }: Settings): Record<string, string> {
   return trashRetention === undefined ? {} : { trash_retention: trashRetention };
 }
 
+function helmCommand({ url, user }: ServerClient, project: Partial<ApiProject>): string {
+  const name = /^[\w.@+-]+$/.test(user ?? "") ? user : "USER";
+  const login = user === null || accessOf(project) === "public" ? "" : ` --username ${name}`;
+  return `helm repo add ${project.name} ${url}/chartrepo/${project.name}${login}`;
+}
+
 function accessOf({ metadata }: Partial<ApiProject>): string {
   return metadata?.public === "true" ? "public" : "private";
 }
@@ -312,6 +319,7 @@ function membersOf(summary: ApiProjectSummary): string {
     [summary.developer_count, "developer"],
     [summary.guest_count, "guest"],
     [summary.limited_guest_count, "limited guest"],
+    [summary.custom_role_count, "custom role holder"],
   ] as const;
   return counts
     .filter(([count = 0]) => count > 0)

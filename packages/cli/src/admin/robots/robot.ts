@@ -2,24 +2,18 @@
 
 import type { ApiRobot, ApiRobotCreated, ApiRobotPermission } from "@sampan/registry/schema";
 import { pullSecretYaml } from "@sampan/registry/schema";
-import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../../failure.ts";
-import { warn, warnUnused } from "../../ignored-flags.ts";
+import { warnUnused } from "../../ignored-flags.ts";
 import { printable, printJson } from "../../output.ts";
-import type { Terminal } from "../../terminal.ts";
 import { printList } from "../client/lists.ts";
 import { api } from "../client/paths.ts";
+import { appendPermissions, byResource, type Permission } from "../client/permissions.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import { findRobot, listPath, robotWord } from "../client/robots.ts";
 import { parseLifetime, wholeSeconds } from "../client/times.ts";
 import { append, type Call, type Noun, type VerbOption, verb } from "../client/verb.ts";
 import { robotIdentityNoun } from "./identity.ts";
 import { type PullSecretOptions, pullSecretHost, pullSecretOption } from "./pull-secret.ts";
-
-interface Permission {
-  readonly resource: string;
-  readonly action: string;
-}
 
 interface UpdateOptions {
   readonly project?: readonly string[];
@@ -378,18 +372,6 @@ const pushAndPull: readonly Permission[] = [
   { resource: "repository", action: "push" },
 ];
 
-function appendPermissions(text: string, before: unknown, terminal: Terminal): Permission[] {
-  const [resource = "", actions = "", ...rest] = text.split(":").map((part) => part.trim());
-  if (resource === "" || actions === "") {
-    throw new InvalidArgumentError("expected RESOURCE:ACTIONS, such as repository:push,pull");
-  }
-  if (rest.length > 0) {
-    warn(terminal, `":${rest.join(":")}" in ${text} is ignored; separate actions with commas`);
-  }
-  const added = actions.split(/\s*,\s*/).map((action) => ({ resource, action }));
-  return [...((before as Permission[] | undefined) ?? []), ...added];
-}
-
 function stateOf({ disable, expires_at: end = -1 }: Partial<ApiRobot>): string {
   if (disable === true) return "disabled";
   return end !== -1 && end * 1000 < Date.now() ? "expired" : "enabled";
@@ -426,13 +408,4 @@ function describePermissions({ permissions = [] }: Partial<ApiRobot>): Record<st
     ] as const;
   });
   return Object.fromEntries(facts);
-}
-
-function byResource(rights: readonly Partial<Permission>[]): Map<string, string> {
-  const found = new Map<string, string>();
-  for (const { resource = "", action = "" } of rights) {
-    const before = found.get(resource);
-    found.set(resource, before === undefined ? action : `${before},${action}`);
-  }
-  return found;
 }

@@ -41,6 +41,8 @@ signers:
       MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE5WnLsT2kn5CtEbWhrXY1qh7zkPUm
       LvoMEkgFk9/ESERKvwryvNtZqte3gv1R8zfVee+uc6a76R/AysmcI+BlqA==
       -----END PUBLIC KEY-----
+roles:
+  - {name: releaser, description: Pushes and scans, permissions: [repository:push, scan:create]}
 projects:
   - name: library
     public: true
@@ -59,7 +61,7 @@ projects:
     cve_allowlist: {cves: CVE-2022-0001}
     members:
       - {user: alice, role: maintainer}
-      - {group: devs, role: developer}
+      - {group: devs, role: releaser, repositories: [web/**, api]}
       - {group: qa, role: limited-guest}
     robots:
       - name: ci

@@ -15,8 +15,8 @@ import { isRepositoryName, shortDigest } from "./artifact-facts.ts";
 import { type ArtifactDialogProps, nameInProject, repositoryTarget } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 
-/** Project administrator, developer and maintainer. */
-const pushingRoles = [1, 2, 4];
+/** No role, guest and limited guest. The server decides for a custom role. */
+const readingRoles = [0, 3, 5];
 const typingPauseMs = 250;
 
 export function CopyDialog({ repository, artifact, onClose }: ArtifactDialogProps): ReactNode {
@@ -43,7 +43,7 @@ export function CopyDialog({ repository, artifact, onClose }: ArtifactDialogProp
   });
   const writable = projects.data?.rows.filter(
     ({ registry_id: upstream, virtual_members: members, current_user_role_id: role }) =>
-      !upstream && !members && (isAdmin || pushingRoles.includes(role ?? 0)),
+      !upstream && !members && (isAdmin || !readingRoles.includes(role ?? 0)),
   );
   const target = targetOf(form.values);
   const from = `${repository}@${artifact.digest}`;

@@ -5,6 +5,7 @@ import type { ApiProject, ApiRepository } from "@sampan/registry/schema";
 import { FolderOpen, type LucideIcon, Package } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
+import { useRoles } from "../../api/roles.ts";
 import { useSession } from "../../api/session.ts";
 import type { Column } from "../../components/data-table.tsx";
 import { Time, useFormats } from "../../components/values.tsx";
@@ -15,6 +16,10 @@ import { useText } from "./messages.ts";
 
 /** By Harbor's role id, which starts at 1. */
 const roles = [null, "projectAdmin", "developer", "guest", "maintainer", "limitedGuest"] as const;
+
+function CustomRoleName({ id }: { id: number }): string {
+  return useRoles().data?.find((role) => role.id === id)?.name ?? "";
+}
 
 export function useProjectColumns(): (Column<ApiProject> | false)[] {
   const t = useText();
@@ -39,7 +44,9 @@ export function useProjectColumns(): (Column<ApiProject> | false)[] {
       title: t("role"),
       visibleFrom: "sm",
       cell: (project) => {
-        const role = roles[project.current_user_role_id ?? 0];
+        const { current_user_role_id: id = 0 } = project;
+        const role = roles[id];
+        if (role === undefined) return <CustomRoleName id={id} />;
         return role ? t(role) : "—";
       },
     },

@@ -6,6 +6,11 @@ export function loginCommand(client: "docker" | "helm", host: string, user?: str
   return user === undefined ? `${login} ${host}` : `${login} ${host} -u ${quoted(user)}`;
 }
 
+export function helmRepoCommand(origin: string, project: string, user?: string): string {
+  const login = user === undefined ? "" : ` --username ${quoted(user)}`;
+  return `helm repo add ${project} ${origin}/chartrepo/${project}${login}`;
+}
+
 export function quoted(word: string): string {
   return /^[\w.@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -1,16 +1,16 @@
-// The commands that push to the current project, or pull through it if it is a proxy cache or virtual.
+// The commands that push to the current project, or that pull if the user cannot push to it.
 
 import { SegmentedControl, Stack, Text } from "@mantine/core";
 import { type ReactNode, useState } from "react";
 import { useProject, useSession } from "../../api/session.ts";
 import { CopyLine } from "../../components/code.tsx";
-import { loginCommand } from "./commands.ts";
+import { helmRepoCommand, loginCommand } from "./commands.ts";
 import { useText } from "./messages.ts";
 
 export function Instructions(): ReactNode {
   const t = useText();
   const { user, registryHost, info } = useSession();
-  const { project } = useProject();
+  const { project, can } = useProject();
   const [client, setClient] = useState<"docker" | "helm">("docker");
   const prefix = `${registryHost}/${project.name}`;
   // Helm, unlike Docker, has to be told on each command that a registry has no TLS.
@@ -27,17 +27,21 @@ export function Instructions(): ReactNode {
       [t("stepPush"), `helm push CHART-VERSION.tgz oci://${prefix}${flags}`],
     ],
   } as const;
-  const pullSteps = {
-    docker: [[t("stepPull"), `docker pull ${prefix}/REPOSITORY:TAG`]],
-    helm: [[t("stepPull"), `helm pull oci://${prefix}/REPOSITORY --version VERSION${flags}`]],
-  } as const;
   const isProxy = Boolean(project.registry_id || project.virtual_members);
-  const needsLogin = user !== null && !(isProxy && project.metadata["public"] === "true");
+  const pull = t(isProxy ? "stepPull" : "stepPullOwn");
+  const pullSteps = {
+    docker: [[pull, `docker pull ${prefix}/REPOSITORY:TAG`]],
+    helm: [[pull, `helm pull oci://${prefix}/REPOSITORY --version VERSION${flags}`]],
+  } as const;
+  const isPublic = project.metadata["public"] === "true";
+  const onlyPulls = isProxy || !can("repository:push");
+  const origin = `${isPlainHttp ? "http" : "https"}://${registryHost}`;
+  const needsLogin = user !== null && !(onlyPulls && isPublic);
   const login = [
     t("stepLogin"),
     loginCommand(client, registryHost, user?.username) + flags,
   ] as const;
-  const steps = [...(needsLogin ? [login] : []), ...(isProxy ? pullSteps : pushSteps)[client]];
+  const steps = [...(needsLogin ? [login] : []), ...(onlyPulls ? pullSteps : pushSteps)[client]];
   return (
     <Stack w="100%" maw={620} gap="sm" mt={4}>
       <SegmentedControl
@@ -55,6 +59,14 @@ export function Instructions(): ReactNode {
           <CopyLine text={command} />
         </Stack>
       ))}
+      {client === "helm" && (
+        <Stack gap={4}>
+          <Text size="sm">{t("helmRepo")}</Text>
+          <CopyLine
+            text={helmRepoCommand(origin, project.name, isPublic ? undefined : user?.username)}
+          />
+        </Stack>
+      )}
     </Stack>
   );
 }

@@ -43,7 +43,7 @@ function Repositories(): ReactNode {
   const [isHelpOpen, setHelpOpen] = useState(false);
   const isProxy = Boolean(project.registry_id);
   const hasInstructions = isProxy || can("repository:push");
-  const helpTitle = t(isProxy ? "howToPull" : "howToPush");
+  const helpTitle = t(isProxy || !can("repository:push") ? "howToPull" : "howToPush");
   const isEmpty =
     repositories.data?.total === 0 && list.search === "" && !repositories.isPlaceholderData;
 
@@ -78,7 +78,7 @@ function Repositories(): ReactNode {
         <Toolbar
           list={list}
           actions={
-            hasInstructions && (
+            can("repository:pull") && (
               <Button
                 variant="default"
                 leftSection={<Terminal size={16} />}

@@ -3,7 +3,12 @@
 import { Autocomplete, SegmentedControl } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import { useDebouncedValue } from "@mantine/hooks";
-import type { ApiFoundGroup, ApiFoundUser, ApiMember } from "@sampan/registry/schema";
+import {
+  type ApiFoundGroup,
+  type ApiFoundUser,
+  type ApiMember,
+  builtInRoleIds,
+} from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { path, request } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
@@ -12,7 +17,8 @@ import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { groupTypes } from "../groups/group-dialog.tsx";
 import { useText } from "./messages.ts";
-import { type Role, RoleInput, roleIds } from "./roles.tsx";
+import { RepositoryLimitField } from "./repository-limit-field.tsx";
+import { RoleInput } from "./roles.tsx";
 
 export interface AddMemberDialogProps {
   readonly members: readonly ApiMember[];
@@ -29,8 +35,8 @@ export function AddMemberDialog({ members, onClose }: AddMemberDialogProps): Rea
   const taken = new Set(
     members.filter((member) => member.entity_type === kind).map((member) => member.entity_name),
   );
-  const form = useForm<{ username: string; role: Role }>({
-    initialValues: { username: "", role: "developer" },
+  const form = useForm<{ username: string; role: number; repositories: string[] }>({
+    initialValues: { username: "", role: builtInRoleIds.developer, repositories: [] },
     validate: {
       username: (name) => {
         if (name.trim() === "") return common("required");
@@ -58,7 +64,8 @@ export function AddMemberDialog({ members, onClose }: AddMemberDialogProps): Rea
   const member = isGroup
     ? { member_group: { group_name: username } }
     : { member_user: { username } };
-  const body = { role_id: roleIds[form.values.role], ...member };
+  const { role, repositories } = form.values;
+  const body = { role_id: role, repositories, ...member };
   return (
     <FormDialog
       title={t("addMember")}
@@ -89,7 +96,15 @@ export function AddMemberDialog({ members, onClose }: AddMemberDialogProps): Rea
         data={isComplete ? [] : names.filter((name) => !taken.has(name))}
         {...form.getInputProps("username")}
       />
-      <RoleInput value={form.values.role} onChange={(role) => form.setFieldValue("role", role)} />
+      <RoleInput
+        value={role}
+        isLimited={repositories.length > 0}
+        onChange={(id) => form.setFieldValue("role", id)}
+      />
+      <RepositoryLimitField
+        value={repositories}
+        onChange={(patterns) => form.setFieldValue("repositories", patterns)}
+      />
     </FormDialog>
   );
 }

@@ -1,15 +1,17 @@
 // Changes a member's role or removes the member, with a warning if that gives up control.
 
 import { Alert } from "@mantine/core";
-import type { ApiMember } from "@sampan/registry/schema";
+import { type ApiMember, builtInRoleIds } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { path, request } from "../../api/client.ts";
+import { useRoles } from "../../api/roles.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useLeaveProject } from "../project/leave-project.ts";
 import { useText } from "./messages.ts";
-import { RoleInput, roleIds, roleOf } from "./roles.tsx";
+import { RepositoryLimitField } from "./repository-limit-field.tsx";
+import { RoleInput } from "./roles.tsx";
 
 export interface MemberDialogProps {
   readonly member: ApiMember;
@@ -23,6 +25,20 @@ function useIsOwnAccess(member: ApiMember): boolean {
   return !isAdmin && member.entity_type === "u" && member.entity_id === user?.user_id;
 }
 
+type Assignment = Pick<ApiMember, "role_id" | "repositories">;
+
+function administers({ role_id, repositories = [] }: Assignment): boolean {
+  return role_id === builtInRoleIds.admin && repositories.length === 0;
+}
+
+/** Returns a function that checks whether a role and a limit give a permission in the whole project. */
+function useGives() {
+  const { data: roles = [] } = useRoles();
+  return ({ role_id, repositories = [] }: Assignment, permission: string) =>
+    repositories.length === 0 &&
+    roles.some(({ id, permissions }) => id === role_id && permissions.includes(permission));
+}
+
 export function ChangeRoleDialog(props: MemberDialogProps): ReactNode {
   const { member, onClose } = props;
   const t = useText();
@@ -30,12 +46,13 @@ export function ChangeRoleDialog(props: MemberDialogProps): ReactNode {
   const { project } = useProject();
   const isOwnAccess = useIsOwnAccess(member);
   const leave = useLeaveProject();
-  const [role, setRole] = useState(roleOf(member.role_id));
+  const [role, setRole] = useState(member.role_id);
+  const [repositories, setRepositories] = useState(member.repositories ?? []);
+  const gives = useGives();
+  const body = { role_id: role, repositories };
   const submit = async (): Promise<void> => {
-    const body = { role_id: roleIds[role] };
     await request("PUT", path`/projects/${project.name}/members/${member.id}`, { body });
-    // A limited guest may not list the members.
-    if (isOwnAccess && role === "limitedGuest") await leave();
+    if (isOwnAccess && !gives(body, "member:list")) await leave();
   };
   return (
     <FormDialog
@@ -45,8 +62,9 @@ export function ChangeRoleDialog(props: MemberDialogProps): ReactNode {
       submit={submit}
       onClose={onClose}
     >
-      <RoleInput value={role} onChange={setRole} />
-      {role !== "projectAdmin" && <ControlWarning {...props} />}
+      <RoleInput value={role} isLimited={repositories.length > 0} onChange={setRole} />
+      <RepositoryLimitField value={repositories} onChange={setRepositories} />
+      {!administers(body) && <ControlWarning {...props} />}
     </FormDialog>
   );
 }
@@ -81,11 +99,11 @@ export function RemoveMemberDialog(props: MemberDialogProps): ReactNode {
 function ControlWarning({ member, members }: MemberDialogProps): ReactNode {
   const t = useText();
   const isOwnAccess = useIsOwnAccess(member);
-  const admins = members.filter(({ role_id: id }) => id === roleIds.projectAdmin);
+  const admins = members.filter(administers);
   const isLast = admins.length === 1 && admins[0]?.id === member.id;
   const { isAdmin } = useSession();
-  const mayBeOwnGroup =
-    !isAdmin && member.entity_type === "g" && member.role_id === roleIds.projectAdmin;
+  const gives = useGives();
+  const mayBeOwnGroup = !isAdmin && member.entity_type === "g" && gives(member, "member:update");
   if (!isLast && !isOwnAccess && !mayBeOwnGroup) return null;
   return (
     <Alert color="yellow" mt="xs">

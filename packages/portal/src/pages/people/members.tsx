@@ -6,6 +6,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Plus, Users } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { getJson, path } from "../../api/client.ts";
+import { useRoles } from "../../api/roles.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -15,7 +16,7 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { AddMemberDialog } from "./add-member-dialog.tsx";
 import { ChangeRoleDialog, RemoveMemberDialog } from "./member-change-dialogs.tsx";
 import { useText } from "./messages.ts";
-import { roleOf } from "./roles.tsx";
+import { useRoleText } from "./roles.tsx";
 
 /** The size of the pages that the API returns for `page_size=-1`. */
 const largestPage = 1_000;
@@ -45,6 +46,10 @@ export function MembersPage(): ReactNode {
   const [changing, setChanging] = useState<ApiMember | null>(null);
   const [removing, setRemoving] = useState<ApiMember | null>(null);
   const members = query.data ?? [];
+  const roles = useRoles();
+  const textOf = useRoleText();
+  const roleOf = ({ role_id: id, role_name: name }: ApiMember) =>
+    textOf(roles.data?.find((role) => role.id === id) ?? { id, name, description: "" });
   const search = list.search.trim().toLowerCase();
 
   const columns: (Column<ApiMember> | false)[] = [
@@ -69,24 +74,39 @@ export function MembersPage(): ReactNode {
     },
     {
       title: t("role"),
-      cell: (member) => t(roleOf(member.role_id)),
+      cell: (member) => (
+        <div className="wrap-anywhere">
+          <Text inherit>{roleOf(member).name}</Text>
+          {member.repositories && (
+            <Text size="xs" c="dimmed">
+              {t("limitedTo", { patterns: member.repositories.join(", ") })}
+            </Text>
+          )}
+        </div>
+      ),
     },
     {
       title: t("roleAllows"),
       visibleFrom: "md",
       cell: (member) => (
-        <Text inherit c="dimmed">
-          {t(`${roleOf(member.role_id)}Hint`)}
+        <Text inherit c="dimmed" className="wrap-anywhere">
+          {roleOf(member).description}
         </Text>
       ),
     },
-    can("member:update") && {
+    (can("member:update") || can("member:delete")) && {
       title: common("actions"),
       align: "right",
       cell: (member) => (
         <RowMenu name={member.entity_name}>
-          <Menu.Item onClick={() => setChanging(member)}>{t("changeRole")}</Menu.Item>
-          <Menu.Item color="red" onClick={() => setRemoving(member)}>
+          <Menu.Item disabled={!can("member:update")} onClick={() => setChanging(member)}>
+            {t("changeRole")}
+          </Menu.Item>
+          <Menu.Item
+            color="red"
+            disabled={!can("member:delete")}
+            onClick={() => setRemoving(member)}
+          >
             {common("remove")}
           </Menu.Item>
         </RowMenu>

@@ -129,6 +129,7 @@ export const { useText } = defineMessages(
     permissionCount_one: "{{count}} permission",
     permissionCount_other: "{{count}} permissions",
     noPermissions: "No permissions",
+    limitedTo: "Only in {{patterns}}",
     limitField: "Limit to repositories",
     limitFieldHint:
       "Names or patterns without the project, such as api or web/**. A limit switches off permissions " +
@@ -290,6 +291,7 @@ export const { useText } = defineMessages(
     permissions: "权限",
     permissionCount: "{{count}} 项权限",
     noPermissions: "无权限",
+    limitedTo: "仅限 {{patterns}}",
     limitField: "限定仓库",
     limitFieldHint:
       "不含项目名的名称或模式，例如 api 或 web/**。限定后，针对整个项目的权限不再生效。" +

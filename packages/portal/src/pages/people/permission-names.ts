@@ -1,4 +1,4 @@
-// The display names of the resources and actions in a robot's permissions, in display order.
+// The display names of the resources and actions in permissions, in display order.
 
 import { defineMessages } from "../../i18n/messages.ts";
 
@@ -15,6 +15,7 @@ const english = {
   "immutable-tag": "Immutable tags",
   project: "Projects",
   metadata: "Project settings",
+  configuration: "Security settings",
   member: "Members",
   robot: "Robots",
   quota: "Quotas",
@@ -48,6 +49,7 @@ const english = {
   update: "Update",
   delete: "Delete",
   stop: "Stop",
+  operate: "Run",
 };
 
 const { useText } = defineMessages("permissions", english, {
@@ -63,6 +65,7 @@ const { useText } = defineMessages("permissions", english, {
   "immutable-tag": "不可变 Tag",
   project: "项目",
   metadata: "项目元数据",
+  configuration: "安全设置",
   member: "成员",
   robot: "机器人账户",
   quota: "配额",
@@ -96,6 +99,7 @@ const { useText } = defineMessages("permissions", english, {
   update: "更新",
   delete: "删除",
   stop: "停止",
+  operate: "运行",
 });
 
 const order = Object.keys(english);

@@ -45,11 +45,25 @@ export function PermissionPicker(props: PermissionPickerProps): ReactNode {
   );
 }
 
-function Checkboxes({ kind, value, onChange }: PermissionPickerProps): ReactNode {
+function Checkboxes({ kind, ...props }: PermissionPickerProps): ReactNode {
+  return (
+    <Loaded query={useJson<ApiPermissions>("/permissions")}>
+      {(catalog) => (
+        <PermissionCheckboxes {...props} offered={permissionNames(catalog[kind] ?? [])} />
+      )}
+    </Loaded>
+  );
+}
+
+export function PermissionCheckboxes({
+  offered,
+  value,
+  onChange,
+}: Pick<PermissionPickerProps, "value" | "onChange"> & {
+  readonly offered: readonly string[];
+}): ReactNode {
   const t = useText();
   const nameOf = usePermissionName();
-  const catalog = useJson<ApiPermissions>("/permissions");
-  const offered = permissionNames(catalog.data?.[kind] ?? []);
   const toggle = (permission: string): void =>
     onChange(
       value.includes(permission)
@@ -74,30 +88,26 @@ function Checkboxes({ kind, value, onChange }: PermissionPickerProps): ReactNode
         </Button>
       </Group>
       <Stack gap="xs" p="sm" mah={292} className="table-footer" style={{ overflowY: "auto" }}>
-        <Loaded query={catalog}>
-          {() =>
-            byResource(offered).map(({ resource, actions }) => (
-              <Group key={resource} role="group" aria-label={nameOf(resource)} gap={4}>
-                <Text size="xs" fw={600} w={135}>
-                  {nameOf(resource)}
-                </Text>
-                <Group gap={6} flex="1 1 16rem">
-                  {actions.map((action) => (
-                    <Checkbox
-                      key={action}
-                      size="xs"
-                      miw={70}
-                      styles={{ label: { paddingInlineStart: 6 } }}
-                      label={nameOf(action)}
-                      checked={value.includes(`${resource}:${action}`)}
-                      onChange={() => toggle(`${resource}:${action}`)}
-                    />
-                  ))}
-                </Group>
-              </Group>
-            ))
-          }
-        </Loaded>
+        {byResource(offered).map(({ resource, actions }) => (
+          <Group key={resource} role="group" aria-label={nameOf(resource)} gap={4}>
+            <Text size="xs" fw={600} w={135}>
+              {nameOf(resource)}
+            </Text>
+            <Group gap={6} flex="1 1 16rem">
+              {actions.map((action) => (
+                <Checkbox
+                  key={action}
+                  size="xs"
+                  miw={70}
+                  styles={{ label: { paddingInlineStart: 6 } }}
+                  label={nameOf(action)}
+                  checked={value.includes(`${resource}:${action}`)}
+                  onChange={() => toggle(`${resource}:${action}`)}
+                />
+              ))}
+            </Group>
+          </Group>
+        ))}
       </Stack>
     </Paper>
   );

@@ -1,4 +1,4 @@
-// Users, groups, project members and robots.
+// Users, groups, roles, project members and robots.
 
 import type { RouteObject } from "react-router";
 
@@ -7,6 +7,10 @@ export const peopleRoutes: RouteObject[] = [
   {
     path: "groups",
     lazy: async () => ({ Component: (await import("../groups/groups.tsx")).GroupsPage }),
+  },
+  {
+    path: "roles",
+    lazy: async () => ({ Component: (await import("../roles/roles.tsx")).RolesPage }),
   },
   {
     path: "robots",

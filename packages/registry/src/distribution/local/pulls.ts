@@ -19,7 +19,9 @@ const body = { bytes: 0, drain: async () => {} };
 export function createPullFor(context: DistributionContext): PullFor {
   return ({ identity, clientAddress }, repository, headers) =>
     async (kind, argument) => {
-      const route = routes.find((each) => each.method === "GET" && each.path.includes(`/${kind}/{`));
+      const route = routes.find(
+        (each) => each.method === "GET" && each.path.includes(`/${kind}/{`),
+      );
       const path = `/v2/${repository}/${kind}/${argument}`;
       const request = { method: "GET", path, query: "", headers, origin: "", clientAddress, body };
       const resolved = await context.resolveName?.(repository, request);

@@ -31,10 +31,14 @@ interface Described {
   readonly lines: string;
 }
 
-export function createChartIndex(env: Env, deps: { readonly store: Store; readonly blobs: BlobStore }) {
+export function createChartIndex(
+  env: Env,
+  deps: { readonly store: Store; readonly blobs: BlobStore },
+) {
   const content = createArtifactContent(env, deps);
   const reads = new Semaphore(readsMax);
-  const read = <T>(body: (reader: Snapshot) => Promise<T>) => reads.run(1, () => withSnapshot(deps.store, body));
+  const read = <T>(body: (reader: Snapshot) => Promise<T>) =>
+    reads.run(1, () => withSnapshot(deps.store, body));
   const byDigest = new LRUCache<string, Described>({
     maxSize: cachedCharsMax,
     sizeCalculation: ({ version, lines }, digest) => digest.length + version.length + lines.length,
@@ -43,7 +47,10 @@ export function createChartIndex(env: Env, deps: { readonly store: Store; readon
   async function describe(reader: Reader, listed: ChartVersion): Promise<Described | null> {
     const blobs = await content.manifest(reader, listed, chartBlobsOf);
     if (blobs === null) return null;
-    const bytes = blobs.config.size > configBytesMax ? new Uint8Array() : await content.blob(reader, blobs.config);
+    const bytes =
+      blobs.config.size > configBytesMax
+        ? new Uint8Array()
+        : await content.blob(reader, blobs.config);
     const config = bytes && parseConfig(bytes);
     const version = typeof config?.["version"] === "string" ? config["version"] : "";
     const described = { version, lines: contentLines(config, blobs.archive.digest) };
@@ -51,7 +58,9 @@ export function createChartIndex(env: Env, deps: { readonly store: Store; readon
     return described;
   }
 
-  async function* pages<Item>(next: (reader: Snapshot, after: string | null) => Promise<Page<Item>>) {
+  async function* pages<Item>(
+    next: (reader: Snapshot, after: string | null) => Promise<Page<Item>>,
+  ) {
     let after: string | null = null;
     do {
       const page: Page<Item> = await read((reader) => next(reader, after));
@@ -60,13 +69,17 @@ export function createChartIndex(env: Env, deps: { readonly store: Store; readon
     } while (after !== null);
   }
 
-  async function* entriesOf(name: string, sources: readonly RepositoryName[]): AsyncGenerator<string> {
+  async function* entriesOf(
+    name: string,
+    sources: readonly RepositoryName[],
+  ): AsyncGenerator<string> {
     let heading = `  ${yamlOf(name)}:\n`;
     const entryOf = async (listed: ChartVersion) => {
       const { version, digest, pushedMs } = listed;
       const described = byDigest.get(digest) ?? (await read((reader) => describe(reader, listed)));
       // A tag such as 1.2 is usually an alias of 1.2.3.
-      if (described === null || !(isFullVersion(version) || version === described.version)) return "";
+      if (described === null || !(isFullVersion(version) || version === described.version))
+        return "";
       return tagLines(name, version, isoTime(pushedMs)) + described.lines;
     };
     for await (const versions of pages((reader, after) => pageVersions(reader, sources, after))) {
@@ -79,17 +92,26 @@ export function createChartIndex(env: Env, deps: { readonly store: Store; readon
     }
   }
 
-  return async function* index(identity: Identity, project: ReachableProject, folder: string): AsyncGenerator<string> {
+  return async function* index(
+    identity: Identity,
+    project: ReachableProject,
+    folder: string,
+  ): AsyncGenerator<string> {
     const members = await read((reader) => membersFor(reader, identity, project));
     const projects = members.map(({ name }) => name);
-    const isAllowed = (source: RepositoryName) => members.some(({ name, repositories }) => name === projectOf(source) && repositories.has(source));
+    const isAllowed = (source: RepositoryName) =>
+      members.some(
+        ({ name, repositories }) => name === projectOf(source) && repositories.has(source),
+      );
     const sourcesOf = async (path: string) =>
       project.virtualOf === undefined
         ? [`${project.name}/${path}` as RepositoryName]
         : (await read((reader) => findSources(reader, project, path))).filter(isAllowed);
     let heading = "entries:\n";
     yield "apiVersion: v1\n";
-    for await (const paths of pages((reader, after) => pagePaths(reader, projects, folder, after))) {
+    for await (const paths of pages((reader, after) =>
+      pagePaths(reader, projects, folder, after),
+    )) {
       for (const path of paths.filter(project.repositories.hasPath)) {
         if (!members.some(({ repositories }) => repositories.hasPath(path))) continue;
         for await (const entries of entriesOf(path.slice(folder.length), await sourcesOf(path))) {
@@ -103,7 +125,11 @@ export function createChartIndex(env: Env, deps: { readonly store: Store; readon
 }
 
 /** Returns the projects that hold the charts, each with the repositories that the caller can pull. */
-async function membersFor(reader: Reader, identity: Identity, project: ReachableProject): Promise<ReachableProject[]> {
+async function membersFor(
+  reader: Reader,
+  identity: Identity,
+  project: ReachableProject,
+): Promise<ReachableProject[]> {
   if (project.virtualOf === undefined) return [project];
   const members = (await findMembers(reader, project)).map(async (member) => ({
     ...member,

@@ -18,15 +18,19 @@ export interface ChartBlobs {
 
 /** Returns null if the manifest is not a chart. */
 export function chartBlobsOf(manifest: Manifest): ChartBlobs | null {
-  if (manifest.type !== "image" || manifest.config.mediaType !== `${helmTypePrefix}config.v1+json`) return null;
+  if (manifest.type !== "image" || manifest.config.mediaType !== `${helmTypePrefix}config.v1+json`)
+    return null;
   const { config, layers } = manifest;
   // Helm takes the last layer of each type from an OCI registry.
   const archive = layers.findLast(({ mediaType }) => archiveTypes.includes(mediaType));
-  const provenance = layers.findLast(({ mediaType }) => mediaType === `${helmTypePrefix}chart.provenance.v1.prov`);
+  const provenance = layers.findLast(
+    ({ mediaType }) => mediaType === `${helmTypePrefix}chart.provenance.v1.prov`,
+  );
   return archive ? { config, archive, provenance } : null;
 }
 
-const versionGrammar = /^v?\d+(\.\d+){0,2}(-[a-zA-Z\d-]+(\.[a-zA-Z\d-]+)*)?(\+[a-zA-Z\d-]+(\.[a-zA-Z\d-]+)*)?$/;
+const versionGrammar =
+  /^v?\d+(\.\d+){0,2}(-[a-zA-Z\d-]+(\.[a-zA-Z\d-]+)*)?(\+[a-zA-Z\d-]+(\.[a-zA-Z\d-]+)*)?$/;
 
 /** A tag cannot have a plus sign, so Helm writes an underscore. Returns null for a tag such as `latest`. */
 export function versionOf(tag: string): string | null {
@@ -41,7 +45,8 @@ export const chartNameOf = (path: string): string => path.slice(path.lastIndexOf
 /** The URL is relative, so Helm sends its credentials under any host name. */
 export function urlOf(path: string, version: string): string {
   const name = chartNameOf(path);
-  const urlWith = (part: string) => `${path.slice(0, -name.length)}charts/${part}${name}-${version}.tgz`;
+  const urlWith = (part: string) =>
+    `${path.slice(0, -name.length)}charts/${part}${name}-${version}.tgz`;
   return parseChartFile(urlWith(""))?.path === path ? urlWith("") : urlWith(`_${version}/`);
 }
 
@@ -53,9 +58,11 @@ export interface ChartFile {
 }
 
 export function parseChartFile(url: string): ChartFile | null {
-  const [, folder = "", stated, stem = "", prov] = /^(.+\/)?charts\/(?:_([^/]+)\/)?([^/]+)\.tgz(\.prov)?$/.exec(url) ?? [];
+  const [, folder = "", stated, stem = "", prov] =
+    /^(.+\/)?charts\/(?:_([^/]+)\/)?([^/]+)\.tgz(\.prov)?$/.exec(url) ?? [];
   const version = stated ?? /-(v?\d+\.\d+.*)/.exec(stem)?.[1];
-  if (version === undefined || !stem.endsWith(`-${version}`) || versionOf(version) === null) return null;
+  if (version === undefined || !stem.endsWith(`-${version}`) || versionOf(version) === null)
+    return null;
   const path = folder + stem.slice(0, -version.length - 1);
   return { path, tag: version.replace("+", "_"), part: prov ? "provenance" : "archive" };
 }

@@ -4,7 +4,13 @@
 import { Readable } from "node:stream";
 import { type Env, errorMessage } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { manifestMediaTypes, parseManifest, parseRepositoryName, type RepositoryName, uncountedHeader } from "@sampan/oci/model";
+import {
+  manifestMediaTypes,
+  parseManifest,
+  parseRepositoryName,
+  type RepositoryName,
+  uncountedHeader,
+} from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { streamBlobBody } from "../../blobs/body-stream.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
@@ -27,34 +33,58 @@ const access = { project: "repository:pull", filtered: true } as const;
 /** A response depends on the caller, and a version can be pushed again. */
 const uncached = { "Cache-Control": "private, no-cache" };
 const contentTypes = { archive: "application/gzip", provenance: "text/plain; charset=utf-8" };
-const noFile = failed("not-found", "no such file; a chart repository has index.yaml and charts/NAME-VERSION.tgz");
+const noFile = failed(
+  "not-found",
+  "no such file; a chart repository has index.yaml and charts/NAME-VERSION.tgz",
+);
 
 export function createChartHandler(env: Env, deps: ChartDeps) {
   const index = createChartIndex(env, deps);
   return async (context: Context, request: ApiRequest): Promise<ApiReply> => {
-    const { project, "*": path = "index.yaml" } = request.params as { project: string; "*"?: string };
+    const { project, "*": path = "index.yaml" } = request.params as {
+      project: string;
+      "*"?: string;
+    };
     const { identity } = request;
     const file = parseChartFile(path);
     const repository = file ? `${project}/${file.path}` : undefined;
-    const admitted = await authorize(context, access, { identity, project, isName: true, repository });
+    const admitted = await authorize(context, access, {
+      identity,
+      project,
+      isName: true,
+      repository,
+    });
     if (!admitted.ok) return admitted.error;
     const name = parseRepositoryName(repository ?? `${project}/${path}`);
     if (!name.ok || admitted.value === null) return noFile;
     if (file && deps.pullFor) return download(deps.pullFor, request, name.value, file);
     if (!name.value.endsWith("/index.yaml")) return noFile;
     const body = streamOf(index(identity, admitted.value, path.slice(0, -"index.yaml".length)));
-    body.on("error", (error) => env.log.warn("cannot send a chart index", { project, error: errorMessage(error) }));
+    body.on("error", (error) =>
+      env.log.warn("cannot send a chart index", { project, error: errorMessage(error) }),
+    );
     return { status: 200, headers: { "Content-Type": "application/yaml", ...uncached }, body };
   };
 }
 
-async function download(pullFor: PullFor, request: ApiRequest, repository: RepositoryName, { tag, part }: ChartFile): Promise<ApiReply> {
+async function download(
+  pullFor: PullFor,
+  request: ApiRequest,
+  repository: RepositoryName,
+  { tag, part }: ChartFile,
+): Promise<ApiReply> {
   // Helm requests the provenance in addition to the archive, which is one pull.
-  const headers = { accept: manifestMediaTypes.join(", "), ...(part === "provenance" && { [uncountedHeader]: "true" }) };
+  const headers = {
+    accept: manifestMediaTypes.join(", "),
+    ...(part === "provenance" && { [uncountedHeader]: "true" }),
+  };
   const pull = pullFor(request, repository, headers);
   const found = await pull("manifests", tag);
   if (found.status !== 200 || found.body === null) return relay(found, request);
-  const manifest = parseManifest(await readBlobBody(found.body), replyHeader(found, "content-type"));
+  const manifest = parseManifest(
+    await readBlobBody(found.body),
+    replyHeader(found, "content-type"),
+  );
   const layer = manifest.ok ? chartBlobsOf(manifest.value)?.[part] : undefined;
   if (layer === undefined) return failed("not-found", `${repository}:${tag} has no chart ${part}`);
   return relay(await pull("blobs", layer.digest), request, contentTypes[part]);
@@ -71,7 +101,13 @@ function relay(reply: Reply, { identity }: ApiRequest, type?: string): ApiReply 
     if (value !== null) headers[name] = value;
   }
   if (status === 200 && type) headers["content-type"] = type;
-  return { status: isRefused ? 403 : status, headers, body: body && streamOf(streamBlobBody(body)), reason: reply.reason };
+  return {
+    status: isRefused ? 403 : status,
+    headers,
+    body: body && streamOf(streamBlobBody(body)),
+    reason: reply.reason,
+  };
 }
 
-const streamOf = (chunks: AsyncIterable<string | Uint8Array>) => Readable.from(chunks, { objectMode: false });
+const streamOf = (chunks: AsyncIterable<string | Uint8Array>) =>
+  Readable.from(chunks, { objectMode: false });

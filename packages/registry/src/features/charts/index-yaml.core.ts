@@ -7,7 +7,8 @@ import { chartNameOf, urlOf } from "./chart.core.ts";
 type Shape = (value: unknown) => unknown;
 
 /** YAML has no unpaired surrogates. */
-const text: Shape = (value) => (typeof value === "string" ? value.replace(/\p{Cs}/gu, "\ufffd") : undefined);
+const text: Shape = (value) =>
+  typeof value === "string" ? value.replace(/\p{Cs}/gu, "\ufffd") : undefined;
 const flag: Shape = (value) => (typeof value === "boolean" ? value : undefined);
 
 function listOf(item: Shape): Shape {
@@ -38,7 +39,16 @@ const metadata = objectOf({
   keywords: listOf(text),
   sources: listOf(text),
   maintainers: listOf(objectOf({ name: text, email: text, url: text })),
-  dependencies: listOf(objectOf({ name: text, version: text, repository: text, condition: text, alias: text, tags: listOf(text) })),
+  dependencies: listOf(
+    objectOf({
+      name: text,
+      version: text,
+      repository: text,
+      condition: text,
+      alias: text,
+      tags: listOf(text),
+    }),
+  ),
   // YAML limits the length of a key, and gives `<<` a meaning.
   annotations: mappingOf((key) => (/^[\w./ -]{1,512}$/.test(key) ? text : null)),
 });
@@ -52,7 +62,9 @@ export function yamlOf(value: unknown): string {
 }
 
 function linesOf(fields: object): string {
-  return Object.entries(fields).map(([key, value]) => `    ${key}: ${yamlOf(value)}\n`).join("");
+  return Object.entries(fields)
+    .map(([key, value]) => `    ${key}: ${yamlOf(value)}\n`)
+    .join("");
 }
 
 /** Returns the lines of an entry that depend only on the chart's manifest. */

@@ -24,5 +24,10 @@ export function createChartsFeature(env: Env, deps: ChartDeps): Feature {
       return (await loading)(context, request);
     },
   });
-  return { routes: [route("sampanGetChartIndex", "index.yaml", projectParams), route("sampanGetChartFile", "*", fileParams)] };
+  return {
+    routes: [
+      route("sampanGetChartIndex", "index.yaml", projectParams),
+      route("sampanGetChartFile", "*", fileParams),
+    ],
+  };
 }

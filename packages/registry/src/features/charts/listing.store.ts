@@ -18,17 +18,36 @@ export interface Page<Item> {
 const limit = 200;
 
 /** Merges the pages of lists that are ordered by key. If several have a key, the first one wins. */
-function merge<Item>(pages: readonly (readonly Item[])[], keyOf: (item: Item) => string): Page<Item> {
-  const byKey = new Map(pages.toReversed().flat().map((item) => [keyOf(item), item]));
+function merge<Item>(
+  pages: readonly (readonly Item[])[],
+  keyOf: (item: Item) => string,
+): Page<Item> {
+  const byKey = new Map(
+    pages
+      .toReversed()
+      .flat()
+      .map((item) => [keyOf(item), item]),
+  );
   const first = [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).slice(0, limit);
   return { items: first.map(([, item]) => item), after: first[limit - 1]?.[0] ?? null };
 }
 
 /** Lists the repositories in a folder of the projects, without the project. */
-export async function pagePaths(reader: Snapshot, projects: readonly ProjectName[], folder: string, after: string | null): Promise<Page<string>> {
+export async function pagePaths(
+  reader: Snapshot,
+  projects: readonly ProjectName[],
+  folder: string,
+  after: string | null,
+): Promise<Page<string>> {
   const pages = projects.map(async (project) => {
-    const { names } = await listRepositoryNames(reader, { project, after: `${project}/${after ?? folder}`, limit });
-    return names.map((name) => name.slice(project.length + 1)).filter((path) => path.startsWith(folder));
+    const { names } = await listRepositoryNames(reader, {
+      project,
+      after: `${project}/${after ?? folder}`,
+      limit,
+    });
+    return names
+      .map((name) => name.slice(project.length + 1))
+      .filter((path) => path.startsWith(folder));
   });
   return merge(await Promise.all(pages), (path) => path);
 }
@@ -38,7 +57,11 @@ export interface ChartVersion extends ListedManifest {
 }
 
 /** Lists the tags that are versions and point at charts, in the order of their text. */
-export async function pageVersions(reader: Reader, sources: readonly RepositoryName[], after: string | null): Promise<Page<ChartVersion>> {
+export async function pageVersions(
+  reader: Reader,
+  sources: readonly RepositoryName[],
+  after: string | null,
+): Promise<Page<ChartVersion>> {
   const pages = sources.map(async (repository) => {
     if ((await findRepository(reader, repository)) === null) return [];
     return (await reader.scan(tagsRange(repository, after), { limit })).map(({ key, value }) => {
@@ -52,7 +75,9 @@ export async function pageVersions(reader: Reader, sources: readonly RepositoryN
     const version = versionOf(tag);
     return version === null ? [] : { repository, version, ...decodeTag(value) };
   });
-  const values = await reader.getMany(tags.map(({ repository, digest }) => manifestKey(repository, digest)));
+  const values = await reader.getMany(
+    tags.map(({ repository, digest }) => manifestKey(repository, digest)),
+  );
   const items = tags.flatMap((tag, index) => {
     const record = values[index] && decodeManifest(values[index]);
     return record?.artifactType?.startsWith(helmTypePrefix) ? { ...record, ...tag } : [];

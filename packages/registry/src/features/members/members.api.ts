@@ -8,8 +8,6 @@ import { actorOf } from "../../auth/auth.ts";
 import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
 import { idOfRole, memberRoleOf, roleIds } from "../../core/rbac.ts";
 import { parseRepositoryLimit } from "../../core/repository-limit.ts";
-import type { CustomRole } from "../roles/role.core.ts";
-import { findCustomRole, listCustomRoles } from "../roles/role-records.store.ts";
 import { denyAssignment, denyMemberChange } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
@@ -27,6 +25,8 @@ import {
 import { findGroupsById } from "../groups/group-records.store.ts";
 import { resolveGroup } from "../groups/group-request.api.ts";
 import type { Project } from "../projects/projects.store.ts";
+import type { CustomRole } from "../roles/role.core.ts";
+import { findCustomRole, listCustomRoles } from "../roles/role-records.store.ts";
 import { findUser, findUserById, findUserNames } from "../users/users.store.ts";
 import {
   type Assignment,
@@ -148,7 +148,9 @@ async function namedMembers(reader: Reader, project: Project): Promise<ApiMember
     const name = names.get(member.userId);
     return name === undefined ? [] : apiMember(project, { ...member, name, dn: "" }, custom);
   });
-  const byGroup = new Map((await listGroupMembers(reader, project.name)).map((member) => [member.groupId, member]));
+  const byGroup = new Map(
+    (await listGroupMembers(reader, project.name)).map((member) => [member.groupId, member]),
+  );
   const groups = (await findGroupsById(reader, [...byGroup.keys()])).flatMap(({ id, name, dn }) => {
     const member = byGroup.get(id);
     return member === undefined ? [] : apiMember(project, { ...member, name, dn }, custom);
@@ -158,7 +160,11 @@ async function namedMembers(reader: Reader, project: Project): Promise<ApiMember
   );
 }
 
-function apiMember(project: Project, member: MemberRef & NamedMember, custom: readonly CustomRole[]): ApiMember {
+function apiMember(
+  project: Project,
+  member: MemberRef & NamedMember,
+  custom: readonly CustomRole[],
+): ApiMember {
   const { name, dn, role, repositories } = member;
   return {
     id: memberIdOf(member),
@@ -168,7 +174,7 @@ function apiMember(project: Project, member: MemberRef & NamedMember, custom: re
     entity_type: "userId" in member ? "u" : "g",
     role_id: idOfRole(role),
     role_name: custom.find(({ id }) => id === role)?.name ?? String(role),
-...(repositories && { repositories: [...repositories] }),
+    ...(repositories && { repositories: [...repositories] }),
     ...(dn === "" ? {} : { sampan_ldap_group_dn: dn }),
   };
 }
@@ -185,7 +191,9 @@ async function create(
     return failed("bad-request", message);
   }
   // This check comes first, because resolving the member may create a user or a group.
-  const denied = await read(context, (reader) => denyAssignment(reader, request.identity, project, wanted.value));
+  const denied = await read(context, (reader) =>
+    denyAssignment(reader, request.identity, project, wanted.value),
+  );
   if (denied !== null) return denied;
   const member = await resolveMember(context, request);
   if (!member.ok) return member.error;
@@ -246,15 +254,29 @@ async function resolveUser(
   }
 }
 
-async function readAssignment(context: Context, project: Project, { role_id: id, repositories }: ApiRoleRequest): Promise<Result<Assignment, ApiReply>> {
+async function readAssignment(
+  context: Context,
+  project: Project,
+  { role_id: id, repositories }: ApiRoleRequest,
+): Promise<Result<Assignment, ApiReply>> {
   const role = memberRoleOf(id);
-  if (typeof role === "number" && (await read(context, (reader) => findCustomRole(reader, id))) === null) {
+  if (
+    typeof role === "number" &&
+    (await read(context, (reader) => findCustomRole(reader, id))) === null
+  ) {
     const known = Object.entries(roleIds).map(([name, number]) => `${number} (${name})`);
-    return err(failed("bad-request", `role_id must be one of ${known.join(", ")}, or the id of a custom role`));
+    return err(
+      failed(
+        "bad-request",
+        `role_id must be one of ${known.join(", ")}, or the id of a custom role`,
+      ),
+    );
   }
   if (repositories === undefined) return ok({ role });
   const limit = parseRepositoryLimit(repositories, project.name);
-  return limit.ok ? ok({ role, repositories: limit.value }) : err(failed("bad-request", limit.error));
+  return limit.ok
+    ? ok({ role, repositories: limit.value })
+    : err(failed("bad-request", limit.error));
 }
 
 async function get(context: Context, request: ApiRequest<MemberParams>): Promise<ApiReply> {
@@ -279,8 +301,13 @@ async function update(
   const member = memberOfId(request.params.member);
   if (!isSequenceNumber(idOf(member))) return unknownMember(project.name);
   const change = { ...changeBy(context, request), ...member, ...wanted.value };
-  const changed = await setMemberRole(context.store, change, async (reader, current) =>
-    (await denyAssignment(reader, identity, project, { ...current, ...wanted.value })) ?? denyMemberChange(reader, identity, project, current));
+  const changed = await setMemberRole(
+    context.store,
+    change,
+    async (reader, current) =>
+      (await denyAssignment(reader, identity, project, { ...current, ...wanted.value })) ??
+      denyMemberChange(reader, identity, project, current),
+  );
   return changed.ok ? reply(200, null) : memberFailed(changed.error, change.project);
 }
 
@@ -289,7 +316,10 @@ async function remove(context: Context, request: ApiRequest<MemberParams>): Prom
   const { identity } = request;
   // As in Harbor, a robot that removes departed people needs no access to the project's content.
   const removed = await removeMember(context.store, change, async (reader, current) =>
-    identity.type === "robot" ? null : denyMemberChange(reader, identity, projectIn(request), current));
+    identity.type === "robot"
+      ? null
+      : denyMemberChange(reader, identity, projectIn(request), current),
+  );
   return removed.ok ? reply(200, null) : memberFailed(removed.error, change.project);
 }
 
@@ -302,7 +332,10 @@ function unknownMember(project: string): ApiReply {
   return failed("not-found", `member not found in project ${project}`);
 }
 
-function memberFailed(failure: MemberFailure | CommitFailure | ApiReply, project: string): ApiReply {
+function memberFailed(
+  failure: MemberFailure | CommitFailure | ApiReply,
+  project: string,
+): ApiReply {
   if ("status" in failure) return failure;
   switch (failure.code) {
     case "project-unknown":

@@ -173,7 +173,11 @@ export async function listGroupMemberships(
 }
 
 /** Returns the first projects in which a member has the role. No index exists, so it reads all members. */
-export async function findProjectsWithRole(reader: Reader, role: MemberRole, limit: number): Promise<string[]> {
+export async function findProjectsWithRole(
+  reader: Reader,
+  role: MemberRole,
+  limit: number,
+): Promise<string[]> {
   const projects = new Set<string>();
   for (let range = allMembersRange(); ; ) {
     const entries = await reader.scan(range, { limit: membersMax });
@@ -238,7 +242,8 @@ export function addMember(
   what: Change,
 ): Promise<Result<null, MemberFailure | CommitFailure>> {
   return runTransaction<null, MemberFailure>(store, async (transaction, attempt) => {
-    if (attempt.isRetry) await transaction.lock([projectKey(what.project), ...roleKeys(what)], { hot: true });
+    if (attempt.isRetry)
+      await transaction.lock([projectKey(what.project), ...roleKeys(what)], { hot: true });
     if (!(await lockRole(transaction, what))) return err({ code: "role-unknown" });
     const entity = await findEntity(transaction, what);
     if (entity === null) return err({ code: "userId" in what ? "user-unknown" : "group-unknown" });
@@ -260,9 +265,14 @@ export function addMember(
 }
 
 /** Without `repositories` the limit stays unchanged. An empty list removes it. */
-export function setMemberRole<Refusal = never>(store: Store, what: Change, guard?: Guard<Refusal>): Promise<Result<null, MemberFailure | CommitFailure | Refusal>> {
+export function setMemberRole<Refusal = never>(
+  store: Store,
+  what: Change,
+  guard?: Guard<Refusal>,
+): Promise<Result<null, MemberFailure | CommitFailure | Refusal>> {
   return runTransaction<null, MemberFailure | Refusal>(store, async (transaction, attempt) => {
-    if (attempt.isRetry) await transaction.lock([keysOf(what)[0], ...roleKeys(what)], { hot: true });
+    if (attempt.isRetry)
+      await transaction.lock([keysOf(what)[0], ...roleKeys(what)], { hot: true });
     const value = await readMembership(transaction, what);
     if (value === null) return err({ code: "member-unknown" });
     const {
@@ -284,7 +294,11 @@ export function setMemberRole<Refusal = never>(store: Store, what: Change, guard
   });
 }
 
-export function removeMember<Refusal = never>(store: Store, what: Removal, guard?: Guard<Refusal>): Promise<Result<null, MemberFailure | CommitFailure | Refusal>> {
+export function removeMember<Refusal = never>(
+  store: Store,
+  what: Removal,
+  guard?: Guard<Refusal>,
+): Promise<Result<null, MemberFailure | CommitFailure | Refusal>> {
   return runTransaction<null, MemberFailure | Refusal>(store, async (transaction, attempt) => {
     const value = await readMembership(transaction, what);
     if (value === null) return attempt.mayBeDone ? ok(null) : err({ code: "member-unknown" });

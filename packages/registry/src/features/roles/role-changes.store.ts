@@ -32,7 +32,11 @@ interface By {
   readonly nowMs: number;
 }
 
-export function createRole(store: Store, fields: RoleFields, by: By): Promise<Result<CustomRole, RoleFailure>> {
+export function createRole(
+  store: Store,
+  fields: RoleFields,
+  by: By,
+): Promise<Result<CustomRole, RoleFailure>> {
   return runTransaction<CustomRole, RoleFailure>(store, async (transaction, attempt) => {
     await transaction.lock([settingKey(sequence)], { hot: true });
     const roles = await listCustomRoles(transaction);
@@ -46,14 +50,20 @@ export function createRole(store: Store, fields: RoleFields, by: By): Promise<Re
   });
 }
 
-export function updateRole(store: Store, id: number, fields: Partial<RoleFields>, by: By): Promise<Result<CustomRole, RoleFailure>> {
+export function updateRole(
+  store: Store,
+  id: number,
+  fields: Partial<RoleFields>,
+  by: By,
+): Promise<Result<CustomRole, RoleFailure>> {
   return runTransaction<CustomRole, RoleFailure>(store, async (transaction) => {
     await transaction.lock([settingKey(sequence)], { hot: true });
     const roles = await listCustomRoles(transaction);
     const before = roles.find((each) => each.id === id);
     if (before === undefined) return err({ code: "role-unknown" });
     const role = { ...before, ...fields };
-    if (roles.some((each) => each.name === role.name && each.id !== id)) return err({ code: "role-exists", name: role.name });
+    if (roles.some((each) => each.name === role.name && each.id !== id))
+      return err({ code: "role-exists", name: role.name });
     if (!hasFields(before, fields)) write(transaction, "update", role, by);
     return ok(role);
   });
@@ -74,7 +84,12 @@ function hasFields(role: CustomRole, fields: Partial<RoleFields>): boolean {
   return JSON.stringify({ ...role, ...fields }) === JSON.stringify(role);
 }
 
-function write(transaction: Transaction, operation: "create" | "update" | "delete", role: CustomRole, by: By): void {
+function write(
+  transaction: Transaction,
+  operation: "create" | "update" | "delete",
+  role: CustomRole,
+  by: By,
+): void {
   if (operation === "delete") transaction.delete(roleKey(role.id));
   else transaction.put(roleKey(role.id), encodeJson(roleVersion, role));
   const outbox = createOutbox(transaction, { actor: by.actor, occurredMs: by.nowMs });

@@ -24,9 +24,13 @@ export async function findCustomRole(reader: Reader, id: number): Promise<Custom
 /** Ordered by name. */
 export async function listCustomRoles(reader: Reader): Promise<CustomRole[]> {
   const entries = await reader.scan(under(prefix), { limit: customRolesMax });
-  return entries.map(({ value }) => decodeJson<CustomRole>(value, roleVersion)).sort((a, b) => (a.name < b.name ? -1 : 1));
+  return entries
+    .map(({ value }) => decodeJson<CustomRole>(value, roleVersion))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 export async function findRoleName(reader: Reader, role: MemberRole): Promise<string> {
-  return typeof role === "string" ? role : ((await findCustomRole(reader, role))?.name ?? String(role));
+  return typeof role === "string"
+    ? role
+    : ((await findCustomRole(reader, role))?.name ?? String(role));
 }

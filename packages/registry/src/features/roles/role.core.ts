@@ -26,6 +26,7 @@ export function permissionsProblem(permissions: readonly string[]): string | nul
   const unknown = permissions.find((each) => !roleCatalogue.has(each));
   if (unknown === undefined) return null;
   const similar = [...roleCatalogue].filter((each) => each.startsWith(`${unknown.split(":")[0]}:`));
-  const remedy = similar.length > 0 ? `use ${similar.join(", ")}` : "to list all, run: sampan role show admin";
+  const remedy =
+    similar.length > 0 ? `use ${similar.join(", ")}` : "to list all, run: sampan role show admin";
   return `a role cannot have the permission "${unknown}"; ${remedy}`;
 }

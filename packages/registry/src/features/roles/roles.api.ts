@@ -10,10 +10,26 @@ import { commitFailed, failed } from "../../management/failure.ts";
 import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { read, reply } from "../../management/route.ts";
-import { type ApiRole, type ApiRoleChange, arrayOf, builtInRoleOf, customRolesMax, newRoleSchema, roleChangeSchema, roleSchema, withImpliedPermissions } from "../../schema/index.ts";
+import {
+  type ApiRole,
+  type ApiRoleChange,
+  arrayOf,
+  builtInRoleOf,
+  customRolesMax,
+  newRoleSchema,
+  roleChangeSchema,
+  roleSchema,
+  withImpliedPermissions,
+} from "../../schema/index.ts";
 import { findPermissions } from "../members/roles.store.ts";
 import { type CustomRole, permissionsProblem, roleNameProblem } from "./role.core.ts";
-import { createRole, deleteRole, type RoleFailure, type RoleFields, updateRole } from "./role-changes.store.ts";
+import {
+  createRole,
+  deleteRole,
+  type RoleFailure,
+  type RoleFields,
+  updateRole,
+} from "./role-changes.store.ts";
 import { listCustomRoles } from "./role-records.store.ts";
 
 const all = "/api/v2.0/roles";
@@ -21,17 +37,60 @@ const one = `${all}/:role`;
 /** Only administrators have this permission. */
 const access = { system: "configuration:update" } as const;
 
-const params = { type: "object", required: ["role"], properties: { role: { type: "integer", minimum: 1 } } } as const;
+const params = {
+  type: "object",
+  required: ["role"],
+  properties: { role: { type: "integer", minimum: 1 } },
+} as const;
 type Params = XStatic<typeof params>;
 
-const query = { type: "object", required: ["page", "page_size"], properties: { page: pageQuery.page, page_size: pageQuery.page_size } } as const;
+const query = {
+  type: "object",
+  required: ["page", "page_size"],
+  properties: { page: pageQuery.page, page_size: pageQuery.page_size },
+} as const;
 
 export const roleRoutes: readonly Route[] = [
-  { operation: "sampanListRoles", method: "GET", path: all, access: "user", schema: { query, reply: arrayOf(roleSchema) }, handle: list },
-  { operation: "sampanCreateRole", method: "POST", path: all, access, schema: { body: newRoleSchema, reply: roleSchema }, handle: create },
-  { operation: "sampanGetRole", method: "GET", path: one, access: "user", schema: { params, reply: roleSchema }, handle: get },
-  { operation: "sampanUpdateRole", method: "PUT", path: one, access, schema: { params, body: roleChangeSchema, reply: roleSchema }, handle: update },
-  { operation: "sampanDeleteRole", method: "DELETE", path: one, access, schema: { params }, handle: remove },
+  {
+    operation: "sampanListRoles",
+    method: "GET",
+    path: all,
+    access: "user",
+    schema: { query, reply: arrayOf(roleSchema) },
+    handle: list,
+  },
+  {
+    operation: "sampanCreateRole",
+    method: "POST",
+    path: all,
+    access,
+    schema: { body: newRoleSchema, reply: roleSchema },
+    handle: create,
+  },
+  {
+    operation: "sampanGetRole",
+    method: "GET",
+    path: one,
+    access: "user",
+    schema: { params, reply: roleSchema },
+    handle: get,
+  },
+  {
+    operation: "sampanUpdateRole",
+    method: "PUT",
+    path: one,
+    access,
+    schema: { params, body: roleChangeSchema, reply: roleSchema },
+    handle: update,
+  },
+  {
+    operation: "sampanDeleteRole",
+    method: "DELETE",
+    path: one,
+    access,
+    schema: { params },
+    handle: remove,
+  },
 ];
 
 const builtIn = [
@@ -56,9 +115,15 @@ async function readRoles(context: Context): Promise<ApiRole[]> {
   return [...builtIn, ...(await read(context, listCustomRoles)).map(apiRole)];
 }
 
-async function list(context: Context, request: ApiRequest<unknown, XStatic<typeof query>>): Promise<ApiReply> {
+async function list(
+  context: Context,
+  request: ApiRequest<unknown, XStatic<typeof query>>,
+): Promise<ApiReply> {
   const roles = await readRoles(context);
-  return pagedReply(request.url, request.query, { total: roles.length, body: pageOf(roles, request.query) });
+  return pagedReply(request.url, request.query, {
+    total: roles.length,
+    body: pageOf(roles, request.query),
+  });
 }
 
 async function get(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
@@ -66,16 +131,26 @@ async function get(context: Context, request: ApiRequest<Params>): Promise<ApiRe
   return role ? reply(200, role) : roleFailed({ code: "role-unknown" });
 }
 
-async function create(context: Context, request: ApiRequest<unknown, unknown, ApiRoleChange>): Promise<ApiReply> {
+async function create(
+  context: Context,
+  request: ApiRequest<unknown, unknown, ApiRoleChange>,
+): Promise<ApiReply> {
   const fields = parseFields(request.body);
   if (!fields.ok) return fields.error;
   const role = { name: "", description: "", permissions: [], ...fields.value };
   const created = await createRole(context.store, role, changeBy(context, request));
   if (!created.ok) return roleFailed(created.error);
-  return { status: 201, headers: { Location: `${all}/${created.value.id}` }, body: apiRole(created.value) };
+  return {
+    status: 201,
+    headers: { Location: `${all}/${created.value.id}` },
+    body: apiRole(created.value),
+  };
 }
 
-async function update(context: Context, request: ApiRequest<Params, unknown, ApiRoleChange>): Promise<ApiReply> {
+async function update(
+  context: Context,
+  request: ApiRequest<Params, unknown, ApiRoleChange>,
+): Promise<ApiReply> {
   const id = request.params.role;
   if (builtInRoleOf(id)) return builtInRefusal(id, "change");
   const fields = parseFields(request.body);
@@ -83,7 +158,10 @@ async function update(context: Context, request: ApiRequest<Params, unknown, Api
   const permissions = new Set(fields.value.permissions);
   const before = await read(context, (reader) => findPermissions(reader, id));
   if (administers({ permissions }) && [...permissions].some((each) => !before.has(each))) {
-    const denied = denyIfExpiring(request.identity, "add permissions to a role that manages members or robots");
+    const denied = denyIfExpiring(
+      request.identity,
+      "add permissions to a role that manages members or robots",
+    );
     if (denied !== null) return denied;
   }
   const updated = await updateRole(context.store, id, fields.value, changeBy(context, request));
@@ -97,9 +175,15 @@ async function remove(context: Context, request: ApiRequest<Params>): Promise<Ap
   return deleted.ok ? reply(200, null) : roleFailed(deleted.error);
 }
 
-function parseFields({ name, description, permissions }: ApiRoleChange): Result<Partial<RoleFields>, ApiReply> {
+function parseFields({
+  name,
+  description,
+  permissions,
+}: ApiRoleChange): Result<Partial<RoleFields>, ApiReply> {
   const ofName = name === undefined ? null : roleNameProblem(name);
-  const problem = ofName ? `the role name "${name}" ${ofName}` : permissions && permissionsProblem(permissions);
+  const problem = ofName
+    ? `the role name "${name}" ${ofName}`
+    : permissions && permissionsProblem(permissions);
   if (problem) return err(failed("bad-request", problem));
   return ok({
     ...(name !== undefined && { name }),

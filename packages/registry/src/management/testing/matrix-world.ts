@@ -238,7 +238,9 @@ export async function makeRobot(
 
 /** Creates a member of the private project. The result sets its role's permissions and returns its login. */
 export async function makeCustomMember({ store, addUser, team }: MatrixWorld) {
-  const { id: role } = value(await createRole(store, { name: "custom", description: "", permissions: [] }, by));
+  const { id: role } = value(
+    await createRole(store, { name: "custom", description: "", permissions: [] }, by),
+  );
   const { id: userId, authorization } = await addUser("custom");
   value(await addMember(store, { project: team.name, userId, role, ...by }));
   return async (permissions: readonly string[]) => {

@@ -146,7 +146,9 @@ function managementRequest(
     ...(path.includes("/retentions/") ? { policy: retention } : {}),
     ...sample?.params,
   };
-  const filled = path.replace("*", "charts/app-1.0.0.tgz").replace(/:(\w+)/g, (_, name) => String(params[name] ?? 999_999));
+  const filled = path
+    .replace("*", "charts/app-1.0.0.tgz")
+    .replace(/:(\w+)/g, (_, name) => String(params[name] ?? 999_999));
   const query = sample?.query ?? queryOf(schema.query);
   const body = sample?.body ?? (schema.body === undefined ? undefined : smallest(schema.body));
   return {
