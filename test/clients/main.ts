@@ -18,6 +18,7 @@ import { docker } from "./registry/docker.ts";
 import { goClient } from "./registry/go-client.ts";
 import { harborCli } from "./registry/harbor-cli.ts";
 import { helm } from "./registry/helm.ts";
+import { helmRepository } from "./registry/helm-repository.ts";
 import { oras } from "./registry/oras.ts";
 import { podman } from "./registry/podman.ts";
 import { regctl } from "./registry/regctl.ts";
@@ -42,7 +43,7 @@ import { undo } from "./trust/undo.ts";
 const parts: Readonly<Record<string, readonly Client[]>> = {
   registry: [
     ...[skopeo, podman, buildah, ctr, cri, docker],
-    ...[crane, oras, helm, regctl],
+    ...[crane, oras, helm, helmRepository, regctl],
     ...[goClient, harborCli],
     chart,
   ],

@@ -10,6 +10,7 @@ import { limitFlow } from "./limit-flow.ts";
 import { operationFlows } from "./operation-flows.ts";
 import { reportFlow } from "./report-flow.ts";
 import { retentionFlow } from "./retention-flow.ts";
+import { roleFlow } from "./role-flow.ts";
 import { routingFlow } from "./routing-flow.ts";
 import { tours } from "./tour.ts";
 import { undoFlows } from "./undo-flows.ts";
@@ -38,6 +39,7 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
     ...undoFlows,
     webhookFlow,
     limitFlow,
+    roleFlow,
     untrustedText,
     ...usability,
     reportFlow,

@@ -98,6 +98,7 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
     ["/admin/security/signers", "platform-key"],
     ["/admin/users", "developer@example.com"],
     ["/admin/groups", "No groups"],
+    ["/admin/roles", "Limited guest"],
     ["/admin/authentication", "Login provider"],
     ["/admin/robots", "deployer"],
     ["/admin/registries", "Healthy"],

@@ -27,16 +27,20 @@ interface Helm {
   refused(...args: string[]): Promise<void>;
 }
 
-async function prepare(bench: Bench): Promise<readonly Check[]> {
-  const { host, publicProject, authority, username, password } = bench.registry;
-  const { folder } = bench;
-  const environment = {
+export function helmEnvironment(folder: string): Record<string, string> {
+  return {
     HELM_REGISTRY_CONFIG: join(folder, "registry.json"),
     HELM_CACHE_HOME: join(folder, "cache"),
     HELM_CONFIG_HOME: join(folder, "config"),
     HELM_DATA_HOME: join(folder, "data"),
     DOCKER_CONFIG: join(folder, "docker"),
   };
+}
+
+async function prepare(bench: Bench): Promise<readonly Check[]> {
+  const { host, publicProject, authority, username, password } = bench.registry;
+  const { folder } = bench;
+  const environment = helmEnvironment(folder);
   const options = authority === null ? ["--plain-http"] : ["--ca-file", authority];
   const tool: Helm = {
     charts: `oci://${host}/${publicProject}/helm`,

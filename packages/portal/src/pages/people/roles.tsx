@@ -52,7 +52,10 @@ export function RoleInput(props: {
                 value={String(role.id)}
                 label={textOf(role).name}
                 description={textOf(role).description}
-                disabled={!props.isLimited && !role.permissions.every(can)}
+                disabled={
+                  !props.isLimited &&
+                  !role.permissions.every((each) => can(each as `${string}:${string}`))
+                }
               />
             ))}
           </Stack>
