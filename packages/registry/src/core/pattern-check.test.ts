@@ -14,7 +14,7 @@ function checkRefused(scope: PatternScope, cases: Readonly<Record<string, string
     const problem = patternProblem(text, scope) ?? "";
     assert.ok(problem.includes(`"${text}"`), `${text} was accepted`);
     assert.equal(/; use "([^"]*)"/.exec(problem)?.[1] ?? null, expected, problem);
-    const literal = /, or "([^"]*)" to match it literally$/.exec(problem)?.[1];
+    const literal = /, or "([^"]*)" to match it literally/.exec(problem)?.[1];
     if (literal !== undefined) assert.equal(patternProblem(literal, scope), null);
   }
 }

@@ -16,6 +16,8 @@ import {
   withoutProject,
   wordsInClass,
 } from "./pattern-repair.ts";
+import { regexFault } from "./regex-check.ts";
+import { literalStart, markOf, parseSelector } from "./selector.ts";
 
 export interface PatternScope extends NameScope {
   /** Existing names. They matter only if `isInDoubt` returns true. */
@@ -39,8 +41,53 @@ const nouns: Readonly<Record<NameKind, string>> = {
 
 /** Returns a message that names the pattern, its fault and the remedy, or null if it is sound. */
 export function patternProblem(text: string, scope: PatternScope): string | null {
+  if (text.length > patternCharsMax || scope.kind === "vulnerability")
+    return doublestarProblem(text, scope);
+  if (/(?:^|[\s{,"'])(?:regexp?|semver) ?:/i.test(text)) {
+    const fault = markedFault(text, scope);
+    return fault && `the ${nouns[scope.kind]} pattern "${text}" ${fault}`;
+  }
+  const problem = doublestarProblem(text, scope);
+  if (problem === null) return null;
+  const isSound = (marked: string) => markedFault(marked, scope) === null;
+  const range = `semver:${text.replace(/^\{(.*)\}$/, "$1")}`;
+  if (/^\{?[<>=~^]/.test(text) && !text.includes("*") && isSound(range)) {
+    return `the tag pattern "${text}" is a version range without its mark; use "${range}"`;
+  }
+  const regex = `regex:${text.replace(/^\/(.+)\/$/, "$1")}`;
+  const isRegex = regexSyntax.test(text) || text.includes(".*");
+  return isRegex && isSound(regex)
+    ? `${problem}; for a regular expression, write "${regex}"`
+    : problem;
+}
+
+function markedFault(text: string, scope: PatternScope): string | null {
+  const marked = markOf(text);
+  if (marked === null)
+    return "must start with regex: or semver: in lower case, outside any list or quotes";
+  if (marked.mark === "semver" && scope.kind !== "tag")
+    return "is a version range, which selects only tags";
+  const parsed = parseSelector(text);
+  if (!parsed.ok) return `is invalid: ${parsed.error}`;
+  if (marked.mark === "semver") return null;
+  const prefix = doubtfulPrefix(marked.body, scope);
+  if (prefix !== undefined && !scope.names?.some(parsed.value)) {
+    return `starts with ${prefix}/, which patterns omit; remove it, or write (${prefix})/ if you mean it`;
+  }
+  return regexFault(marked.body, nouns[scope.kind]);
+}
+
+function doubtfulPrefix(expression: string, { project, host }: PatternScope): string | undefined {
+  return [project, host].find((each) => each && literalStart(expression).startsWith(`${each}/`));
+}
+
+/** Like `patternProblem`, for a pattern that can have only wildcards. */
+export function doublestarProblem(text: string, scope: PatternScope): string | null {
   if (text.length > patternCharsMax) {
     return `a ${nouns[scope.kind]} pattern must have at most ${patternCharsMax} characters`;
+  }
+  if (markOf(text) !== null) {
+    return `the ${nouns[scope.kind]} pattern "${text}" can have only wildcards here, such as * and {a,b}`;
   }
   const fault = faultOf(text, scope);
   if (fault === null) return null;
@@ -60,6 +107,8 @@ function advise(guess: string, isWider: boolean): string {
 
 /** Returns true if the existing names decide whether the pattern has a problem. */
 export function isInDoubt(text: string, scope: PatternScope): boolean {
+  const marked = markOf(text);
+  if (marked !== null) return doubtfulPrefix(marked.body, scope) !== undefined;
   return alternativesOf(text).some((each) => doubtOf(each, scope) !== null);
 }
 
@@ -70,7 +119,7 @@ function alternativesOf(text: string): readonly string[] {
 
 /** In a class without escapes, `+` and `|` are only members. */
 const plainClass = /\[[^\]\\[:]+\](?!\{)/g;
-const isRegexCause = "is a regular expression, which patterns do not support";
+const isRegexCause = "is a regular expression, not a wildcard pattern";
 
 function faultOf(text: string, scope: PatternScope): Fault | null {
   const { kind, names = [] } = scope;

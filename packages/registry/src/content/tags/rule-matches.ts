@@ -2,9 +2,10 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { type Selector, selects } from "../../core/doublestar.ts";
+import type { Selector } from "../../core/doublestar.ts";
 import { isInDoubt, type PatternScope, patternProblem } from "../../core/pattern-check.ts";
 import type { ProjectName } from "../../core/project-name.ts";
+import { selects } from "../../core/selector.ts";
 import { listRepositoryNames } from "../repositories/repositories.ts";
 import { listTags } from "./tags.ts";
 
@@ -26,15 +27,24 @@ export interface RuleMatches {
 const namesMax = 10_000;
 const repositoriesMax = 1_000;
 const tagsMax = 10_000;
+/** The count pauses after this many tags, so that a costly expression does not starve other requests. */
+const tagsTogether = 200;
 
 /** Without a project, the repository patterns match full names. */
 export async function countMatches(
   reader: Snapshot,
   project: ProjectName | null,
   rule: RuleSelectors,
+  pause: () => Promise<void> = async () => {},
 ): Promise<RuleMatches> {
   const { repositories, tags, isComplete } = await readTags(reader, project, rule.repositories);
-  return { repositories, tags: tags.filter(passesAll(rule.tags)).length, isComplete };
+  const passes = passesAll(rule.tags);
+  let matches = 0;
+  for (let start = 0; start < tags.length; start += tagsTogether) {
+    if (start > 0) await pause();
+    matches += tags.slice(start, start + tagsTogether).filter(passes).length;
+  }
+  return { repositories, tags: matches, isComplete };
 }
 
 /**

@@ -3,7 +3,8 @@
 // tag is always allowed.
 
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import { type Selector, selects } from "../../core/doublestar.ts";
+import type { Selector } from "../../core/doublestar.ts";
+import { type Matcher, parseSelector } from "../../core/selector.ts";
 
 /** Per project, as in Harbor. */
 export const immutableRulesMax = 15;
@@ -21,8 +22,14 @@ export function rulesFor(
   repository: RepositoryName,
 ): readonly ((tag: Tag) => boolean)[] {
   const name = repository.slice(repository.indexOf("/") + 1);
-  const own = rules.filter((rule) => !rule.disabled && selects(rule.repositories)(name));
-  return own.map((rule) => selects(rule.tags));
+  const own = rules.filter((rule) => !rule.disabled && protects(rule.repositories)(name));
+  return own.map((rule) => protects(rule.tags));
+}
+
+/** A pattern that cannot be parsed protects every name. */
+function protects({ pattern, excludes }: Selector): Matcher {
+  const parsed = parseSelector(pattern);
+  return (name) => !parsed.ok || parsed.value(name) !== excludes;
 }
 
 /** Returns the rule's selectors as lists, as other kinds of rule have them. */

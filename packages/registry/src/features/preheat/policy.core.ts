@@ -1,8 +1,8 @@
 // Preheat policies, and the three JSON strings in which Harbor's API carries their settings.
 
 import type { Result } from "@sampan/env";
-import { parsePattern } from "../../core/doublestar.ts";
 import type { ProjectName } from "../../core/project-name.ts";
+import { parseSelector } from "../../core/selector.ts";
 import { invalid } from "./instance.core.ts";
 
 export type Trigger =
@@ -108,7 +108,7 @@ function parseFilters(text: string): Result<Selection, string> {
     }
     if (typeof value !== "string") return invalid(`the ${type} filter must be a string`);
     if (values.has(type)) return invalid(`there is more than one ${type} filter; use {a,b}`);
-    const pattern = type === "label" || value.trim() === "" ? null : parsePattern(value.trim());
+    const pattern = type === "label" || value.trim() === "" ? null : parseSelector(value.trim());
     if (pattern?.ok === false) return invalid(`invalid ${type} filter: ${pattern.error}`);
     values.set(type, value.trim());
   }

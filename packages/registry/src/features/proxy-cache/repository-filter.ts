@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { err, errorMessage, ok, type Result } from "@sampan/env";
 import { matchesPattern, parsePattern, patternCharsMax } from "../../core/doublestar.ts";
-import { patternProblem } from "../../core/pattern-check.ts";
+import { doublestarProblem } from "../../core/pattern-check.ts";
 import type { ProjectMetadata } from "../projects/projects.store.ts";
 
 export type RepositoryFilter = (name: string) => boolean;
@@ -41,7 +41,7 @@ export function filterChangeProblem(
   if (!parsed.ok) return parsed.error;
   if (!isNew) return null;
   const problem =
-    kind === "regex" ? regexProblem(text) : patternProblem(text, { kind: "repository" });
+    kind === "regex" ? regexProblem(text) : doublestarProblem(text, { kind: "repository" });
   return problem === null ? null : `invalid proxy_cache_filter_pattern: ${problem}`;
 }
 

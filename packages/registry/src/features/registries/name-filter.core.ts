@@ -2,6 +2,7 @@
 
 import type { Result } from "@sampan/env";
 import { matchesPattern, parsePattern } from "../../core/doublestar.ts";
+import { literalStart, markOf, parseSelector } from "../../core/selector.ts";
 
 export interface NameFilter {
   /** The alternatives without wildcards. */
@@ -14,8 +15,18 @@ export interface NameFilter {
   matches(name: string): boolean;
 }
 
+const parentOf = (prefix: string): string => prefix.split("/").slice(0, -1).join("/");
+
 /** An empty pattern matches every name. */
 export function parseNameFilter(text: string): Result<NameFilter, string> {
+  const marked = markOf(text);
+  if (marked !== null) {
+    const parsed = parseSelector(text);
+    const parents = [parentOf(literalStart(marked.body))];
+    return parsed.ok
+      ? { ok: true, value: { literals: [], parents, matches: parsed.value } }
+      : parsed;
+  }
   const pattern = parsePattern(text === "" ? "**" : text);
   if (!pattern.ok) return pattern;
   const literals = new Set<string>();
@@ -27,7 +38,7 @@ export function parseNameFilter(text: string): Result<NameFilter, string> {
       prefix += term.character;
     }
     if (prefix.length === terms.length) literals.add(prefix);
-    else parents.add(prefix.split("/").slice(0, -1).join("/"));
+    else parents.add(parentOf(prefix));
   }
   const matches = (name: string) => matchesPattern(pattern.value, name);
   return { ok: true, value: { literals: [...literals], parents: [...parents], matches } };

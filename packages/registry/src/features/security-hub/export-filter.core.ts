@@ -1,7 +1,7 @@
 // The filters of a CSV export.
 
 import type { Result } from "@sampan/env";
-import { matchesPattern, type Pattern, parsePattern } from "../../core/doublestar.ts";
+import { type Matcher, markOf, parseSelector } from "../../core/selector.ts";
 import type { ReportedFinding } from "../scanning/scan.core.ts";
 
 export interface ExportFilter {
@@ -18,6 +18,7 @@ type Field = (typeof fields)[number];
 
 /** No name contains a comma, so a list without braces would silently select nothing. */
 export function exportPattern(text: string): string {
+  if (markOf(text) !== null) return text;
   return text.includes(",") && !/^\{[^{}]*\}$/.test(text) ? `{${text}}` : text || "**";
 }
 
@@ -25,22 +26,21 @@ export function exportPattern(text: string): string {
 export function parseExportFilter(
   criteria: Readonly<Record<Field, string>>,
 ): Result<ExportFilter, string> {
-  const patterns: Partial<Record<Field, Pattern>> = {};
+  const patterns: Partial<Record<Field, Matcher>> = {};
   for (const field of fields) {
     const text = criteria[field];
     if (text === "") continue;
-    const pattern = parsePattern(exportPattern(text));
+    const pattern = parseSelector(exportPattern(text));
     if (!pattern.ok) return { ok: false, error: `invalid ${field}: ${pattern.error}` };
     patterns[field] = pattern.value;
   }
   const { repositories, tags, cveIds } = patterns;
   const filter: ExportFilter = {
-    hasRepository: (name) => repositories === undefined || matchesPattern(repositories, name),
+    hasRepository: (name) => repositories === undefined || repositories(name),
     // As in Harbor, `**` also selects untagged images.
-    hasTag:
-      tags === undefined || criteria.tags === "**" ? null : (tag) => matchesPattern(tags, tag),
+    hasTag: tags === undefined || criteria.tags === "**" ? null : tags,
     hasFinding: ({ id, aliases }) =>
-      cveIds === undefined || [id, ...aliases].some((name) => matchesPattern(cveIds, name)),
+      cveIds === undefined || [id, ...aliases].some((name) => cveIds(name)),
   };
   return { ok: true, value: filter };
 }

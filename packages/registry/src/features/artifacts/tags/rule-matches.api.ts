@@ -42,8 +42,9 @@ async function count(
     tags: selectorsOf(query.tags, query.except_tags),
   };
   const name = project?.name ?? null;
+  const pause = () => context.env.clock.sleep(1);
   return read(context, async (reader) => {
-    const { tags, repositories, isComplete } = await countMatches(reader, name, rule);
+    const { tags, repositories, isComplete } = await countMatches(reader, name, rule, pause);
     const problem = await findRuleProblem(reader, name, rule);
     const body: ApiRuleMatches = { tags, repositories, complete: isComplete };
     return reply(200, problem === null ? body : { ...body, problem });
