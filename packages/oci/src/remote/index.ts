@@ -33,7 +33,13 @@ export type { MountCache, MountCandidates } from "./mount-cache.ts";
 export { createMountCache } from "./mount-cache.ts";
 export { openConnection } from "./open-connection.ts";
 export type { PlatformChoice } from "./platform.ts";
-export { choosePlatform, formatPlatform, parsePlatform, platformsOf } from "./platform.ts";
+export {
+  choosePlatform,
+  formatPlatform,
+  parsePlatform,
+  platformOfConfig,
+  platformsOf,
+} from "./platform.ts";
 export type { PullReportStore, ReportFailure, UnsentPull } from "./pull-reports.ts";
 export {
   intervalMsMax as pullReportIntervalMsMax,

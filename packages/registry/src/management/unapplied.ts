@@ -6,13 +6,17 @@ import type { ApiReply } from "./route.ts";
 const warningsMax = 8;
 const warningCharsMax = 200;
 
-export function withWarnings(reply: ApiReply, texts: readonly (string | false)[]): ApiReply {
+export function withWarnings(
+  reply: ApiReply,
+  texts: readonly (string | false)[],
+  prefix = "not applied",
+): ApiReply {
   const added = texts
     .filter((text) => text !== false)
     .slice(0, warningsMax)
     // A text may contain a key from the request.
     .map((text) => text.slice(0, warningCharsMax).replace(/[^ -~]|["\\]/g, "?"))
-    .map((text) => `299 - "not applied: ${text}"`);
+    .map((text) => `299 - "${prefix}: ${text}"`);
   if (added.length === 0) return reply;
   const before = reply.headers?.["Warning"] ?? [];
   return { ...reply, headers: { ...reply.headers, Warning: [before, added].flat().join(", ") } };

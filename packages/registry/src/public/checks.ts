@@ -4,7 +4,12 @@ export { newPasswordWeakness } from "../auth/passwords.ts";
 export { robotNameGrammar } from "../auth/robot-login.ts";
 export { robotSecretWeakness } from "../auth/robot-secrets.ts";
 export { normalizeDn } from "../core/distinguished-name.ts";
-export { isInDoubt, type PatternScope, patternProblem } from "../core/pattern-check.ts";
+export {
+  doublestarProblem,
+  isInDoubt,
+  type PatternScope,
+  patternProblem,
+} from "../core/pattern-check.ts";
 export { parseProjectName } from "../core/project-name.ts";
 export { parseRepositoryLimit } from "../core/repository-limit.ts";
 export { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
@@ -34,6 +39,7 @@ export {
   newDraft as newRegistryDraft,
 } from "../features/registries/registry-draft.api.ts";
 export { parseRegistryUrl, registryTypes } from "../features/registries/registry-type.core.ts";
+export { parsePlatforms } from "../features/replication/policies/platforms.core.ts";
 export { parsePolicyRequest } from "../features/replication/policies/policy-request.api.ts";
 export { parseRules as parseRetentionRules } from "../features/retention/rules.api.ts";
 export { permissionsProblem, roleCatalogue, roleNameProblem } from "../features/roles/role.core.ts";

@@ -11,6 +11,11 @@ const integer = { type: "integer" } as const;
 export const replicationTriggerTypes = ["manual", "scheduled", "event_based"] as const;
 const triggerType = { type: "string", enum: replicationTriggerTypes } as const;
 
+/** What the author of a policy with platforms has to know. */
+export const platformsNotice =
+  "an index that loses platforms gets a new digest at the destination, and its signatures are not copied; " +
+  "the images of the chosen platforms keep their digests and their own signatures";
+
 const filterSchema = {
   type: "object",
   required: ["type", "value"],
@@ -66,6 +71,8 @@ export const replicationPolicySchema = {
       },
     },
     filters: { type: "array", items: filterSchema },
+    /** Not in Harbor. The platforms to copy, such as `linux/amd64`. Absent for all. */
+    platforms: { type: "array", items: text },
     replicate_deletion: flag,
     /** The older name of `replicate_deletion`. Both have the same value. */
     deletion: flag,
@@ -118,6 +125,8 @@ export const replicationPolicyRequestSchema = {
         properties: { type: textUpTo(32), value: {}, decoration: textUpTo(32) },
       },
     },
+    /** Not in Harbor. If omitted, the stored list stays. An empty list copies all platforms. */
+    platforms: { type: ["array", "null"], maxItems: 16, items: { type: "string", maxLength: 64 } },
     replicate_deletion: maybeFlag,
     deletion: maybeFlag,
     override: maybeFlag,
@@ -283,7 +292,7 @@ export const replicationDryRunSchema = {
           src_resource: text,
           dst_resource: text,
           digest: text,
-          /** The cause of an `error`. */
+          /** The cause of an `error`, or how the policy's platforms change the copy. */
           message: text,
         },
       },

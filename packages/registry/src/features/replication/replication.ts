@@ -67,7 +67,7 @@ export interface DryRunItem {
   readonly digest: string;
   /** `conflict`: the destination has another digest and the policy does not override. */
   readonly action: "copy" | "overwrite" | "conflict" | "error";
-  /** The cause of an `error`, or empty. */
+  /** The cause of an `error`, how the platforms change the copy, or empty. */
   readonly message: string;
 }
 

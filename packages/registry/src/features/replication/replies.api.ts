@@ -79,6 +79,7 @@ export function apiPolicy(
       trigger_settings: trigger.cron === undefined ? {} : { cron: trigger.cron },
     },
     filters: policy.filters.map(apiFilter),
+    ...(policy.platforms?.length ? { platforms: [...policy.platforms] } : {}),
     replicate_deletion: policy.deletion,
     deletion: policy.deletion,
     override: policy.override,

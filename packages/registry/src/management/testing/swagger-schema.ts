@@ -19,6 +19,8 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   CVEAllowlist: ["expiring_items", "reasons"],
   GeneralInfo: ["sampan_auth", "sampan_version"],
   ImmutableRule: ["problem"],
+  ReplicationPolicy: ["platforms"],
+  RetentionRule: ["labels", "exclude_labels", "expiry"],
   RetentionPolicy: ["unit"],
   RetentionExecution: ["status_message", "total", "retained", ...retentionCounts],
   RetentionExecutionTask: retentionCounts,

@@ -43,6 +43,8 @@ interface StoredRecord extends CopyRecord, Pick<Route, "source" | "host"> {
 type Presence = Found | "absent" | "unknown";
 
 const sweptAtOnce = 200;
+/** After more changes of the platforms, the oldest reduced index stays at the destination. */
+const reductionsMax = 8;
 
 /** The records of one repository at the destination. */
 export class CopyRecords {
@@ -69,6 +71,18 @@ export class CopyRecords {
         ? transaction.delete(key)
         : putRecord(transaction, key, { ...record, source, host, reference }),
     );
+  }
+
+  /** Links an index to the policy's reduced copy, so that a deletion of the index finds the copy. */
+  async noteReduction(index: Digest, reduced: Digest): Promise<void> {
+    const [link, copy] = await Promise.all([this.find(index), this.find(reduced)]);
+    if (copy === null || (copy.reducedFrom === index && link?.reductions?.includes(reduced)))
+      return;
+    const reductions = [...new Set([reduced, ...(link?.reductions ?? [])])].slice(0, reductionsMax);
+    await Promise.all([
+      this.save(index, { digest: reduced, reductions }),
+      this.save(reduced, { ...copy, reducedFrom: index }),
+    ]);
   }
 
   /**
@@ -187,8 +201,13 @@ export async function sweepCopies(
 }
 
 /** The tag that lists the referrers of a manifest may exist only at the destination. */
-async function isAtSource(reader: Reader, { source, reference }: StoredRecord): Promise<boolean> {
-  const digest: Digest | null = isDigest(reference) ? reference : subjectOfTag(reference);
+async function isAtSource(
+  reader: Reader,
+  { source, reference, reducedFrom }: StoredRecord,
+): Promise<boolean> {
+  const digest: Digest | null = isDigest(reference)
+    ? (reducedFrom ?? reference)
+    : subjectOfTag(reference);
   if (digest !== null && (await reader.get(manifestKey(source, digest))) !== null) return true;
   return !isDigest(reference) && (await reader.get(tagKey(source, reference as Tag))) !== null;
 }

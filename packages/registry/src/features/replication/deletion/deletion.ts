@@ -42,8 +42,12 @@ export async function replicateDeletion(
   ]);
   if (!head.ok) return head;
   const found = head.value;
+  if (found === null && record?.reductions)
+    return await deleteReductions(deletion, item, record.reductions);
   if (found === null) return await finishMissing(deletion, item, { record, depth });
-  if (item.sharedDigests.includes(found.digest)) {
+  const origin =
+    item.sharedDigests.length > 0 ? (await records.find(found.digest))?.reducedFrom : undefined;
+  if (item.sharedDigests.some((digest) => digest === found.digest || digest === origin)) {
     return ok("skipped: another source repository with this destination still has it");
   }
   // An accessory that is deleted with its subject has no event that names its digest.
@@ -79,6 +83,22 @@ export async function replicateDeletion(
 
 /** Sampan refuses to delete a referenced manifest, and deletes accessories with their subject. */
 const isSampan = (found: Found): boolean => found.pushedMs !== undefined;
+
+/** Deletes the reduced indexes that the destination has in place of the deleted one. */
+async function deleteReductions(
+  deletion: Deletion,
+  item: DeletionItem,
+  reductions: readonly Digest[],
+): Answer<string> {
+  const outcomes: string[] = [];
+  for (const digest of reductions) {
+    const deleted = await replicateDeletion(deletion, { ...item, reference: digest, digest });
+    if (!deleted.ok) return deleted;
+    outcomes.push(`${deleted.value} (the reduced index ${digest})`);
+  }
+  if (item.sharedDigests.length === 0) await deletion.records.save(item.reference, null);
+  return ok(outcomes.join("; "));
+}
 
 async function finishMissing(
   deletion: Deletion,

@@ -15,6 +15,10 @@ export interface CopyRecord {
   readonly isForeign?: boolean;
   /** The version that the policy gave to a foreign tag to spare it from a deletion. */
   readonly sparedVersion?: number;
+  /** Under the digest of an index: the reduced indexes that the policy wrote in its place. */
+  readonly reductions?: readonly Digest[];
+  /** Under the digest of a reduced index: the source's index. */
+  readonly reducedFrom?: Digest;
 }
 
 /** The state of a reference. Only a Sampan reports the optional fields. */

@@ -7,7 +7,8 @@ import { classifyError, type RemoteRepository } from "@sampan/oci/remote";
 import type { RegistryConnection } from "../../registries/connection.ts";
 import type { DryRun, DryRunItem, Outcome } from "../replication.ts";
 import { forEachAtOnce } from "../transfer/concurrency.ts";
-import { type CopyItem, referenceOf } from "../transfer/item.core.ts";
+import { type CopyItem, isDigest, referenceOf } from "../transfer/item.core.ts";
+import { choose } from "../transfer/platform-choice.ts";
 import type { Attempted, Sides } from "../transfer/sides.ts";
 import { isImageManifest, preferringLocal } from "../transfer/sources.ts";
 import { destinationOf } from "./filters.core.ts";
@@ -43,7 +44,8 @@ async function compareAll(
   const results = new Map<CopyItem, DryRunItem | null>();
   await forEachAtOnce(compared, requestsAtOnce, async (item) => {
     if (!(await isSelected(item, { sides, remote, signal }))) return;
-    results.set(item, await compare(item, { sides, remote, signal }));
+    const result = await compare(item, { sides, remote, signal });
+    if (result !== "skipped") results.set(item, result);
   });
   const items = compared.flatMap((item) => results.get(item) ?? []);
   const isTruncated = selected.length > referencesMax;
@@ -67,7 +69,7 @@ async function isSelected(item: CopyItem, { sides, remote, signal }: Comparing):
 }
 
 /** Returns null if the destination has the reference. */
-async function compare(item: CopyItem, at: Comparing): Promise<DryRunItem | null> {
+async function compare(item: CopyItem, at: Comparing): Promise<DryRunItem | "skipped" | null> {
   const { sides, remote, signal } = at;
   const { repository, reference } = item;
   const destination = destinationOf(sides.policy, repository);
@@ -85,10 +87,31 @@ async function compare(item: CopyItem, at: Comparing): Promise<DryRunItem | null
   });
   if (!destination.ok) return result("error", destination.error);
   if (!source.ok) return result("error", source.error.message);
-  const found = await digestAt(sides.destination(remote, destination.value), reference, signal);
+  const target = sides.destination(remote, destination.value);
+  let found = await digestAt(target, reference, signal);
   if (found.ok && found.value === source.value) return null;
-  if (found.ok) return result(sides.policy.override ? "overwrite" : "conflict");
-  return found.error.code === "not-found" ? result("copy") : result("error", found.error.message);
+  const { platforms = [], direction, override } = sides.policy;
+  let note = "";
+  // The manifest may also be a reduced index from another site, but other registries count a GET as a pull.
+  if (
+    platforms.length > 0 ||
+    (found.ok && (direction === "push" || remote.registry.type === "harbor"))
+  ) {
+    const chosen = await choose(
+      { source: sides.source(remote, repository), target, platforms, signal },
+      reference,
+    );
+    if (!chosen.ok) return result("error", chosen.error.message);
+    const { type, content } = chosen.value;
+    if (type === "skipped") return type;
+    if (isDigest(reference)) found = await digestAt(target, content.digest, signal);
+    if (found.ok && found.value === content.digest) return null;
+    note = chosen.value.note;
+  }
+  if (found.ok) return override ? result("overwrite", note) : result("conflict");
+  return found.error.code === "not-found"
+    ? result("copy", note)
+    : result("error", found.error.message);
 }
 
 async function digestAt(

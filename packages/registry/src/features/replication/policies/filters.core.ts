@@ -3,7 +3,7 @@
 import type { Result } from "@sampan/env";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { parseRepositoryName } from "@sampan/oci/model";
-import { selects } from "../../../core/doublestar.ts";
+import { selects } from "../../../core/selector.ts";
 import type { PolicyFields, PolicyFilter } from "./policy.core.ts";
 
 /** An artifact is selected if it passes all filters. An empty filter passes everything. */

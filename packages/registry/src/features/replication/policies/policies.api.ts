@@ -22,6 +22,7 @@ import {
   type ApiReplicationPolicyRequest,
   arrayOf,
   replicationIdSchema as idSchema,
+  platformsNotice,
   replicationDryRunSchema,
   replicationPolicyRequestSchema,
   replicationPolicySchema,
@@ -230,6 +231,10 @@ async function checkRequest(
   return ok({ fields: fields.value, warnings });
 }
 
+function withNotice(saved: ApiReply, { platforms = [] }: PolicyFields): ApiReply {
+  return withWarnings(saved, [platforms.length > 0 && platformsNotice], "platforms");
+}
+
 async function createPolicy(
   context: Context,
   { body, headers, identity }: ApiRequest<unknown, unknown, ApiReplicationPolicyRequest>,
@@ -241,7 +246,7 @@ async function createPolicy(
   const created = await replication.createPolicy(fields, requestActor(context, identity));
   if (!created.ok) return replicationFailed(created.error);
   const location = { Location: `${base}/${created.value.id}` };
-  return withWarnings({ status: 201, headers: location, body: null }, warnings);
+  return withNotice(withWarnings({ status: 201, headers: location, body: null }, warnings), fields);
 }
 
 async function updatePolicy(
@@ -257,7 +262,9 @@ async function updatePolicy(
   const { fields, warnings } = checked.value;
   const by = requestActor(context, request.identity);
   const updated = await replication.updatePolicy(id, fields, by);
-  return updated.ok ? withWarnings(reply(200, null), warnings) : replicationFailed(updated.error);
+  return updated.ok
+    ? withNotice(withWarnings(reply(200, null), warnings), fields)
+    : replicationFailed(updated.error);
 }
 
 async function deletePolicy(

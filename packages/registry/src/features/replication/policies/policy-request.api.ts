@@ -4,6 +4,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import { parseRepositoryName } from "@sampan/oci/model";
 import type { ApiReplicationPolicyRequest } from "../../../schema/index.ts";
+import { parsePlatforms } from "./platforms.core.ts";
 import {
   hasEvents,
   type PolicyFields,
@@ -50,6 +51,9 @@ export function parsePolicyRequest(
     if (filter.value !== null) filters.push(filter.value);
   }
 
+  const platforms = parsePlatforms(request.platforms ?? before?.platforms ?? []);
+  if (!platforms.ok) return platforms;
+
   const direction = sourceId === 0 ? "push" : "pull";
   const enabled = request.enabled ?? false;
 
@@ -71,6 +75,7 @@ export function parsePolicyRequest(
     destNamespace,
     destNamespaceReplaceCount: request.dest_namespace_replace_count ?? -1,
     filters,
+    platforms: platforms.value,
     trigger: trigger.value,
     deletion: deletion.value,
     override: request.override ?? false,

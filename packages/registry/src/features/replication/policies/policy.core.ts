@@ -4,9 +4,9 @@
 export type Decoration = "matches" | "excludes";
 
 export type PolicyFilter =
-  /** A doublestar pattern for the source repository. */
+  /** A pattern (core/selector.ts) for the source repository. */
   | { readonly type: "name"; readonly value: string }
-  /** A doublestar pattern. An untagged artifact is matched as the empty tag. */
+  /** A pattern. An untagged artifact is matched as the empty tag. */
   | { readonly type: "tag"; readonly value: string; readonly decoration?: Decoration }
   /** Matches an artifact that has all of these labels. */
   | { readonly type: "label"; readonly value: readonly string[]; readonly decoration?: Decoration }
@@ -30,6 +30,8 @@ export interface PolicyFields {
   /** How many leading path components `destNamespace` replaces; -1 for all but the last. */
   readonly destNamespaceReplaceCount: number;
   readonly filters: readonly PolicyFilter[];
+  /** The platforms to copy, such as `linux/arm/v7`. Absent or empty for all. */
+  readonly platforms?: readonly string[];
   readonly trigger: PolicyTrigger;
   /** Replicates deletions. As in Harbor, only events do so. */
   readonly deletion: boolean;

@@ -193,7 +193,12 @@ async function serve(t: Pick<TestContext, "after">, env: Env, served: Served) {
   const repository = (name: string) => served.localRepository(name as RepositoryName, "admin");
 
   /** `name` is `REPOSITORY:TAG`, or a repository to push by digest. */
-  async function push(name: string, layer: string | Buffer, fields: object = {}): Promise<Pushed> {
+  async function push(
+    name: string,
+    layer: string | Buffer,
+    fields: object = {},
+    configFields: object = {},
+  ): Promise<Pushed> {
     const [path = "", tag] = name.split(":");
     const upload = async (mediaType: string, bytes: Buffer): Promise<Pushed> => {
       const digest = computeDigest(bytes);
@@ -204,7 +209,10 @@ async function serve(t: Pick<TestContext, "after">, env: Env, served: Served) {
       return { mediaType, digest, size: bytes.length };
     };
     const mediaType = mediaTypes.ociManifest;
-    const config = await upload("application/vnd.oci.image.config.v1+json", Buffer.from("{}"));
+    const config = await upload(
+      "application/vnd.oci.image.config.v1+json",
+      Buffer.from(JSON.stringify(configFields)),
+    );
     const layers = [await upload("application/vnd.oci.image.layer.v1.tar", Buffer.from(layer))];
     const bytes = Buffer.from(
       JSON.stringify({ schemaVersion: 2, mediaType, config, layers, ...fields }),

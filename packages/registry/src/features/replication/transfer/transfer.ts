@@ -33,6 +33,7 @@ import {
   referenceOf,
 } from "./item.core.ts";
 import { lookUp } from "./lookups.ts";
+import { type Choice, choose, hasOtherReduction, withChoice } from "./platform-choice.ts";
 import { PushOrder } from "./push-order.ts";
 import type { Attempted, Sides } from "./sides.ts";
 import { preferringLocal, selecting, withKnownReferrers, withUpstream } from "./sources.ts";
@@ -63,9 +64,17 @@ interface TransferDeps {
 
 type Copied = Pick<CopyReport, "outcome" | "digest" | "blobs" | "bytes">;
 
+const nothingCopied = {
+  outcome: "kept",
+  blobs: { copied: 0, mounted: 0, present: 0 },
+  bytes: 0,
+} as const;
+
 /** One attempt to transfer an item. */
 interface Transfer extends TransferRequest {
   readonly remote: RegistryConnection;
+  /** Set once a copy has read its manifest. */
+  choice?: Choice;
   /**
    * Waits without any lock until the queue is running and `isReady` returns true. Returns false if there
    * was no need to wait.
@@ -184,7 +193,11 @@ export class Transfers {
       : this.#pull(item, transfer));
     if (copied.ok) {
       const { digest, bytes } = copied.value;
-      return ok({ summary: summaryOf(copied.value, sides.policy.override), digest, bytes });
+      const { choice } = transfer;
+      if (choice?.type === "skipped") return done(`skipped: ${choice.note}`);
+      const note = choice?.note && copied.value.outcome !== "kept" ? `; ${choice.note}` : "";
+      const summary = summaryOf(copied.value, sides.policy.override) + note;
+      return ok({ summary, digest: choice?.digest ?? digest, bytes });
     }
     const { code, side } = copied.error;
     if (code === "not-found" && side === "source") {
@@ -233,17 +246,12 @@ export class Transfers {
     if (item.accessoryTags !== null) {
       source = withKnownReferrers(source, item.accessoryTags, this.#withoutReferrersApi);
     }
-    if (!sides.policy.override && !isDigest(item.reference)) {
+    if (!sides.policy.override && !sides.policy.platforms?.length && !isDigest(item.reference)) {
       const head = await source.headManifest(referenceOf(item.reference), signal);
       const found = await lookUp(local, item.reference, signal);
       const digest = head.ok ? head.value.digest : null;
       if (digest !== null && found.ok && (found.value?.digest ?? digest) !== digest) {
-        return ok({
-          outcome: "kept",
-          digest,
-          blobs: { copied: 0, mounted: 0, present: 0 },
-          bytes: 0,
-        });
+        return ok({ ...nothingCopied, digest });
       }
     }
     const target = this.#inOrder(local, item, transfer);
@@ -256,7 +264,7 @@ export class Transfers {
 
   async #send(
     item: CopyItem,
-    { remote, destination, overridesNewer, signal }: Transfer,
+    transfer: Transfer,
     ends: {
       readonly source: RemoteRepository;
       readonly target: RemoteRepository;
@@ -265,24 +273,39 @@ export class Transfers {
       onPlanned?(): void;
     },
   ): Attempted<Copied> {
-    const { policy, filters } = this.#deps.sides;
+    const { sides } = this.#deps;
+    const { policy, filters } = sides;
+    const { remote, destination, overridesNewer, signal } = transfer;
     const { imagesOnly } = filters;
     const isPinned = filters.hasLabels || (imagesOnly && item.isImage !== null);
     const reference = referenceOf(item.reference);
-    const copy = (carryTagVersion: boolean) =>
-      copyArtifact(
+    const source = selecting(ends.source, item, { isPinned, imagesOnly, read: ends.read });
+    const choosing = {
+      source,
+      target: sides.destination(remote, destination),
+      platforms: policy.platforms ?? [],
+      signal,
+    };
+    const copy = async (carryTagVersion: boolean): Attempted<Copied> => {
+      const chosen = await choose(choosing, item.reference);
+      if (!chosen.ok) return chosen;
+      transfer.choice = chosen.value;
+      const { type, content, digest } = chosen.value;
+      if (type === "skipped") return ok({ ...nothingCopied, digest });
+      if (reference.type === "tag") ends.read.set(item.reference, content);
+      const copied = await copyArtifact(
         {
-          repository: selecting(ends.source, item, { isPinned, imagesOnly, read: ends.read }),
+          repository: withChoice(source, item.reference, chosen.value),
           reference,
           platform: null,
           referrers: true,
-          sparse: ends.sparse === true,
+          sparse: ends.sparse === true || type === "full",
           ...(item.accessoryTags === null ? {} : { tags: item.accessoryTags }),
           signal,
         },
         {
           repository: ends.target,
-          reference,
+          reference: reference.type === "tag" ? reference : null,
           mountFrom: null,
           blobsAtOnce,
           existing: policy.override ? "replace" : "keep",
@@ -296,8 +319,23 @@ export class Transfers {
         },
         { planned: () => ends.onPlanned?.(), moved() {}, finished() {} },
       );
+      if (copied.ok && type === "reduced" && policy.direction === "push") {
+        await this.#recordsOf(item, transfer).noteReduction(digest, content.digest);
+      }
+      return copied;
+    };
     const copied = await copy(true);
-    const isForced = copied.ok && copied.value.outcome === "kept" && overridesNewer;
+    const { choice } = transfer;
+    if (!copied.ok || copied.value.outcome !== "kept" || !choice || choice.type === "skipped")
+      return copied;
+    // A change of the platforms gives the tag another digest, but no newer version.
+    const mayBeOutdated =
+      policy.override &&
+      (choice.content.tagVersion ?? 0) < policy.updatedMs &&
+      policy.updatedMs > policy.createdMs;
+    const isForced =
+      (overridesNewer && !choice.isReplica) ||
+      (mayBeOutdated && (await hasOtherReduction(choosing, item.reference, choice)));
     return isForced ? await copy(false) : copied;
   }
 
@@ -328,7 +366,9 @@ export class Transfers {
       },
       putManifest: async (reference, content, abort, options) => {
         const put = () => target.putManifest(reference, content, abort, options);
-        if (formatReference(reference) !== item.reference) return await put();
+        const { choice } = transfer;
+        const own = isDigest(item.reference) ? choice?.content.digest : item.reference;
+        if (formatReference(reference) !== own) return await put();
         const storesTime = () =>
           options?.pushedMs !== undefined && (isPull || storingPushTimes.has(policy.registryId));
         const hasWaited = await transfer.wait(() => storesTime() || this.#order.isNext(item));
@@ -338,7 +378,9 @@ export class Transfers {
           const current = await lookUp(source, item.reference, signal);
           if (!current.ok) return current;
           const hasMoved =
-            current.value === null || !verifyDigest(current.value.digest, content.bytes);
+            current.value === null ||
+            (current.value.digest !== choice?.digest &&
+              !verifyDigest(current.value.digest, content.bytes));
           const mustBeFree = !policy.override && wasMissing;
           if (hasMoved || (mustBeFree && (await target.headManifest(reference, signal)).ok)) {
             const message = `${nameOf(item)} changed while it was being copied`;
