@@ -22,6 +22,9 @@ export interface RetentionRuleSettings {
   readonly tags: readonly RetentionSelection[];
   /** Whether the rule counts and retains untagged artifacts too. */
   readonly untagged: boolean;
+  readonly labels?: readonly string[] | undefined;
+  readonly excludeLabels?: readonly string[] | undefined;
+  readonly expiry?: boolean | undefined;
 }
 
 type Selector = NonNullable<ApiRetentionRule["tag_selectors"]>[number];
@@ -34,6 +37,9 @@ export function decodeRetentionRule(rule: ApiRetentionRule): RetentionRuleSettin
     repositories: selectionsOf(rule.scope_selectors?.["repository"]),
     tags: selectionsOf(rule.tag_selectors),
     untagged: (rule.tag_selectors ?? []).every(selectsUntagged),
+    ...(rule.labels?.length ? { labels: rule.labels } : {}),
+    ...(rule.exclude_labels?.length ? { excludeLabels: rule.exclude_labels } : {}),
+    ...(rule.expiry ? { expiry: true } : {}),
   };
 }
 
@@ -75,6 +81,9 @@ export function encodeRetentionRule(settings: RetentionRuleSettings): ApiRetenti
         pattern,
       })),
     },
+    labels: [...(settings.labels ?? [])],
+    exclude_labels: [...(settings.excludeLabels ?? [])],
+    expiry: settings.expiry === true,
   };
 }
 

@@ -19,6 +19,8 @@ export const retentionTemplates = {
   // Harbor evaluates these two, but does not list them.
   latestActiveK: "COUNT",
   lastXDays: "DAYS",
+  // Sampan only: the highest semantic versions.
+  latestVersionK: "COUNT",
 } as const;
 export type RetentionTemplate = keyof typeof retentionTemplates;
 
@@ -43,6 +45,12 @@ const selectorsSchema = {
   },
 } as const;
 
+const labelNames = {
+  type: "array",
+  maxItems: 8,
+  items: { type: "string", minLength: 1, maxLength: 128 },
+} as const;
+
 const ruleSchema = {
   type: "object",
   properties: {
@@ -56,6 +64,13 @@ const ruleSchema = {
     tag_selectors: selectorsSchema,
     /** Has one key, `repository`. */
     scope_selectors: { type: ["object", "null"], additionalProperties: selectorsSchema },
+    // The rest is Sampan's own. An update that omits one of them keeps the stored value.
+    /** Selects only the artifacts that have all of these labels. */
+    labels: labelNames,
+    /** Leaves out the artifacts that have all of these labels. */
+    exclude_labels: labelNames,
+    /** Retains an artifact with an expiry until then, in place of what the template decides. */
+    expiry: { type: "boolean" },
   },
 } as const;
 export type ApiRetentionRule = XStatic<typeof ruleSchema>;

@@ -44,3 +44,11 @@ export function ruleMatchesQuery(rule: {
   const query: ApiRuleMatchesQuery = Object.fromEntries(entries);
   return Object.keys(query).length === entries.length ? query : null;
 }
+
+/**
+ * Returns true if the text is a regular expression or a version range, whose commas and spaces do not make
+ * it a list. One without its mark also stays as it was typed, so that the server can suggest the mark.
+ */
+export function isExpression(text: string): boolean {
+  return /^\s*(?:(?:regexp?|semver) ?:|[<>=~^])/i.test(text);
+}

@@ -183,6 +183,16 @@ export function restoreLabel(
   });
 }
 
+/** Returns the global label and the project's label with this name, as far as they exist. */
+export async function findLabelsNamed(
+  reader: Reader,
+  project: LabelProject,
+  name: string,
+): Promise<Label[]> {
+  const found = await Promise.all([null, project].map((scope) => findByName(reader, scope, name)));
+  return found.filter((record) => record !== null).map(labelIn);
+}
+
 async function findByName(
   reader: Reader,
   project: LabelProject | null,

@@ -2,7 +2,7 @@
 // applies its template to those. Whatever any rule retains is retained.
 
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { matchesPattern, parsePattern } from "../../core/doublestar.ts";
+import { parseSelector, type Version, versionOf } from "../../core/selector.ts";
 import type { PolicyFields, Rule, Selector } from "./policy.core.ts";
 
 /** An artifact that the rules apply to. Times are milliseconds since the epoch. */
@@ -16,13 +16,20 @@ export interface Candidate {
   /** It was restored, and stays until then whatever the rules retain. */
   readonly sparedUntilMs?: number;
   readonly tags: readonly { readonly tag: Tag; readonly pushedMs: number }[];
+  /** The names of its labels. They are read only if a rule selects by label. */
+  readonly labels?: readonly string[];
 }
+
+/** An expiry that cannot be read never comes. */
+export const unreadableExpiry = Number.POSITIVE_INFINITY;
 
 /** What a rule counts: an artifact with all its tags, or with one of them if the unit is `tag`. */
 export interface Item {
   readonly candidate: Candidate;
   readonly tags: readonly Tag[];
   readonly pushedMs: number;
+  /** The evaluation sets it: why the first rule that retains the item does so, or why none does. */
+  reason?: string;
 }
 
 export function itemsOf(candidate: Candidate, unit: PolicyFields["unit"]): Item[] {
@@ -35,9 +42,9 @@ export function itemsOf(candidate: Candidate, unit: PolicyFields["unit"]): Item[
 }
 
 function compile({ pattern, excludes }: Selector): (name: string) => boolean {
-  const parsed = parsePattern(pattern);
+  const parsed = parseSelector(pattern);
   if (!parsed.ok) throw new Error(`cannot apply the pattern ${pattern}: ${parsed.error}`);
-  return (name) => matchesPattern(parsed.value, name) !== excludes;
+  return (name) => parsed.value(name) !== excludes;
 }
 
 /** Returns the enabled rules that select the repository. Without any, it is left untouched. */
@@ -52,7 +59,7 @@ export function dependsOnPulls({ template }: Rule): boolean {
   return ["latestPulledN", "nDaysSinceLastPull", "latestActiveK"].includes(template);
 }
 
-/** Returns a predicate for the items that the rule's tag selectors select. */
+/** Returns a predicate for the items that the rule's tag selectors and labels select. */
 export function selectorOf(rule: Rule): (item: Item) => boolean {
   const selectors = rule.tags.map((selector) => {
     const { excludes, untagged } = selector;
@@ -61,13 +68,27 @@ export function selectorOf(rule: Rule): (item: Item) => boolean {
     const selectsUntagged = untagged === null || untagged !== excludes;
     return ({ tags }: Item) => (tags.length === 0 ? selectsUntagged : tags.some(selectsTag));
   });
-  return (item) => selectors.every((selects) => selects(item));
+  const { labels = [], excludeLabels } = rule;
+  return (item) => {
+    const has = (name: string) => item.candidate.labels?.includes(name) === true;
+    return (
+      labels.every(has) && !excludeLabels?.every(has) && selectors.every((selects) => selects(item))
+    );
+  };
 }
 
 const dayMs = 24 * 60 * 60 * 1_000;
 
-/** Returns the items that the rule's template retains, of those that the rule has selected. */
-export function retainedBy(rule: Rule, selected: readonly Item[], nowMs: number): readonly Item[] {
+/**
+ * Returns the items that the rule's template retains, of those that the rule has selected. `isPartial` is
+ * true if they come from only a part of the repository.
+ */
+export function retainedBy(
+  rule: Rule,
+  selected: readonly Item[],
+  nowMs: number,
+  isPartial = false,
+): readonly Item[] {
   const sinceMs = nowMs - rule.amount * dayMs;
   const latest = (timeOf: (item: Item) => number) =>
     selected.toSorted((a, b) => timeOf(b) - timeOf(a) || newestFirst(a, b)).slice(0, rule.amount);
@@ -76,6 +97,8 @@ export function retainedBy(rule: Rule, selected: readonly Item[], nowMs: number)
       return selected;
     case "latestPushedK":
       return latest(({ pushedMs }) => pushedMs);
+    case "latestVersionK":
+      return highestVersions(rule, selected, isPartial);
     case "latestPulledN":
       return latest(({ candidate }) => candidate.pulledMs);
     case "latestActiveK":
@@ -90,6 +113,61 @@ export function retainedBy(rule: Rule, selected: readonly Item[], nowMs: number)
     case "nDaysSinceLastPull":
       return selected.filter(({ candidate: { pulledMs } }) => pulledMs > 0 && pulledMs >= sinceMs);
   }
+}
+
+/** Returns a function that lists the versions among an item's selected tags. */
+function versionsBy(rule: Rule): (item: Item) => Version[] {
+  const tests = rule.tags.map(compile);
+  return ({ tags }) =>
+    tags.filter((tag) => tests.every((test) => test(tag))).flatMap((tag) => versionOf(tag) ?? []);
+}
+
+/**
+ * A version is X.Y.Z with all its suffixes, since `-alpine` cannot be told from `-rc`. Versions that have no
+ * release yet do not displace those that have one. An item without a version cannot be ranked, so it stays.
+ */
+function highestVersions(rule: Rule, selected: readonly Item[], isPartial: boolean): Item[] {
+  const versions = selected.map(versionsBy(rule));
+  const all = versions
+    .flat()
+    .sort((a, b) => b.major - a.major || b.minor - a.minor || b.patch - a.patch);
+  const numberOf = ({ major, minor, patch }: Version) => `${major}.${minor}.${patch}`;
+  const isRelease = ({ prerelease }: Version) => prerelease.length === 0;
+  const highest = (list: Version[]) => [...new Set(list.map(numberOf))].slice(0, rule.amount);
+  const numbers = new Set([...highest(all), ...highest(all.filter(isRelease))]);
+  // The release that retains a suffixed tag may be in another part.
+  const stays = (each: Version) => numbers.has(numberOf(each)) || (isPartial && !isRelease(each));
+  return selected.filter(
+    (_, index) => versions[index]?.length === 0 || versions[index]?.some(stays),
+  );
+}
+
+/** Returns a function that explains the template's decision about an item, for the task's log. */
+export function explainerOf(rule: Rule): (item: Item, isRetained: boolean) => string {
+  const { template, amount } = rule;
+  const days = `in the last ${amount === 1 ? "day" : `${amount} days`}`;
+  const criterion = {
+    always: rule.labels === undefined ? "selected" : "selected by label",
+    latestPushedK: `among the ${amount} most recently pushed`,
+    latestPulledN: `among the ${amount} most recently pulled`,
+    latestActiveK: `among the ${amount} most recently pushed or pulled`,
+    latestVersionK: amount === 1 ? "the highest version" : `among the ${amount} highest versions`,
+    nDaysSinceLastPush: `pushed ${days}`,
+    lastXDays: `pushed ${days}`,
+    nDaysSinceLastPull: `pulled ${days}`,
+  }[template];
+  const versionsOf = versionsBy(rule);
+  return (item, isRetained) => {
+    if (!isRetained) return `not ${criterion}`;
+    return template === "latestVersionK" && versionsOf(item).length === 0
+      ? "it has no version to rank"
+      : criterion;
+  };
+}
+
+export function explainExpiry(expiresMs: number, nowMs: number): string {
+  if (expiresMs === unreadableExpiry) return "its expiry is unreadable";
+  return `${expiresMs > nowMs ? "expires" : "expired"} ${new Date(expiresMs).toISOString().slice(0, 19)}Z`;
 }
 
 /** The time up to which pulls may be missing from the store, and why. */

@@ -19,6 +19,8 @@ import {
   withMeta,
 } from "../../meta/testing/meta-world.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
+import { addArtifactLabel, removeArtifactLabel } from "../labels/artifact-labels.store.ts";
+import { createLabel } from "../labels/labels.store.ts";
 import { deleteProject, deleteRepository } from "../projects/project-removal.store.ts";
 import { createProject } from "../projects/projects.store.ts";
 import { addPulls } from "../pulls/pulls.store.ts";
@@ -76,6 +78,38 @@ for (const [name, race] of Object.entries(races)) {
       assert.deepEqual([counts?.total, counts?.retained, counts?.freedBytes], [1, 1, 0]);
       assert.ok(await exists(meta.calm, app, old));
     }));
+}
+
+for (const unit of ["artifact", "tag"] as const) {
+  for (const field of ["labels", "exclude_labels"]) {
+    test(`the ${unit} stays if it comes to match ${field} while it is being deleted`, () =>
+      withMeta({}, async (meta) => {
+        await push(meta, old, unit === "tag" ? ["v1", "pr-1"] : ["pr-1"], 5);
+        const by = { actor: "ann", nowMs: 0 };
+        const label = value(
+          await createLabel(meta.calm, {
+            ...by,
+            name: "x",
+            description: "",
+            color: "",
+            project: null,
+          }),
+        );
+        const assignment = { ...by, repository: app, digest: old.digest, labelId: label.id };
+        if (field !== "labels") value(await addArtifactLabel(meta.calm, assignment));
+        const rules = [
+          ruleOf("always", 0, { tags: "v*" }),
+          { ...ruleOf("always", 0), [field]: ["x"] },
+        ];
+        await setPolicy(meta, [...pulledToday, ...rules], { unit });
+        const change = field === "labels" ? addArtifactLabel : removeArtifactLabel;
+        let hasRaced = false;
+        const counts = await runWithRace(meta, async () => {
+          hasRaced = (await change(meta.calm, assignment)).ok;
+        });
+        assert.deepEqual([hasRaced, counts?.deletedTags], [true, 0]);
+      }));
+  }
 }
 
 test("a tag stays if its artifact is pulled while the tag is being deleted", () =>
@@ -172,8 +206,11 @@ test("a repository that is evaluated in parts keeps the newest of each part", ()
 function startWorker(world: JobWorld) {
   const { env, store } = world;
   const [kind = {}] =
-    createRetentionFeature(env, { store, flushPulls: async () => {} }, { graceMs: 0 }).jobKinds ??
-    [];
+    createRetentionFeature(
+      env,
+      { store, flushPulls: async () => {}, localRepository: () => assert.fail() },
+      { graceMs: 0 },
+    ).jobKinds ?? [];
   return world.start("one", { kind });
 }
 
@@ -221,7 +258,11 @@ test("a stopped run keeps the rest, and reports what it deleted", () =>
     await pushMany(world, 8);
     await setPolicy(world, pulledToday);
     const id = value(await startRun(world.calm, { id: 1, isDryRun: false }, world.by()));
-    const deps = { store: world.store, flushPulls: () => world.pass(1) };
+    const deps = {
+      store: world.store,
+      flushPulls: () => world.pass(1),
+      localRepository: () => assert.fail(),
+    };
     const [kind = {}] = createRetentionFeature(world.env, deps, { graceMs: 0 }).jobKinds ?? [];
     world.start("one", { kind });
     while ((await artifactsOf(world)) === 8) await world.pass(0.1);

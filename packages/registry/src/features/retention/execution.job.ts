@@ -63,6 +63,8 @@ export async function runExecution(
     cause: { type: "retention", executionId: id },
     unit: policy.unit,
     gone: new Set(),
+    nameOf: (rule) =>
+      policy.rules.includes(rule) ? `rule ${policy.rules.indexOf(rule) + 1}` : "a system minimum",
     history: new History(store, policy, id),
     budget: newRowBudget(),
     warn(message) {

@@ -2,6 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
 import type { Feature } from "../../management/feature.ts";
 import { executionRoutes } from "./executions.api.ts";
@@ -16,12 +17,13 @@ export function createRetentionFeature(
   env: Env,
   deps: {
     readonly store: Store;
+    readonly localRepository: OpenLocalRepository;
     readonly flushPulls: (sinceMs: number) => Promise<void>;
     readonly awaitReports?: (signal: AbortSignal) => Promise<void>;
   },
   { graceMs }: { readonly graceMs: number },
 ): Feature {
-  const { store, flushPulls, awaitReports } = deps;
+  const { store, localRepository, flushPulls, awaitReports } = deps;
   const run: JobKind = {
     name: retentionJob,
     runsMax: 2,
@@ -34,7 +36,13 @@ export function createRetentionFeature(
         await awaitReports?.(signal);
         await flushPulls(Math.max(startMs, env.clock.monotonic() - pullsAgeMsMax));
       };
-      const given = { ...(parameters as RunParameters), store, flushPulls: flush, graceMs };
+      const given = {
+        ...(parameters as RunParameters),
+        store,
+        localRepository,
+        flushPulls: flush,
+        graceMs,
+      };
       await runExecution(context, given, signal);
     },
   };

@@ -25,15 +25,16 @@ import {
   savePolicy,
 } from "./policies.ts";
 import {
-  apiRule,
+  apiRules,
   type Policy,
   type PolicyFields,
   repositoryDecorations,
   tagDecorations,
 } from "./policy.core.ts";
 import { findPolicy, vendorOf } from "./records.store.ts";
+import { bindLabels } from "./rule-labels.store.ts";
 import { whyNotToSave } from "./rule-problems.store.ts";
-import { parseRules } from "./rules.api.ts";
+import { parseRules, withStoredFields } from "./rules.api.ts";
 
 const all = "/api/v2.0/retentions";
 export const policyPath = `${all}/:policy`;
@@ -165,7 +166,7 @@ async function get(context: Context, _request: ApiRequest<PolicyParams>, policy:
   const body: ApiRetentionPolicy = {
     id,
     algorithm: "or",
-    rules: rules.map(apiRule),
+    rules: apiRules(rules),
     trigger: { kind: "Schedule", settings: { cron, ...next } },
     scope: { level: "project", ref: projectId },
     unit,
@@ -176,12 +177,14 @@ async function get(context: Context, _request: ApiRequest<PolicyParams>, policy:
 async function update(
   context: Context,
   request: ApiRequest<PolicyParams, unknown, ApiRetentionPolicy>,
-  { id, projectId, unit }: Policy,
+  { id, projectId, unit, rules: stored }: Policy,
 ): Promise<ApiReply> {
   if ((request.body.scope?.ref ?? projectId) !== projectId) {
     return failed("bad-request", `scope.ref must be ${projectId}: a policy stays in its project`);
   }
-  const fields = fieldsOf(request.body, unit);
+  const rules = withStoredFields(request.body.rules ?? [], stored);
+  if (!rules.ok) return retentionFailed(rules.error);
+  const fields = fieldsOf({ ...request.body, rules: rules.value }, unit);
   if (!fields.ok) return retentionFailed(fields.error);
   const saved = await save(context, request, { ...fields.value, id, projectId });
   return saved.ok ? reply(200, null) : retentionFailed(saved.error);
@@ -194,7 +197,13 @@ async function save(
 ): ReturnType<typeof savePolicy> {
   const message = await read(context, (reader) => whyNotToSave(reader, change));
   if (message !== null) return err({ code: "bad-request", message });
-  return savePolicy(context.store, change, requestActor(context, identity));
+  const rules = await read(context, (reader) => bindLabels(reader, change));
+  if (!rules.ok) return err({ code: "bad-request", message: rules.error });
+  return savePolicy(
+    context.store,
+    { ...change, rules: rules.value },
+    requestActor(context, identity),
+  );
 }
 
 async function remove(context: Context, request: ApiRequest<PolicyParams>, { id }: Policy) {

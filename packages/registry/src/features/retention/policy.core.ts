@@ -31,7 +31,22 @@ export interface Rule {
   /** A repository or an artifact must pass all of its selectors. */
   readonly repositories: readonly Selector[];
   readonly tags: readonly Selector[];
+  /** An artifact must have all of `labels`, and not all of `excludeLabels`. Neither is ever empty. */
+  readonly labels?: readonly string[];
+  readonly excludeLabels?: readonly string[];
+  /** The labels that had those names when the rule was saved (rule-labels.store.ts). */
+  readonly boundLabels?: readonly { readonly id: number; readonly name: string }[];
+  /** An artifact with an expiry is retained until then, and the template decides about the others. */
+  readonly expiry?: true;
 }
+
+export function labelNamesOf({ labels = [], excludeLabels = [] }: Rule): string[] {
+  return [...new Set([...labels, ...excludeLabels])];
+}
+
+/** Returns true if the rule has a field that Harbor's clients do not know. */
+export const hasOwnFields = (rule: Rule): boolean =>
+  rule.expiry === true || labelNamesOf(rule).length > 0;
 
 export interface Selector {
   readonly pattern: string;
@@ -44,6 +59,18 @@ export type Decorations = readonly [matches: string, excludes: string];
 
 export const tagDecorations: Decorations = ["matches", "excludes"];
 export const repositoryDecorations: Decorations = ["repoMatches", "repoExcludes"];
+
+/** If one rule has Sampan's own fields, all show them, so that a client which sends them back omits none. */
+export function apiRules(rules: readonly Rule[]): ApiRetentionRule[] {
+  return rules.map((rule) => ({
+    ...apiRule(rule),
+    ...(rules.some(hasOwnFields) && ownFieldsOf(rule)),
+  }));
+}
+
+export function ownFieldsOf({ labels = [], excludeLabels = [], expiry }: Rule) {
+  return { labels: [...labels], exclude_labels: [...excludeLabels], expiry: expiry === true };
+}
 
 export function apiRule(rule: Rule): ApiRetentionRule {
   const { id, priority, disabled, template, amount } = rule;
@@ -63,5 +90,6 @@ export function apiRule(rule: Rule): ApiRetentionRule {
     params: template === "always" ? {} : { [template]: amount },
     tag_selectors: apiSelectors(rule.tags, tagDecorations),
     scope_selectors: { repository: apiSelectors(rule.repositories, repositoryDecorations) },
+    ...(hasOwnFields(rule) && ownFieldsOf(rule)),
   };
 }

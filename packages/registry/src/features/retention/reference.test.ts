@@ -60,7 +60,10 @@ function pick<Choice>({ env }: MetaWorld, choices: readonly Choice[]): Choice {
 }
 
 function randomRule(meta: MetaWorld, priority: number): ApiRetentionRule {
-  const template = pick(meta, Object.keys(retentionTemplates));
+  const template = pick(
+    meta,
+    Object.keys(retentionTemplates).filter((name) => name !== "latestVersionK"),
+  );
   const tagSelector = () => ({
     decoration: pick(meta, ["matches", "matches", "excludes"]),
     pattern: pick(meta, ["**", "**", "v*", "pr-*", "v2*"]),

@@ -11,6 +11,7 @@ import {
 } from "../../content/manifests/manifest-records.ts";
 import { deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
 import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
+import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
 import type { Cause } from "../../core/cause.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
 import { manifestKey, tagKey } from "../../meta/keys.ts";
@@ -28,10 +29,12 @@ import type { Candidate, Item, PullLoss } from "./evaluation.core.ts";
 import { addBlobSizes } from "./freed-bytes.store.ts";
 import { lockPulls, readLastPulls } from "./pull-times.store.ts";
 import { findPolicy, type RunParameters } from "./records.store.ts";
+import { findLabelProblem, hasOtherLabels } from "./rule-labels.store.ts";
 import type { Verdict } from "./task-log.core.ts";
 
 export interface RetentionDeps {
   readonly store: Store;
+  readonly localRepository: OpenLocalRepository;
   /** Makes all processes write the pulls that they have collected. Throws if this one cannot. */
   readonly flushPulls: () => Promise<void>;
   /** How long an untagged manifest is left for its index or tag to arrive. */
@@ -66,6 +69,8 @@ export async function whyToEnd(reader: Reader, run: RunParameters): Promise<stri
   // A new project may have taken the name.
   if ((await findProjectById(reader, policy.projectId)) === null) return "the project was deleted";
   if (policy.revision !== run.revision) return "the retention policy was changed; run it again";
+  const problem = await findLabelProblem(reader, policy);
+  if (problem !== null) return problem;
   if (run.isDryRun || !(await readConfiguration(reader)).read_only) return null;
   return "cannot apply the retention policy: the registry is read-only";
 }
@@ -147,6 +152,7 @@ export async function removeArtifact(removal: Removal, candidate: Candidate): Pr
     async isKept(transaction) {
       if ((await whyToEnd(transaction, removal)) !== null) return true;
       if (await hasLostPulls(transaction, removal)) return true;
+      if (await hasOtherLabels(transaction, repository, candidate)) return true;
       if (pullsCount) await lockPulls(transaction, root);
       return hasChanged(transaction, root, { before: candidate, pullsCount });
     },
@@ -178,6 +184,7 @@ export async function removeTag(removal: Removal, item: Item): Promise<Verdict> 
     if (record === null || decodeTag(record).pushedMs !== item.pushedMs) return true;
     const [sparedMs = 0] = await readSparedUntil(transaction, repository, [digest]);
     if (sparedMs > env.clock.now()) return true;
+    if (await hasOtherLabels(transaction, repository, item.candidate)) return true;
     if (!pullsCount) return false;
     if (await hasLostPulls(transaction, removal)) return true;
     await lockPulls(transaction, { repository, digest });

@@ -17,6 +17,8 @@ import { listCandidates } from "./candidates.store.ts";
 import {
   type Candidate,
   dependsOnPulls,
+  explainExpiry,
+  explainerOf,
   type Item,
   itemsOf,
   lossEndsMs,
@@ -25,8 +27,9 @@ import {
   selectorOf,
   uncertainBy,
 } from "./evaluation.core.ts";
+import { readExpiry } from "./expiry.ts";
 import { userOf } from "./freed-bytes.store.ts";
-import type { PolicyFields, Rule } from "./policy.core.ts";
+import { labelNamesOf, type PolicyFields, type Rule } from "./policy.core.ts";
 import type { RunParameters } from "./records.store.ts";
 import {
   planRemovals,
@@ -35,6 +38,7 @@ import {
   removeArtifact,
   removeTag,
 } from "./removal.ts";
+import { withLabels } from "./rule-labels.store.ts";
 import type { Verdict } from "./task-log.core.ts";
 
 export interface Run extends RetentionDeps, RunParameters {
@@ -46,6 +50,8 @@ export interface Run extends RetentionDeps, RunParameters {
   readonly partSizeMax: number;
   /** The manifests that a dry run would have deleted so far, in all repositories. */
   readonly gone: Set<string>;
+  /** What the log calls the rule. */
+  nameOf(rule: Rule): string;
 }
 
 /** Receives the results as they are known. */
@@ -60,8 +66,10 @@ export interface Progress {
 
 /** The run pauses after this many steps, so that requests are not starved. */
 const readsTogether = 100;
-const selectionsTogether = 2_000;
+const selectionsTogether = 500;
 const pauseMs = 1;
+/** A reason of this length names no further rule. */
+const reasonCharsMax = 100;
 /** With more indexes, children and subjects than this, a run looks up each artifact's own. */
 const relatedMax = 200_000;
 
@@ -71,15 +79,26 @@ export async function applyRules(
   progress: Progress,
 ): Promise<void> {
   const pullsCount = rules.some(dependsOnPulls);
+  const labelsCount = rules.some((rule) => labelNamesOf(rule).length > 0);
   let after: Digest | null = null;
   do {
     if (pullsCount) await run.flushPulls();
     const start: Digest | null = after;
-    const part: Part = await withSnapshot(run.store, (at) => readPart(at, run, repository, start));
+    const part: Part = await withSnapshot(run.store, (at) =>
+      readPart(at, run, { repository, labelsCount }, start),
+    );
     progress.evaluated(part.items.length);
     const nowMs = run.env.clock.now();
     const { loss } = part;
-    const kept = await evaluate(run, { rules, items: part.items, loss, nowMs });
+    const isPartial = start !== null || part.next !== null;
+    const kept = await evaluate(run, {
+      repository,
+      isPartial,
+      rules,
+      items: part.items,
+      loss,
+      nowMs,
+    });
     if (loss !== null && [...kept.values()].includes("UNCERTAIN")) {
       progress.warn(lossWarning(rules, loss));
     }
@@ -145,7 +164,10 @@ type Part = Pick<Removal, "immutable" | "related" | "loss"> & {
 async function readPart(
   reader: Reader,
   run: Run,
-  repository: RepositoryName,
+  {
+    repository,
+    labelsCount,
+  }: { readonly repository: RepositoryName; readonly labelsCount: boolean },
   after: Digest | null,
 ): Promise<Part> {
   const immutable = await readImmutableTags(reader, repository);
@@ -155,7 +177,10 @@ async function readPart(
   let size = 0;
   for (let next = after; ; ) {
     const page = await listCandidates(reader, repository, next);
-    for (const candidate of page.candidates) {
+    const candidates = labelsCount
+      ? await withLabels(reader, repository, page.candidates)
+      : page.candidates;
+    for (const candidate of candidates) {
       for (const item of itemsOf(candidate, run.unit)) items.push(item);
       size += Math.max(candidate.tags.length, 1);
     }
@@ -171,24 +196,56 @@ async function readPart(
 
 async function evaluate(
   run: Run,
-  of: Pick<Part, "items" | "loss"> & { readonly rules: readonly Rule[]; readonly nowMs: number },
+  of: Pick<Part, "items" | "loss"> & {
+    readonly rules: readonly Rule[];
+    readonly nowMs: number;
+    readonly repository: RepositoryName;
+    readonly isPartial: boolean;
+  },
 ): Promise<ReadonlyMap<Item, Verdict>> {
   const { loss, nowMs } = of;
   const kept = new Map<Item, Verdict>();
+  const expiryOf = expiryReader(run, of.repository);
   for (const rule of of.rules) {
+    const name = run.nameOf(rule);
+    const decide = (item: Item, isRetained: boolean, why: string) => {
+      if (kept.get(item) === "RETAIN") return;
+      if (isRetained) kept.set(item, "RETAIN");
+      const reason = `${name}: ${why}`;
+      if (isRetained || item.reason === undefined) item.reason = reason;
+      else if (item.reason.length < reasonCharsMax) item.reason += `; ${reason}`;
+    };
     const selects = selectorOf(rule);
     const selected: Item[] = [];
     for (const [index, item] of of.items.entries()) {
-      if (selects(item)) selected.push(item);
       if ((index + 1) % selectionsTogether === 0) await pause(run);
+      if (!selects(item)) continue;
+      const expiresMs = rule.expiry ? await expiryOf(item.candidate) : null;
+      if (expiresMs === null) selected.push(item);
+      else decide(item, expiresMs > nowMs, explainExpiry(expiresMs, nowMs));
     }
-    for (const item of retainedBy(rule, selected, nowMs)) kept.set(item, "RETAIN");
+    const retained = new Set(retainedBy(rule, selected, nowMs, of.isPartial));
+    const explain = explainerOf(rule);
+    for (const item of selected)
+      decide(item, retained.has(item), explain(item, retained.has(item)));
     if (loss === null) continue;
     for (const item of uncertainBy(rule, selected, { loss, nowMs })) {
       if (!kept.has(item)) kept.set(item, "UNCERTAIN");
     }
   }
   return kept;
+}
+
+/** Reads the expiry of each artifact at most once. */
+function expiryReader(run: Run, repository: RepositoryName) {
+  const known = new Map<Candidate, number | null>();
+  return async (candidate: Candidate): Promise<number | null> => {
+    if (!known.has(candidate)) {
+      known.set(candidate, await readExpiry(run.localRepository(repository, run.actor), candidate));
+      if (known.size % readsTogether === 0) await pause(run);
+    }
+    return known.get(candidate) ?? null;
+  };
 }
 
 /** Returns the reason why an item that no rule retains stays anyway, or null. */

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import test, { type TestContext } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { decodeEvent } from "../../events/outbox.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
@@ -6,6 +7,7 @@ import { featurePrefix, outboxRange, under } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { repository, testImage } from "../../meta/testing/meta-world.ts";
 import { disablePolicies, listEnabledPolicies } from "../backup/restore-policies.ts";
+import { openSite, until } from "../replication/testing/sites.ts";
 import { dayMs, exists, pushAt, ruleOf } from "./testing/retention-world.ts";
 
 const all = "/api/v2.0/retentions";
@@ -168,4 +170,99 @@ check("a waiting execution blocks another one, and can be stopped", async (api) 
   const ref = (await call("GET /api/v2.0/projects/team")).json.project_id;
   const ofTeam = await create(api, { scope: { level: "project", ref } });
   assert.equal((await call(`GET ${execution?.replace(path, ofTeam)}/tasks`)).status, 404);
+});
+
+/** A registry with content, whose project `library` has an empty policy. */
+async function openPolicySite(t: TestContext) {
+  const site = await openSite(t);
+  const text = async (path: string) => (await fetch(`${site.url}${all}/1${path}`)).text();
+  await site.api("POST", "/retentions", { scope: { ref: 1 } });
+  const save = (rules: readonly object[]) => site.api("PUT", "/retentions/1", { rules });
+  /** Returns the log of a dry run, or its error. */
+  async function preview(): Promise<string> {
+    const id = await site.api("POST", "/retentions/1/executions", { dry_run: true });
+    const newest = async () => JSON.parse(await text("/executions"))[0];
+    await until(async () => (await newest()).status !== "Running");
+    return (await newest()).status_message || text(`/executions/${id}/tasks/1`);
+  }
+  return { ...site, save, preview, rules: async () => JSON.parse(await text("")).rules };
+}
+
+const deletedIn = (log: string) =>
+  [...log.matchAll(/^\| \S+ \| (\S+).* DEL /gm)].map(([, tag]) => tag).sort();
+
+test("rules rank versions and honour expiry, and the log gives the reasons", async (t) => {
+  const { push, pushIndex, save, preview } = await openPolicySite(t);
+  for (const tag of "2.0.0-rc.1 v1.10.0 1.10.0-alpine 1.9.0_b 1.2.0 1.2.0-alpine 20240101".split(
+    " ",
+  )) {
+    await push(`library/app:${tag}`, tag);
+  }
+  await save([ruleOf("latestVersionK", 2)]);
+  let log = await preview();
+  assert.deepEqual(deletedIn(log), ["1.2.0", "1.2.0-alpine"]);
+  assert.match(log, /20240101 .* rule 1: it has no version/);
+  await save([ruleOf("latestVersionK", 2, { tags: "semver:*" })]);
+  assert.match(await preview(), /20240101 .* no rule selects it .* DEL/);
+
+  const values = {
+    past: "2020-01-01T00:00:00Z",
+    future: "2w",
+    typo: "soon",
+    zero: "0",
+    bare: "30",
+  };
+  for (const [tag, value] of Object.entries(values)) {
+    await push(`library/app:${tag}`, tag, { annotations: { "sampan.expires": value } });
+  }
+  const quay = (name: string) =>
+    push(name, name, {}, { config: { Labels: { "quay.expires-after": "1ms" } } });
+  await quay("library/app:quay");
+  await pushIndex("library/app:index", [await quay("library/app")]);
+  await pushIndex("library/app:mixed", [
+    await quay("library/app"),
+    await push("library/app", "plain"),
+  ]);
+  await save([ruleOf("always", 0)]);
+  assert.deepEqual(deletedIn(await preview()), []);
+  await save([{ ...ruleOf("always", 0), expiry: true }]);
+  assert.deepEqual(deletedIn(await preview()), ["index", "past", "quay"]);
+  await save([{ ...ruleOf("latestPushedK", 0), expiry: true, labels: [], exclude_labels: [] }]);
+  log = await preview();
+  assert.match(log, /future .* rule 1: expires 2.* RETAIN/);
+  assert.match(log, /typo .* unreadable .* RETAIN/);
+  assert.match(log, /past .* expired 2020-01-01T00:00:00Z .* DEL/);
+});
+
+test("a rule's labels survive Harbor's clients, and a changed label stops the run", async (t) => {
+  const { api, push, save, preview, rules } = await openPolicySite(t);
+  for (const tag of ["a", "b", "c"]) await push(`library/app:${tag}`, tag);
+  const plain = ruleOf("latestPushedK", 1);
+  const byTag = ruleOf("always", 0, { tags: "regex:c|d" });
+  const labelled = { ...plain, labels: ["prod"] };
+  await assert.rejects(save([labelled]), /has no label/);
+  const label = { name: "prod", scope: "g" };
+  const id = await api("POST", "/labels", label);
+  await api("POST", "/projects/library/repositories/app/artifacts/a/labels", { id });
+  const labels = async () => (await rules()).map((rule: { labels?: string[] }) => rule.labels);
+
+  await save([labelled, plain]);
+  await save([plain, plain]);
+  assert.deepEqual(await labels(), [["prod"], []]);
+  await assert.rejects(save([plain]), /may replace stored rule 1/);
+  await save([{ ...plain, id: 1 }]);
+  await save([byTag, ruleOf("latestPushedK", 2)]);
+  assert.deepEqual(await labels(), [[], ["prod"]]);
+  assert.deepEqual(deletedIn(await preview()), ["b"]);
+
+  await api("PUT", `/labels/${id}`, { ...label, name: "live" });
+  assert.match(await preview(), /"prod" of retention rule 2 was renamed or deleted/);
+  await api("POST", "/labels", label);
+  await save(await rules());
+  assert.match(await preview(), /now means another label/);
+  await save([{ ...labelled, disabled: true }]);
+  await save([labelled]);
+  assert.deepEqual(deletedIn(await preview()), ["a", "b", "c"]);
+  await save([{ ...plain, labels: [] }]);
+  assert.deepEqual(await labels(), [undefined]);
 });

@@ -11,6 +11,8 @@ import {
 } from "../../schema/index.ts";
 import {
   type Decorations,
+  hasOwnFields,
+  ownFieldsOf,
   type Rule,
   repositoryDecorations,
   type Selector,
@@ -51,6 +53,56 @@ export function parseRules(given: readonly ApiRetentionRule[]): Result<Rule[], R
   return invalid("the retention rules are too long; use fewer selectors or shorter patterns");
 }
 
+/**
+ * Gives the rules of an update the labels and expiry that they omit, from their stored versions.
+ * Clients choose the ids, or send none, so a rule is recognised by its content first.
+ */
+export function withStoredFields(
+  given: readonly ApiRetentionRule[],
+  stored: readonly Rule[],
+): Result<ApiRetentionRule[], RulesFailure> {
+  const rules = [...given];
+  const unclaimed = new Set(stored);
+  const open = new Map<number, Rule>();
+  for (const [index, each] of given.entries()) {
+    const rule = parseRule(each, 0);
+    // `parseRules` reports it.
+    if (!rule.ok) return ok(rules);
+    open.set(index, rule.value);
+  }
+  const omits = (index: number) =>
+    (["labels", "exclude_labels", "expiry"] as const).some(
+      (field) => given[index]?.[field] === undefined,
+    );
+  const selection = ({ template, repositories, tags }: Rule) =>
+    JSON.stringify([template, repositories, tags], ["pattern", "excludes"]);
+  const identities: ((rule: Rule) => string)[] = [
+    (rule) => `${selection(rule)} ${rule.amount} ${rule.id}`,
+    (rule) => `${selection(rule)} ${rule.amount}`,
+    selection,
+    (rule) => `${rule.template} ${rule.id}`,
+  ];
+  for (const identityOf of identities) {
+    for (const [index, rule] of open) {
+      const isSame = (other: Rule) => identityOf(other) === identityOf(rule);
+      const [before, ...twins] = [...unclaimed].filter(isSame);
+      // Equal rules are paired in order, unless one of them was removed.
+      if (before === undefined || twins.length >= [...open.values()].filter(isSame).length)
+        continue;
+      rules[index] = { ...ownFieldsOf(before), ...given[index] };
+      unclaimed.delete(before);
+      open.delete(index);
+    }
+  }
+  const lost = [...unclaimed].find(hasOwnFields);
+  const unknown = [...open.keys()].find(omits);
+  if (lost === undefined || unknown === undefined) return ok(rules);
+  const message =
+    `retention rule ${unknown + 1} may replace stored rule ${stored.indexOf(lost) + 1}, which uses labels ` +
+    "or expiry; send its labels, exclude_labels and expiry, or change it in Sampan's portal";
+  return err({ code: "bad-request", message });
+}
+
 function parseRule(rule: ApiRetentionRule, position: number): Result<Rule, string> {
   if ((rule.action || "retain") !== "retain") return err("action must be retain");
   if (!Object.hasOwn(retentionTemplates, rule.template ?? "")) {
@@ -67,6 +119,12 @@ function parseRule(rule: ApiRetentionRule, position: number): Result<Rule, strin
   }
   const repositories = parseSelectors(repository, repositoryDecorations);
   if (!repositories.ok) return err(`scope_selectors.repository: ${repositories.error}`);
+  const [labels = [], excludeLabels = []] = [rule.labels, rule.exclude_labels].map((names) =>
+    [...new Set(names)].sort(),
+  );
+  if (excludeLabels.length > 0 && excludeLabels.every((name) => labels.includes(name))) {
+    return err("it requires the labels that it excludes, so it would retain nothing");
+  }
   return ok({
     id: rule.id || position,
     priority: rule.priority ?? 0,
@@ -75,6 +133,9 @@ function parseRule(rule: ApiRetentionRule, position: number): Result<Rule, strin
     amount: amount.value,
     repositories: repositories.value,
     tags: tags.value,
+    ...(labels.length > 0 && { labels }),
+    ...(excludeLabels.length > 0 && { excludeLabels }),
+    ...(rule.expiry === true && { expiry: true as const }),
   });
 }
 

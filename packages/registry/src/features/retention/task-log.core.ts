@@ -16,7 +16,7 @@ export type Verdict =
   | "RESTORED"
   /** Its last pull may have been lost. */
   | "UNCERTAIN"
-  /** It was pushed, tagged or pulled during the run. */
+  /** It was pushed, tagged, labelled or pulled during the run. */
   | "CHANGED";
 
 const rowTagsMax = 10;
@@ -40,7 +40,7 @@ export class TaskLog {
     this.#budget = budget;
   }
 
-  add({ candidate, tags, pushedMs }: Item, verdict: Verdict): void {
+  add({ candidate, tags, pushedMs, reason = "no rule selects it" }: Item, verdict: Verdict): void {
     const kind = verdict === "RETAIN" ? "retained" : "others";
     const rows = verdict === "RETAIN" ? this.#retained : this.#others;
     if (this.#budget[kind] === 0 || rows.length === taskRowsMax) {
@@ -51,19 +51,27 @@ export class TaskLog {
     const more = tags.length > rowTagsMax ? ` and ${tags.length - rowTagsMax} more` : "";
     const names = tags.slice(0, rowTagsMax).join(",") + more;
     const times = [pushedMs, candidate.pulledMs, candidate.createdMs].map(timeOf);
-    rows.push(rowOf([candidate.digest, names, ...times, verdict]));
+    rows.push(rowOf([candidate.digest, names, ...times, reason, verdict]));
   }
 
   /** The rows of what no rule retains come first. */
   lines(): string[] {
-    const head = ["Digest", "Tag", "PushedTime", "PulledTime", "CreatedTime", "Retention"];
+    const head = [
+      "Digest",
+      "Tag",
+      "PushedTime",
+      "PulledTime",
+      "CreatedTime",
+      "Reason",
+      "Retention",
+    ];
     const omitted = this.#omitted === 0 ? [] : [`${this.#omitted} more rows are not shown.`];
     const rule = rowOf(widths.map((width) => "-".repeat(width)));
     return [rowOf(head), rule, ...this.#others, ...this.#retained, ...omitted];
   }
 }
 
-const widths = [71, 20, 20, 20, 20, 10];
+const widths = [71, 20, 20, 20, 20, 46, 10];
 
 function rowOf(cells: readonly string[]): string {
   return `| ${cells.map((cell, index) => cell.padEnd(widths[index] ?? 0)).join(" | ")} |`;

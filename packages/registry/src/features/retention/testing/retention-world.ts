@@ -21,6 +21,7 @@ import { findProject } from "../../projects/projects.store.ts";
 import { runExecution } from "../execution.job.ts";
 import { savePolicy } from "../policies.ts";
 import type { Counts } from "../records.store.ts";
+import { bindLabels } from "../rule-labels.store.ts";
 import { parseRules } from "../rules.api.ts";
 
 export const library = "library" as ProjectName;
@@ -70,7 +71,15 @@ export async function setPolicy(
   assert.ok(project !== null);
   const id = project.metadata["retention_id"] === undefined ? null : 1;
   const change = { id, projectId: project.id, rules: value(parseRules(given)), unit, cron };
-  value(await savePolicy(calm, change, { actor: "ann", nowMs: env.clock.now() }));
+  const rules = await withSnapshot(calm, (reader) => bindLabels(reader, change));
+  assert.ok(rules.ok);
+  value(
+    await savePolicy(
+      calm,
+      { ...change, rules: rules.value },
+      { actor: "ann", nowMs: env.clock.now() },
+    ),
+  );
 }
 
 let executions = 0;
@@ -87,7 +96,8 @@ export async function runPolicy(
   };
   const context = { env, execution: executions, log: new JobLog(env.clock, 0), report };
   const run = { policy: 1, revision: 1, isDryRun: false, actor: "ann" };
-  const deps = { graceMs: 0, flushPulls: async () => {} };
+  const localRepository = () => assert.fail("only a rule with an expiry reads content");
+  const deps = { localRepository, graceMs: 0, flushPulls: async () => {} };
   await runExecution(context, { ...run, ...deps, ...given }, new AbortController().signal);
   return counts;
 }
