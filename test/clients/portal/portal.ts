@@ -12,6 +12,7 @@ import { reportFlow } from "./report-flow.ts";
 import { retentionFlow } from "./retention-flow.ts";
 import { roleFlow } from "./role-flow.ts";
 import { routingFlow } from "./routing-flow.ts";
+import { selectorFlow } from "./selector-flow.ts";
 import { tours } from "./tour.ts";
 import { undoFlows } from "./undo-flows.ts";
 import { advisoryWithMarkup, untrustedText } from "./untrusted-text.ts";
@@ -36,6 +37,7 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
     ...flows,
     retentionFlow,
     routingFlow,
+    selectorFlow,
     ...undoFlows,
     webhookFlow,
     limitFlow,

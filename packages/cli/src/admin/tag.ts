@@ -12,7 +12,7 @@ import { artifactPages, listedWord } from "./client/artifacts.ts";
 import { printList, printRows } from "./client/lists.ts";
 import { artifactPath, parseArtifact, repositoryPath } from "./client/names.ts";
 import { api } from "./client/paths.ts";
-import { patternOf } from "./client/patterns.ts";
+import { markNotes, patternOf } from "./client/patterns.ts";
 import { printDone } from "./client/results.ts";
 import { countMatches, warnOfProjectPrefix } from "./client/rule-matches.ts";
 import { binarySize } from "./client/sizes.ts";
@@ -159,7 +159,8 @@ const addRule = verb<{
     },
   ],
   notes: `In a pattern, * matches any text without a slash, ** matches any text,
-? matches one character, and a,b or {a,b} matches a or b.`,
+? matches one character, and a,b or {a,b} matches a or b.
+${markNotes}`,
   examples: ["sampan tag immutable add team-a --tag 'v*'"],
   async run(call, project) {
     const { repository, excludeRepository, tag, excludeTag } = call.options;

@@ -1,10 +1,13 @@
 // Parses the lists of tag and repository patterns that users type.
 
+import { isExpression } from "@sampan/registry/schema";
+
 /**
  * Turns a list such as `v*, stable` into the one pattern `{v*,stable}`. No tag or repository has a
  * comma or a space in its name, so the list itself would silently match nothing.
  */
 export function joinPatterns(text: string): string {
+  if (isExpression(text)) return text.trim();
   const patterns: string[] = [];
   let current = "";
   let depth = 0;

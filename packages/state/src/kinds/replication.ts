@@ -1,6 +1,6 @@
 // Replication policies.
 
-import { parsePolicyRequest } from "@sampan/registry/checks";
+import { parsePlatforms, parsePolicyRequest } from "@sampan/registry/checks";
 import type { ApiReplicationPolicy, ApiReplicationPolicyRequest } from "@sampan/registry/schema";
 import { list } from "../api.ts";
 import type { ReplicationPolicy } from "../document/document.ts";
@@ -56,6 +56,7 @@ function bodyOf(value: ReplicationPolicy, registryId: number): ApiReplicationPol
     dest_namespace_replace_count: flatten === "all" ? -1 : flatten,
     trigger: { type, trigger_settings: { cron } },
     filters: encodeFilters(value),
+    platforms: value.platforms ?? [],
     replicate_deletion: value.deletion === true,
     speed: value.rate_limit === undefined ? 0 : bytesOf(value.rate_limit) / 1024,
     copy_by_chunk: value.chunked === true,
@@ -67,7 +68,11 @@ export const replicationPolicy: Kind<ReplicationPolicy> = {
   name: "replication policy",
   at: ["replication"],
   key: byName,
-  merge: (wanted) => ({ ...wanted, and: undefined, ...decodeFilters(encodeFilters(wanted)) }),
+  merge(wanted) {
+    const parsed = wanted.platforms && parsePlatforms(wanted.platforms);
+    const platforms = parsed?.ok ? parsed.value : wanted.platforms;
+    return { ...wanted, platforms, and: undefined, ...decodeFilters(encodeFilters(wanted)) };
+  },
   references: (value) => [
     ...(["to", "from"] as const).flatMap((side) =>
       value[side] === undefined ? [] : { kind: registry, key: value[side], at: [side] },
@@ -97,6 +102,7 @@ export const replicationPolicy: Kind<ReplicationPolicy> = {
         to: each.dest_registry?.id ? each.dest_registry.name : undefined,
         from: each.src_registry?.id ? each.src_registry.name : undefined,
         ...decodeFilters(each.filters ?? []),
+        platforms: each.platforms,
         namespace: each.dest_namespace,
         flatten: levels < 0 ? "all" : levels,
         ...decodeTrigger(trigger?.type, trigger?.trigger_settings?.cron),

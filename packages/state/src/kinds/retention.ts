@@ -19,6 +19,7 @@ import { apiCron } from "../document/scalars.ts";
 import { maskedText } from "../document/secret.ts";
 import { immutabilityRule } from "./immutability.ts";
 import { collection, type Kind } from "./kind.ts";
+import { label } from "./labels.ts";
 import { project, readMetadata } from "./projects.ts";
 import {
   hasOnlyPatterns,
@@ -32,6 +33,7 @@ const fieldOf = {
   latestPushedK: "last_pushed",
   latestPulledN: "last_pulled",
   latestActiveK: "last_active",
+  latestVersionK: "last_versions",
   nDaysSinceLastPush: "pushed_within",
   lastXDays: "pushed_within",
   nDaysSinceLastPull: "pulled_within",
@@ -43,7 +45,12 @@ const criteriaOf = (rule: RetentionRule) => criteria.filter((name) => rule[name]
 const amountOf = (rule: RetentionRule) =>
   Number.parseInt(String(rule[criteriaOf(rule)[0] ?? "always"]), 10) || 0;
 /** A rule stays the same rule when its number changes. */
-const identityOf = (rule: RetentionRule) => `${criteriaOf(rule)} ${selectionText(rule)}`;
+const identityOf = (rule: RetentionRule) =>
+  [
+    `${criteriaOf(rule)} ${selectionText(rule)}`,
+    ...(rule.labels ?? []).map((name) => `label ${name}`).sort(),
+    ...(rule.exclude_labels ?? []).map((name) => `!label ${name}`).sort(),
+  ].join(" ");
 
 function encode(rule: RetentionRule): ApiRetentionRule {
   const templates = Object.keys(fieldOf) as RetentionTemplate[];
@@ -53,18 +60,24 @@ function encode(rule: RetentionRule): ApiRetentionRule {
     template,
     amount: amountOf(rule),
     untagged: rule.untagged === true,
+    labels: rule.labels,
+    excludeLabels: rule.exclude_labels,
+    expiry: rule.expiry,
   };
   return { ...encodeRetentionRule(settings), disabled: rule.enabled === false };
 }
 
 function decode(rule: ApiRetentionRule): RetentionRule {
-  const { template, amount, untagged, ...selectors } = decodeRetentionRule(rule);
+  const { template, amount, untagged, expiry, ...selectors } = decodeRetentionRule(rule);
   const unit = retentionTemplates[template];
   const criterion = unit === null || (unit === "DAYS" ? `${amount}d` : amount);
   return {
     [fieldOf[template]]: criterion,
     ...selectionOf(selectors),
     untagged,
+    expiry,
+    labels: rule.labels,
+    exclude_labels: rule.exclude_labels,
     enabled: !rule.disabled,
   };
 }
@@ -95,6 +108,11 @@ export const retentionPolicy: Kind<Retention> = {
   parent: project,
   at: ["retention"],
   guardedBy: immutabilityRule,
+  // Pruning must spare these labels. Each may be the project's or a global one.
+  references: ({ rules = [] }) =>
+    rules
+      .flatMap((rule) => [...(rule.labels ?? []), ...(rule.exclude_labels ?? [])])
+      .map((key) => ({ kind: label, key, at: [], mayBeAbsent: true })),
   merge(wanted, { before, prune }) {
     const listed = (wanted.rules ?? []).map((rule) => ({
       ...rule,
@@ -129,6 +147,7 @@ export const retentionPolicy: Kind<Retention> = {
       before.unit === after?.unit &&
       identityOf(rule) === identityOf(old) &&
       amountOf(rule) >= amountOf(old) &&
+      rule.expiry === old.expiry &&
       rule.untagged === old.untagged;
     const lost = enabledRules(before).filter((old) => !rules.some((rule) => covers(rule, old)));
     // A policy without rules deletes nothing.

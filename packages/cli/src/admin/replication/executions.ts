@@ -110,6 +110,9 @@ async function printDryRun(call: Call<RunOptions>, policy: Policy): Promise<void
   } else {
     const rows = items.map((item) => [item.action, item.src_resource, item.dst_resource]);
     if (rows.length > 0) printTable(terminal, ["ACTION", "SOURCE", "DESTINATION"], rows);
+    for (const { src_resource: name, message } of copies) {
+      if (message) terminal.out(`${printable(`${name}: ${message}`)}\n`);
+    }
     terminal.out(`${copies.length} to copy, ${result.up_to_date} up to date\n`);
   }
   if (items.length === 0 && result.up_to_date === 0) terminal.err(noMatchNote);

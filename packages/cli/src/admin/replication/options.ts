@@ -21,6 +21,7 @@ export interface PolicyOptions {
   readonly excludeTag?: string;
   readonly label?: readonly string[];
   readonly excludeLabel?: readonly string[];
+  readonly platform?: readonly string[];
   readonly resource?: string;
   readonly namespace?: string;
   readonly flatten?: number;
@@ -63,6 +64,12 @@ export const policyOptions: readonly VerbOption[] = [
   {
     flags: "--exclude-label <NAME>",
     means: "skip artifacts with this label; repeat to skip those that have all",
+    parse: append,
+    repeatable: true,
+  },
+  {
+    flags: "--platform <OS/ARCH>",
+    means: "only these platforms, such as linux/amd64; changes the digest of an index",
     parse: append,
     repeatable: true,
   },
@@ -135,6 +142,9 @@ export function applyOptions(before: PolicyRequest, options: PolicyOptions): Pol
     description: options.description ?? before.description ?? "",
     trigger: options.trigger ?? before.trigger ?? { type: "manual" },
     filters: applyFilters(before.filters ?? [], options),
+    ...(options.platform && {
+      platforms: options.platform.flatMap((list) => list.match(/[^\s,]+/g) ?? []),
+    }),
     dest_namespace: namespace,
     dest_namespace_replace_count: options.flatten ?? levels,
     deletion,

@@ -10,6 +10,7 @@ import { ruleMatchesQuery } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { printList } from "../client/lists.ts";
 import { api, withQuery } from "../client/paths.ts";
+import { markNotes } from "../client/patterns.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import { countMatches } from "../client/rule-matches.ts";
 import { binarySize } from "../client/sizes.ts";
@@ -20,7 +21,8 @@ import { findEndpoint, findPolicy, policyWord } from "./lookup.ts";
 import { applyOptions, type PolicyOptions, policyOptions, remoteOf } from "./options.ts";
 
 const patternNotes = `In a pattern, * matches within one path level, ** matches across levels, and
-{a,b} matches either. Quote patterns, so that the shell does not expand them.`;
+{a,b} matches either. Quote patterns, so that the shell does not expand them.
+${markNotes}`;
 
 const create = verb<PolicyOptions>({
   name: "create",
@@ -113,7 +115,8 @@ const list = verb({
         NAME: ({ name }) => name,
         DIRECTION: directionOf,
         TRIGGER: triggerOf,
-        FILTERS: ({ filters }) => filters?.map(filterText).join("; "),
+        FILTERS: ({ filters = [], platforms = [] }) =>
+          [...filters.map(filterText), ...platforms].join("; "),
         STATE: ({ enabled }) => (enabled === true ? "enabled" : "disabled"),
       },
     }),
@@ -153,6 +156,7 @@ const show = verb({
         trigger: triggerOf(policy),
         enabled: yesOrNo(policy.enabled),
         filters: policy.filters?.map(filterText).join("; ") || "none",
+        platforms: policy.platforms?.join(", "),
         namespace,
         flatten: namespace ? flatten : undefined,
         deletion: yesOrNo(policy.deletion),

@@ -11,12 +11,13 @@ import { CommandFailure } from "../../failure.ts";
 import { invalidValue } from "../../input.ts";
 import { patternOf } from "../client/patterns.ts";
 import { parseWholeUnits } from "../client/times.ts";
-import type { VerbOption } from "../client/verb.ts";
+import { append, type VerbOption } from "../client/verb.ts";
 
 export interface RuleOptions {
   readonly lastPushed?: number;
   readonly lastPulled?: number;
   readonly lastActive?: number;
+  readonly lastVersions?: number;
   readonly pushedWithin?: number;
   readonly pulledWithin?: number;
   readonly always?: boolean;
@@ -25,6 +26,9 @@ export interface RuleOptions {
   readonly tag?: string;
   readonly excludeTag?: string;
   readonly untagged?: boolean;
+  readonly label?: readonly string[];
+  readonly excludeLabel?: readonly string[];
+  readonly expiry?: boolean;
 }
 
 const count = (flag: string, means: string) => ({ flags: `${flag} <N>`, means, parse: parseCount });
@@ -38,11 +42,18 @@ const pattern = (flag: string, means: string) => ({
   means,
   parse: parsePattern,
 });
+const label = (flag: string, means: string) => ({
+  flags: `${flag} <NAME>`,
+  means,
+  parse: append,
+  repeatable: true,
+});
 
 export const ruleOptions: readonly VerbOption[] = [
   count("--last-pushed", "retain the N most recently pushed"),
   count("--last-pulled", "retain the N most recently pulled"),
   count("--last-active", "retain the N most recently pushed or pulled"),
+  count("--last-versions", "retain the N highest semantic versions"),
   days("--pushed-within", "retain those pushed in this period, such as 30d"),
   days("--pulled-within", "retain those pulled in this period"),
   { flags: "--always", means: "retain all that match" },
@@ -51,6 +62,9 @@ export const ruleOptions: readonly VerbOption[] = [
   pattern("--tag", "tags, such as 'v*' (default: **)"),
   pattern("--exclude-tag", "all tags except these"),
   { flags: "--untagged", means: "count and retain untagged artifacts too" },
+  label("--label", "only artifacts with this label; repeat to require several"),
+  label("--exclude-label", "not artifacts with this label; repeat for those that have all"),
+  { flags: "--expiry", means: "retain an artifact that has an expiry until then, and no longer" },
 ];
 
 function parseCount(text: string): number {
@@ -69,6 +83,7 @@ export function ruleOf(options: RuleOptions): ApiRetentionRule {
     ["latestPushedK", options.lastPushed],
     ["latestPulledN", options.lastPulled],
     ["latestActiveK", options.lastActive],
+    ["latestVersionK", options.lastVersions],
     ["nDaysSinceLastPush", options.pushedWithin],
     ["nDaysSinceLastPull", options.pulledWithin],
     ["always", options.always ? 0 : undefined],
@@ -77,7 +92,7 @@ export function ruleOf(options: RuleOptions): ApiRetentionRule {
   if (chosen === undefined || another !== undefined) {
     throw new CommandFailure(
       "a rule needs exactly one of --last-pushed, --last-pulled, --last-active, " +
-        "--pushed-within, --pulled-within and --always",
+        "--last-versions, --pushed-within, --pulled-within and --always",
       2,
     );
   }
@@ -87,6 +102,9 @@ export function ruleOf(options: RuleOptions): ApiRetentionRule {
     repositories: selectionsOf(options.repository, options.excludeRepository),
     tags: selectionsOf(options.tag, options.excludeTag),
     untagged: options.untagged === true,
+    labels: options.label,
+    excludeLabels: options.excludeLabel,
+    expiry: options.expiry,
   });
 }
 

@@ -44,7 +44,15 @@ export function ruleText(rule: ApiRetentionRule): string {
   const settings = decodeRetentionRule(rule);
   const repositories = selectionText(settings.repositories);
   const tags = `${selectionText(settings.tags)}${settings.untagged ? ", and untagged" : ""}`;
-  return `retain ${retainedText(settings)} (repositories ${repositories}; tags ${tags})`;
+  const { labels, excludeLabels, expiry } = settings;
+  const conditions = [
+    `repositories ${repositories}`,
+    `tags ${tags}`,
+    labels && `labels ${labels.join(" and ")}`,
+    excludeLabels && `except labels ${excludeLabels.join(" and ")}`,
+    expiry && "those with an expiry until then",
+  ];
+  return `retain ${retainedText(settings)} (${conditions.filter(Boolean).join("; ")})`;
 }
 
 function retainedText({ template, amount }: RetentionRuleSettings): string {
@@ -53,6 +61,7 @@ function retainedText({ template, amount }: RetentionRuleSettings): string {
     latestPushedK: `the ${amount} most recently pushed`,
     latestPulledN: `the ${amount} most recently pulled`,
     latestActiveK: `the ${amount} most recently pushed or pulled`,
+    latestVersionK: `the ${counted(amount, "highest version")}`,
     nDaysSinceLastPush: `those pushed ${days}`,
     nDaysSinceLastPull: `those pulled ${days}`,
     lastXDays: `those pushed ${days}`,

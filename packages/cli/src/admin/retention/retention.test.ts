@@ -31,6 +31,12 @@ test("retention rules are edited and previewed, and delete only after a confirma
   await retention("disable library 2", /^disabled rule 2/);
   await retention("show library", /rule 1 .*tags except v\*\)\n +rule 2 +disabled: /);
   await retention("remove library 2", /^removed rule 2: retain those pulled/);
+  await sampan("label create keep");
+  await retention(
+    "add library --last-versions 2 --tag semver:>=1,<3 --label keep --expiry",
+    /2 highest versions .*tags semver:>=1,<3; labels keep; those with an expiry/,
+  );
+  await retention("remove library 3", /labels keep; those with an expiry/);
   await retention("enable library 3", /has no retention rule 3/, failure);
   await retention("update library --schedule weekly", /schedule +0 0 0 \* \* 0\n/);
   await retention("show library", /rule 2 +retain all .*\{v\*,stable\}\).*next +\d{4}-/s);

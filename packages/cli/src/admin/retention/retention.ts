@@ -9,6 +9,7 @@ import {
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { parseId } from "../client/executions.ts";
+import { markNotes } from "../client/patterns.ts";
 import { parseSchedule, whens } from "../client/recurring.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import { countMatches, warnOfProjectPrefix } from "../client/rule-matches.ts";
@@ -62,11 +63,19 @@ const add = verb<RuleOptions>({
   notes: `In each repository that a rule matches, an execution deletes everything that no
 rule retains, including tags that no rule matches. Other repositories are not
 changed. Counts apply to each repository. Untagged artifacts are deleted unless
-a rule with --untagged retains them.`,
+a rule with --untagged retains them.
+
+${markNotes}
+
+--last-versions also retains selected artifacts without a version tag (X.Y.Z).
+An expiry is the annotation or image label sampan.expires or quay.expires-after:
+a time, or a duration such as 2w that counts from the push.`,
   examples: [
     "sampan retention add team-a --last-pushed 10",
     "sampan retention add team-a --always --tag 'v*'",
     "sampan retention add team-a --pulled-within 30d --repository 'ci/**'",
+    "sampan retention add team-a --last-versions 5 --tag 'semver:*'",
+    "sampan retention add team-a --always --expiry --untagged",
   ],
   async run(call, project) {
     const rule = ruleOf(call.options);

@@ -87,6 +87,8 @@ projects:
         - last_pushed: 10
         - {pulled_within: 2w, exclude_tags: tmp-*, untagged: true}
         - {always: true, tags: v*, exclude_tags: "*-rc", and: [{exclude_tags: "*-beta"}]}
+        - {last_versions: 3, tags: "semver:>=1, <3", labels: [tested, approved], expiry: true}
+        - {always: true, repositories: "regex:ap{1,2}", exclude_labels: tested}
     webhooks:
       - name: deploy
         events: [push_artifact, DELETE_ARTIFACT]
@@ -109,6 +111,7 @@ replication:
     repositories: shop/**
     exclude_tags: tmp-*
     labels: approved
+    platforms: [linux/arm64, linux/x86_64]
     on_push: true
     deletion: true
     rate_limit: 10MB/s

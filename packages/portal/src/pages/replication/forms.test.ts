@@ -33,6 +33,7 @@ test("saving an unchanged policy loses no field", () => {
     enabled: false,
     speed: 1500,
     copy_by_chunk: true,
+    platforms: ["linux/amd64", "linux/arm/v7"],
     single_active_replication: true,
   } satisfies Partial<ApiReplicationPolicy>;
   const policy: ApiReplicationPolicy = {

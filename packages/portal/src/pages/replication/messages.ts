@@ -50,7 +50,12 @@ export const { useText, text } = defineMessages(
     repositoriesHint:
       "Full names at the source, such as team/** for a whole project, or library/{alpine,debian}.",
     tags: "Tags",
-    tagsHint: "For example: v*, latest",
+    tagsHint: "For example: v*, regex:v[0-9]+ or semver:^1.2",
+    platforms: "Platforms",
+    platformsHint: "For example: linux/amd64, linux/arm/v7",
+    platformsNotice:
+      "An index that loses platforms gets a new digest at the destination, and its signatures are not " +
+      "copied. The images of the chosen platforms keep their digests and their own signatures.",
     excludedTags: "Excluded tags",
     excludedTagsHint: "For example: *-rc*",
     labels: "Labels",
@@ -192,7 +197,11 @@ export const { useText, text } = defineMessages(
     repositoriesHint:
       "源端的完整名称。team/** 表示整个项目，team/* 表示其下一级，library/{alpine,debian} 表示两个镜像仓库。",
     tags: "Tag",
-    tagsHint: "例如：v*, latest",
+    tagsHint: "例如：v*、regex:v[0-9]+ 或 semver:^1.2",
+    platforms: "平台",
+    platformsHint: "例如：linux/amd64, linux/arm/v7",
+    platformsNotice:
+      "去掉部分平台的索引在目标端会有新的摘要，其签名不会被复制。所选平台的镜像保留各自的摘要和签名。",
     excludedTags: "排除的 Tag",
     excludedTagsHint: "例如：*-rc*",
     labels: "标签",

@@ -1,6 +1,7 @@
 // The sections of the policy form: filters, names at the destination, and options.
 
 import {
+  Alert,
   Checkbox,
   CloseButton,
   Fieldset,
@@ -99,6 +100,19 @@ export function FilterFields({
             />
           </Group>
         ))}
+        <TextInput
+          label={t("platforms")}
+          description={t("platformsHint")}
+          placeholder={t("all")}
+          autoCapitalize="none"
+          maxLength={1024}
+          {...form.getInputProps("platforms")}
+        />
+        {form.values.platforms.trim() !== "" && (
+          <Alert color="yellow" role="note">
+            {t("platformsNotice")}
+          </Alert>
+        )}
         <Checkbox
           label={t("imagesOnly")}
           {...form.getInputProps("imagesOnly", { type: "checkbox" })}

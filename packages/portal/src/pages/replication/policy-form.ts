@@ -24,6 +24,7 @@ export interface PolicyForm {
   excludedTags: string;
   labels: string[];
   excludedLabels: string[];
+  platforms: string;
   imagesOnly: boolean;
   /** The API allows several filters of one kind. These have no field of their own. */
   otherFilters: ApiReplicationFilter[];
@@ -61,6 +62,7 @@ export function policyFormOf(policy: ApiReplicationPolicy | undefined): PolicyFo
     excludedTags: take("tag", "excludes")[0] ?? "",
     labels: take("label"),
     excludedLabels: take("label", "excludes"),
+    platforms: policy?.platforms?.join(", ") ?? "",
     imagesOnly: take("resource")[0] === "image",
     otherFilters,
     namespace: policy?.dest_namespace ?? "",
@@ -103,6 +105,7 @@ export function policyRequest(
       trigger_settings: form.trigger === "scheduled" ? { cron: form.schedule.cron } : {},
     },
     filters: filters.filter(({ value }) => value.length > 0),
+    platforms: form.platforms.match(/[^\s,，]+/g) ?? [],
     dest_namespace: namespaceOf(form),
     dest_namespace_replace_count: Number(form.flatten),
     deletion: form.deletion && isEventBased,

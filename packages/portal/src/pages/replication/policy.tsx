@@ -138,6 +138,7 @@ function Settings({ policy }: { readonly policy: ApiReplicationPolicy }): ReactN
     trigger: <Trigger policy={policy} />,
     bandwidth: policy.speed > 0 ? `${bytes(policy.speed * 1024)}/s` : common("unlimited"),
     filters: policy.filters.map(filterText).join("\n") || t("all"),
+    platforms: policy.platforms?.join("\n") ?? t("all"),
     namespace: policy.dest_namespace ? names.join("\n") : t("sameAsSource"),
     options: options.filter(Boolean).join("\n") || common("None"),
   };

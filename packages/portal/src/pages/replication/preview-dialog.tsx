@@ -35,6 +35,11 @@ export function PreviewDialog({ policy, onClose }: PreviewDialogProps): ReactNod
   });
   return (
     <Dialog title={t("previewOf", { name: policy.name })} size="xl" onClose={onClose}>
+      {policy.platforms && (
+        <Alert color="yellow" role="note" mb="sm">
+          {t("platformsNotice")}
+        </Alert>
+      )}
       <Loaded query={preview}>{(result) => <Result result={result} />}</Loaded>
     </Dialog>
   );
@@ -60,7 +65,7 @@ function Result({ result }: { readonly result: ApiReplicationDryRun }): ReactNod
       cell: (item) => (
         <div className="wrap-anywhere">
           {item.dst_resource}
-          <Text size="xs" c="red">
+          <Text size="xs" c={item.action === "error" ? "red" : "dimmed"}>
             {item.message}
           </Text>
         </div>

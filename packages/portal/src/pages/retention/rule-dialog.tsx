@@ -1,8 +1,17 @@
 // Adds or edits a retention rule.
 
-import { Checkbox, Group, NativeSelect, Paper, TextInput } from "@mantine/core";
+import {
+  Checkbox,
+  Group,
+  NativeSelect,
+  Paper,
+  SimpleGrid,
+  TagsInput,
+  TextInput,
+} from "@mantine/core";
 import { useForm } from "@mantine/form";
 import {
+  type ApiLabel,
   type ApiRetentionRule,
   decodeRetentionRule,
   encodeRetentionRule,
@@ -12,6 +21,7 @@ import {
 } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { path } from "../../api/client.ts";
+import { useJson } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { joinPatterns } from "../../components/patterns.ts";
@@ -31,6 +41,7 @@ const offeredTemplates: readonly RetentionTemplate[] = [
   "latestPushedK",
   "latestPulledN",
   "latestActiveK",
+  "latestVersionK",
   "nDaysSinceLastPush",
   "nDaysSinceLastPull",
   "always",
@@ -39,7 +50,11 @@ const offeredTemplates: readonly RetentionTemplate[] = [
 export function RuleDialog({ rule, onClose }: RuleDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const project = useProject().project.name;
+  const { name: project, project_id } = useProject().project;
+  const labels = [
+    useJson<ApiLabel[]>("/labels", { query: { scope: "p", project_id, page_size: 100 } }),
+    useJson<ApiLabel[]>("/labels", { query: { scope: "g", page_size: 100 } }),
+  ].flatMap(({ data = [] }) => data.map(({ name }) => name));
   const stored = rule
     ? decodeRetentionRule(rule)
     : { ...decodeRetentionRule({ template: "latestPushedK" }), amount: 10, untagged: false };
@@ -50,6 +65,9 @@ export function RuleDialog({ rule, onClose }: RuleDialogProps): ReactNode {
       amount: stored.template === "always" ? "10" : String(stored.amount),
       repositories: [...stored.repositories],
       tags: [...stored.tags],
+      labels: rule?.labels ?? [],
+      excludeLabels: rule?.exclude_labels ?? [],
+      expiry: rule?.expiry ?? false,
     },
     validate: {
       amount: (text, { template }) =>
@@ -108,6 +126,8 @@ export function RuleDialog({ rule, onClose }: RuleDialogProps): ReactNode {
           label={t("retain")}
           flex={1}
           data-autofocus
+          description={values.template === "latestVersionK" && t("versionsHint")}
+          inputWrapperOrder={["label", "input", "description"]}
           data={templates.map((value) => ({ value, label: t(value) }))}
           {...form.getInputProps("template")}
         />
@@ -123,6 +143,25 @@ export function RuleDialog({ rule, onClose }: RuleDialogProps): ReactNode {
       {(["repositories", "tags"] as const).flatMap((field) =>
         values[field].map(({ excludes }, index) => selection(field, index, excludes)),
       )}
+      <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
+        {(["labels", "excludeLabels"] as const).map((field) => (
+          <TagsInput
+            key={field}
+            label={t(field)}
+            description={t(`${field}Hint`)}
+            inputWrapperOrder={["label", "input", "description"]}
+            data={[...new Set(labels)]}
+            maxTags={8}
+            maxLength={128}
+            {...form.getInputProps(field)}
+          />
+        ))}
+      </SimpleGrid>
+      <Checkbox
+        label={t("expiry")}
+        description={t("expiryHint")}
+        {...form.getInputProps("expiry", { type: "checkbox" })}
+      />
       <Checkbox
         label={t("untagged")}
         description={t("untaggedHint")}

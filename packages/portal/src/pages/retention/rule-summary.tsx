@@ -11,7 +11,7 @@ import { useText } from "./messages.ts";
 
 export function RuleSummary({ rule }: { readonly rule: ApiRetentionRule }): ReactNode {
   const t = useText();
-  const { template, amount, repositories, tags, untagged } = decodeRetentionRule(rule);
+  const { template, amount, repositories, tags, untagged, ...settings } = decodeRetentionRule(rule);
   return (
     <div className="wrap-anywhere">
       <Text size="sm" fw={600}>
@@ -20,6 +20,15 @@ export function RuleSummary({ rule }: { readonly rule: ApiRetentionRule }): Reac
       <Group fz="sm" gap="md" style={{ rowGap: 0 }}>
         <Selections label={t("repositories")} selections={repositories} />
         <Selections label={t("tags")} selections={tags} />
+        {(["labels", "excludeLabels"] as const).map((field) => {
+          const names = settings[field]?.map((pattern) => ({ pattern, excludes: false }));
+          return names && <Selections key={field} label={t(field)} selections={names} />;
+        })}
+        {settings.expiry && (
+          <Text size="sm" c="dimmed">
+            {t("withExpiry")}
+          </Text>
+        )}
         <Text size="sm" c="dimmed">
           {t(untagged ? "withUntagged" : "withoutUntagged")}
         </Text>

@@ -1,6 +1,6 @@
 // Shows the log of one repository: what happens to each artifact or tag, and the other messages.
 
-import { Badge, Stack } from "@mantine/core";
+import { Badge, Stack, Text } from "@mantine/core";
 import { type ReactNode, useMemo } from "react";
 import { CodeBlock } from "../../components/code.tsx";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
@@ -34,7 +34,17 @@ export function TaskLog({ log, isDryRun }: { log: string; isDryRun: boolean }): 
     return <Badge color={verdictColors[known]}>{label}</Badge>;
   };
   const columns: Column<LogRow>[] = [
-    { title: t("result"), cell: verdictOf },
+    {
+      title: t("result"),
+      cell: (row) => (
+        <>
+          {verdictOf(row)}
+          <Text size="xs" c="dimmed">
+            {row.reason}
+          </Text>
+        </>
+      ),
+    },
     {
       title: t("tags"),
       cell: ({ tags }) => <span className="wrap-anywhere">{tags.replaceAll(",", ", ")}</span>,

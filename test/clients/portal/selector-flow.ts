@@ -1,0 +1,49 @@
+// Saves a retention rule and a replication policy that use expressions, versions, labels and platforms.
+
+import { deepEqual } from "node:assert/strict";
+import type { ApiReplicationPolicy } from "@sampan/registry/schema";
+import { buildDemoImage } from "./demo/images.ts";
+import { button, link, openDialog, submit, type TabCheck, tableRow, textbox } from "./fixture.ts";
+
+export const selectorFlow: TabCheck = {
+  name: "selects by expression, version, label and platform",
+  user: "admin",
+  async run({ page }, { site }) {
+    await site.api.send("POST", "/projects", { project_name: "versions" });
+    await site.api.send("POST", "/labels", { name: "withdrawn", scope: "g" });
+    for (const version of ["1.10.0", "1.9.0"]) {
+      const image = buildDemoImage({ name: "versions/app", version, runtime: "base" });
+      await site.registry.push("versions/app", image, version);
+    }
+    await page.goto("/projects/versions/retention");
+    const rule = await openDialog(page, "Add rule");
+    await rule.getByLabel("Retain", { exact: true }).selectOption("latestVersionK");
+    await textbox(rule, "Count").fill("1");
+    await rule.getByLabel("Without labels").first().click();
+    await page.getByRole("option", { name: "withdrawn" }).click();
+    await textbox(rule, "Repository pattern").fill("regex:ap{1,2}");
+    await textbox(rule, "Tag pattern").fill("semver:>=1.2, <2");
+    await rule.getByLabel("Honour expiry").check();
+    await rule.getByText("These patterns match 2 tags.").waitFor();
+    await submit(rule, "Add");
+    await tableRow(page, "Without labels withdrawn").getByText("Expiry honoured").waitFor();
+    await button(page, "Dry run").click();
+    await button(page.getByRole("dialog", { name: "Dry run #" }), "Log").click();
+    await tableRow(page, "1.9.0").getByText("rule 1: not the highest version").waitFor();
+
+    await page.goto("/admin/replication");
+    const policy = await openDialog(page, "New policy");
+    await textbox(policy, "Name").fill("arm-only");
+    await policy.getByLabel("Destination registry").selectOption({ index: 1 });
+    await policy.getByLabel("Trigger").selectOption("manual");
+    await textbox(policy, "Platforms").fill("linux/arm64, linux/arm/v7");
+    await policy.getByText("gets a new digest").waitFor();
+    await submit(policy, "Create");
+    await link(page, "arm-only").click();
+    await page.getByText("linux/arm/v7").waitFor();
+    const [saved] = await site.api.read<ApiReplicationPolicy[]>(
+      "/replication/policies?name=arm-only",
+    );
+    deepEqual(saved?.platforms, ["linux/arm/v7", "linux/arm64"]);
+  },
+};
