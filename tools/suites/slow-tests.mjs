@@ -98,6 +98,7 @@ export const slowTests = [
   "packages/registry/src/features/replication/executions/full-run.test.ts",
   "packages/registry/src/features/replication/policies/policy-request.api.test.ts",
   "packages/registry/src/features/replication/replication.api.test.ts",
+  "packages/registry/src/features/replication/transfer/platform-choice.test.ts",
   "packages/registry/src/features/replication/transfer/transfer.test.ts",
   "packages/registry/src/features/retention/retention.api.test.ts",
   "packages/registry/src/features/robots/robots.api.test.ts",
