@@ -25,7 +25,6 @@ const loadedOnFirstUse = [
   "/node_modules/openid-client/",
   "/node_modules/pg/",
   "/node_modules/re2js/",
-  "/node_modules/semver/",
   "/node_modules/smol-toml/",
   "/node_modules/typebox/",
   "/node_modules/yaml/",
