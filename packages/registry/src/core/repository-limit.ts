@@ -3,7 +3,7 @@
 
 import type { Result } from "@sampan/env";
 import { matchesPattern, type Pattern, parsePattern, type Term } from "./doublestar.ts";
-import { patternProblem } from "./pattern-check.ts";
+import { doublestarProblem } from "./pattern-check.ts";
 
 /** The repositories of one project in which a caller has a permission. */
 export interface RepositoryFilter {
@@ -108,7 +108,7 @@ export function parseRepositoryLimit(
       );
     }
     // The check gets no existing names, because its message would reveal them.
-    const problem = patternProblem(pattern, { kind: "repository", ...(project && { project }) });
+    const problem = doublestarProblem(pattern, { kind: "repository", ...(project && { project }) });
     if (problem !== null) return err(problem);
   }
   return { ok: true, value: distinct };

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
+import type { RepositoryName, Tag } from "@sampan/oci/model";
+import { rulesFor } from "../features/immutability/immutability.core.ts";
 import { doublestarProblem, patternProblem } from "./pattern-check.ts";
 import { literalStart, selects } from "./selector.ts";
 
@@ -75,4 +77,15 @@ test("the literal start of an expression leaves out whatever is optional", () =>
   };
   for (const [text, expected] of Object.entries(cases))
     assert.equal(literalStart(text), expected, text);
+});
+
+test("an immutability rule protects its range, or every tag if it cannot be parsed", () => {
+  const immutable = (pattern: string) => {
+    const repositories = { pattern: "regex:app|web", excludes: false };
+    const rule = { id: 1, disabled: false, repositories, tags: { pattern, excludes: false } };
+    const [protects] = rulesFor([rule], "shop/app" as RepositoryName);
+    return ["1.2.3", "1.2"].filter((name) => protects?.(name as Tag));
+  };
+  assert.deepEqual(immutable("semver:*"), ["1.2.3"]);
+  assert.deepEqual(immutable("regex:("), ["1.2.3", "1.2"]);
 });

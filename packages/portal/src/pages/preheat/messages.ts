@@ -19,7 +19,7 @@ export const { useText } = defineMessages(
     repository: "Repositories",
     repositoryHint: "Without the project name. ** matches all.",
     tag: "Tags",
-    tagHint: "For example v*, regex:v[0-9]+ or semver:^1.2",
+    tagHint: "For example v*,latest or regex:v[0-9]+ or semver:^1.2",
     label: "Labels",
     labelHint: "An image needs all of them. Separate them with commas.",
     trigger: "Trigger",

@@ -50,7 +50,7 @@ export const { useText, text } = defineMessages(
     repositoriesHint:
       "Full names at the source, such as team/** for a whole project, or library/{alpine,debian}.",
     tags: "Tags",
-    tagsHint: "For example: v*, regex:v[0-9]+ or semver:^1.2",
+    tagsHint: "For example: v* or regex:v[0-9]+ or semver:^1.2",
     platforms: "Platforms",
     platformsHint: "For example: linux/amd64, linux/arm/v7",
     platformsNotice:

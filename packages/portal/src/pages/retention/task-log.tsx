@@ -39,7 +39,7 @@ export function TaskLog({ log, isDryRun }: { log: string; isDryRun: boolean }): 
       cell: (row) => (
         <>
           {verdictOf(row)}
-          <Text size="xs" c="dimmed">
+          <Text size="xs" c="dimmed" maw="20vw">
             {row.reason}
           </Text>
         </>
