@@ -208,3 +208,11 @@ test("a secret is needed again only if the server would forget it", async () => 
   );
   deepEqual((await plan(ldap, 'settings: {ldap_url: ""}')).problems, []);
 });
+
+test("a plan says what choosing platforms does to digests", async () => {
+  const policy = (fields: string) =>
+    `${shop()}\nregistries: [{name: b, type: harbor, url: "http://127.0.0.1:1"}]\n` +
+    `replication: [{name: r, to: b, ${fields}}]`;
+  const { changes } = await plan(policy(""), policy("platforms: linux/arm64"));
+  match(changes[0]?.notice ?? "", /new digest/);
+});

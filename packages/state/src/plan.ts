@@ -24,6 +24,8 @@ export interface Change {
   readonly after?: unknown;
   /** How the change exposes images to deletion. */
   readonly warning?: string | undefined;
+  /** Another effect of the change that its author may not expect. */
+  readonly notice?: string | undefined;
 }
 
 export interface Plan {
@@ -160,6 +162,7 @@ function changeOf(
     before,
     after,
     warning,
+    notice: after === undefined ? undefined : kind.notice?.(after),
   };
 }
 

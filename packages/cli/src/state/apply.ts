@@ -90,6 +90,7 @@ function printPlan({ terminal }: Call, { changes, notes, unlisted }: Plan): void
     const details = [
       ...detailsOf(change),
       ...(change.warning ? [`warning: ${change.warning}`] : []),
+      ...(change.notice ? [`note: ${change.notice}`] : []),
     ];
     const lines = [
       `${signs[change.action]} ${titleOf(change)}`,

@@ -102,6 +102,8 @@ export interface Kind<T = unknown> {
   postpone?(value: T, planning: Planning<T>): string | null;
   /** Returns why pruning must leave the object, or null. */
   keep?(value: T, planning: Planning<T>): string | null;
+  /** Returns an effect of saving the object that its author may not expect. */
+  notice?(value: T): string | undefined;
   /** Returns how the change exposes images to deletion, or null. A deletion has no `after`. */
   warn?(before: T, after: T | undefined): string | null;
 

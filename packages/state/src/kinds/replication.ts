@@ -1,7 +1,11 @@
 // Replication policies.
 
 import { parsePlatforms, parsePolicyRequest } from "@sampan/registry/checks";
-import type { ApiReplicationPolicy, ApiReplicationPolicyRequest } from "@sampan/registry/schema";
+import {
+  type ApiReplicationPolicy,
+  type ApiReplicationPolicyRequest,
+  platformsNotice,
+} from "@sampan/registry/schema";
 import { list } from "../api.ts";
 import type { ReplicationPolicy } from "../document/document.ts";
 import { bytesOf, rateText } from "../document/scalars.ts";
@@ -90,6 +94,7 @@ export const replicationPolicy: Kind<ReplicationPolicy> = {
       errorOf(parsePolicyRequest(bodyOf(value, 1), null))
     );
   },
+  notice: ({ platforms }) => (platforms?.length ? platformsNotice : undefined),
   async read({ api }) {
     return (await list<ApiReplicationPolicy>(api, path)).map((each) => {
       const { id, name, description, trigger, override = false, enabled = false } = each;
