@@ -2,7 +2,12 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { looksLikeDate } from "@sampan/env/parse";
-import type { ApiAuditCheck, ApiEvent } from "@sampan/registry/schema";
+import {
+  type ApiAuditCheck,
+  type ApiEvent,
+  auditOperations,
+  auditResourceTypes,
+} from "@sampan/registry/schema";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { warn, warnUnused } from "../ignored-flags.ts";
@@ -41,8 +46,8 @@ const list = verb<ListOptions>({
   options: [
     { flags: "--project <NAME>", means: "filter by project" },
     { flags: "--by <USER>", means: "filter by user or robot account" },
-    { flags: "--operation <NAME>", means: "filter by operation, such as create, update or delete" },
-    { flags: "--kind <NAME>", means: "filter by resource type, such as artifact" },
+    { flags: "--operation <NAME>", means: `filter by operation: ${auditOperations.join(", ")}` },
+    { flags: "--kind <NAME>", means: `filter by resource type: ${auditResourceTypes.join(", ")}` },
     {
       flags: "--since <TIME>",
       means: "start of the range: an age (2h, 7d) or a date (2026-01-31)",

@@ -1,13 +1,14 @@
 // Maps an event to its resource, resource type and operation in the audit log, using Harbor's terms
 // where it has them. Users search by these terms, and the event index stores them.
 
+import type { AuditOperation, AuditResourceType } from "../schema/event.ts";
 import type { EventBody, OutboxEvent } from "./event.ts";
 
 export interface AuditTerms {
   /** The object of the operation: `team/app:1.0`, a project name or a user name. */
   readonly resource: string;
-  readonly resourceType: string;
-  readonly operation: string;
+  readonly resourceType: AuditResourceType;
+  readonly operation: AuditOperation;
 }
 
 export function auditTermsOf(event: OutboxEvent): AuditTerms {
@@ -78,7 +79,11 @@ function managedName(event: EventBody & { readonly type: "managed" }): string {
   return project !== null && isOfProject ? `${project}/${name}` : name;
 }
 
-function terms(resourceType: string, operation: string, resource: string): AuditTerms {
+function terms(
+  resourceType: AuditResourceType,
+  operation: AuditOperation,
+  resource: string,
+): AuditTerms {
   return { resource, resourceType, operation };
 }
 

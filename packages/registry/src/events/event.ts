@@ -3,6 +3,7 @@
 
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { ProjectName } from "../core/project-name.ts";
+import type { AuditResourceType } from "../schema/event.ts";
 import type { ApiRetentionRule } from "../schema/retention.ts";
 
 export type EventBody =
@@ -115,38 +116,7 @@ export type EventBody =
 /** `unlisted` is the summary of failures that exceeded the limits on events. */
 export type LoginFailureReason = "wrong" | "disabled" | "expired" | "throttled" | "unlisted";
 
-export type ManagedResource =
-  | "access-token"
-  | "artifact"
-  | "artifact-label"
-  | "backup"
-  | "configuration"
-  | "cve-allowlist"
-  | "immutable-tag"
-  | "job"
-  | "label"
-  | "member"
-  | "preheat-instance"
-  | "preheat-policy"
-  | "project"
-  | "pull-policy"
-  | "quota"
-  | "registry"
-  | "replication"
-  | "replication-policy"
-  | "repository"
-  | "retention-policy"
-  | "robot"
-  | "role"
-  | "scanner"
-  | "schedule"
-  | "tag"
-  | "trusted-signer"
-  | "user"
-  | "user-group"
-  | "vex-document"
-  | "webhook-policy"
-  | "workload-identity";
+export type ManagedResource = AuditResourceType;
 
 interface QuotaState {
   readonly project: ProjectName;

@@ -3,6 +3,62 @@
 import type { XStatic } from "typebox/schema";
 import { time } from "./api.ts";
 
+/** The log can be written only with these terms, and the filters of the portal and the CLI offer them all. */
+export const auditResourceTypes = [
+  "access-token",
+  "artifact",
+  "artifact-label",
+  "backup",
+  "configuration",
+  "cve-allowlist",
+  "immutable-tag",
+  "job",
+  "label",
+  "member",
+  "preheat-instance",
+  "preheat-policy",
+  "project",
+  "pull-policy",
+  "quota",
+  "registry",
+  "replication",
+  "replication-policy",
+  "repository",
+  "retention-policy",
+  "robot",
+  "role",
+  "scanner",
+  "schedule",
+  "system-policy",
+  "tag",
+  "trusted-signer",
+  "user",
+  "user-group",
+  "vex-document",
+  "webhook-policy",
+  "workload-identity",
+] as const;
+export type AuditResourceType = (typeof auditResourceTypes)[number];
+
+export const auditOperations = [
+  "create",
+  "update",
+  "delete",
+  "purge",
+  "pull",
+  "scan",
+  "replicate",
+  "retention",
+  "login",
+  "logout",
+  "enable",
+  "disable",
+  "warn",
+  "exceed",
+  "fail",
+] as const;
+export type AuditOperation = (typeof auditOperations)[number];
+
 export const eventSchema = {
   type: "object",
   required: ["id", "username", "resource", "resource_type", "operation", "op_time"],

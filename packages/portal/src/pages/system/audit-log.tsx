@@ -1,7 +1,7 @@
 // The audit log of the system and of one project.
 
 import { Badge, Button, Group, NativeSelect, SimpleGrid, Text } from "@mantine/core";
-import type { ApiEvent } from "@sampan/registry/schema";
+import { type ApiEvent, auditOperations, auditResourceTypes } from "@sampan/registry/schema";
 import { useQuery } from "@tanstack/react-query";
 import { ChevronLeft, ChevronRight, ScrollText, SearchX } from "lucide-react";
 import type { ReactNode } from "react";
@@ -14,7 +14,7 @@ import { FilterBox } from "../../components/toolbar.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { auditFilter, searchAuditLog } from "./audit-search.ts";
-import { operationName, operations, resourceTypeName, resourceTypes } from "./audit-terms.ts";
+import { operationName, resourceTypeName } from "./audit-terms.ts";
 import { AuditHeader } from "./headers.tsx";
 import { useText } from "./messages.ts";
 import { TimeInput } from "./time-input.tsx";
@@ -159,13 +159,13 @@ function Filters({ list }: { list: ListState }): ReactNode {
       {select(
         "type",
         { label: t("resourceType"), all: t("allResourceTypes") },
-        resourceTypes,
+        auditResourceTypes,
         resourceTypeName,
       )}
       {select(
         "operation",
         { label: t("operation"), all: t("allOperations") },
-        operations,
+        auditOperations,
         operationName,
       )}
       <FilterBox list={list} name="user" placeholder={t("filterUser")} width="100%" />

@@ -1,22 +1,32 @@
 // The names of the audit log's operations and resource types. An unknown one is shown as it is.
 
+import {
+  type AuditOperation,
+  type AuditResourceType,
+  auditOperations,
+  auditResourceTypes,
+} from "@sampan/registry/schema";
 import { defineMessages } from "../../i18n/messages.ts";
 
-const englishOperations = {
+const englishOperations: Record<AuditOperation, string> = {
   create: "Create",
   update: "Update",
   delete: "Delete",
   purge: "Delete permanently",
   pull: "Pull",
+  scan: "Scan",
+  replicate: "Replicate",
+  retention: "Apply retention",
+  fail: "Fail",
   login: "Sign in",
   logout: "Sign out",
   enable: "Enable",
   disable: "Disable",
-  warn: "Nearly full",
+  warn: "Warning",
   exceed: "Exceeded",
 };
 
-const englishTypes = {
+const englishTypes: Record<AuditResourceType, string> = {
   "access-token": "Access token",
   artifact: "Artifact",
   "artifact-label": "Artifact label",
@@ -36,13 +46,19 @@ const englishTypes = {
   "preheat-policy": "Preheat policy",
   "replication-policy": "Replication rule",
   repository: "Repository",
+  "retention-policy": "Retention policy",
   robot: "Robot",
+  role: "Role",
   scanner: "Scanner",
   schedule: "Schedule",
+  "system-policy": "System policy",
   tag: "Tag",
   "trusted-signer": "Trusted signer",
   user: "User",
+  "user-group": "User group",
   "vex-document": "VEX document",
+  "webhook-policy": "Webhook",
+  "workload-identity": "Workload identity",
 };
 
 const operationText = defineMessages("audit-operations", englishOperations, {
@@ -51,11 +67,15 @@ const operationText = defineMessages("audit-operations", englishOperations, {
   delete: "删除",
   purge: "永久删除",
   pull: "拉取",
+  scan: "扫描",
+  replicate: "复制",
+  retention: "执行保留策略",
+  fail: "失败",
   login: "登录",
   logout: "退出登录",
   enable: "启用",
   disable: "禁用",
-  warn: "即将用尽",
+  warn: "警告",
   exceed: "超出配额",
 }).text;
 
@@ -79,24 +99,27 @@ const typeText = defineMessages("audit-types", englishTypes, {
   "preheat-policy": "预热策略",
   "replication-policy": "复制规则",
   repository: "镜像仓库",
+  "retention-policy": "保留策略",
   robot: "机器人账户",
+  role: "角色",
   scanner: "扫描器",
   schedule: "定时计划",
+  "system-policy": "系统策略",
   tag: "Tag",
   "trusted-signer": "受信任的签名者",
   user: "用户",
+  "user-group": "用户组",
   "vex-document": "VEX 文档",
+  "webhook-policy": "Webhook",
+  "workload-identity": "工作负载身份",
 }).text;
 
-export const operations = Object.keys(englishOperations) as (keyof typeof englishOperations)[];
-export const resourceTypes = Object.keys(englishTypes) as (keyof typeof englishTypes)[];
-
 export function operationName(operation: string): string {
-  const known = operations.find((name) => name === operation);
+  const known = auditOperations.find((name) => name === operation);
   return known === undefined ? operation : operationText(known);
 }
 
 export function resourceTypeName(type: string): string {
-  const known = resourceTypes.find((name) => name === type);
+  const known = auditResourceTypes.find((name) => name === type);
   return known === undefined ? type : typeText(known);
 }
