@@ -32,6 +32,7 @@ export * from "./quota.ts";
 export * from "./registry.ts";
 export * from "./replication.ts";
 export * from "./report-csv.ts";
+export * from "./repository-size.ts";
 export * from "./restore.ts";
 export * from "./retention.ts";
 export * from "./retention-rule.ts";

@@ -1,6 +1,7 @@
 // Statistics, and search across all projects.
 
 import type { XStatic } from "typebox/schema";
+import { time } from "./api.ts";
 import { projectSchema } from "./project.ts";
 
 export const statisticSchema = {
@@ -50,3 +51,35 @@ export const searchSchema = {
   },
 } as const;
 export type ApiSearch = XStatic<typeof searchSchema>;
+
+export const searchKinds = ["tag", "digest", "label"] as const;
+export type SearchKind = (typeof searchKinds)[number];
+
+const foundArtifactSchema = {
+  type: "object",
+  required: ["repository_name", "digest", "tags", "match", "value", "size", "push_time"],
+  properties: {
+    repository_name: { type: "string" },
+    digest: { type: "string" },
+    /** The tag that matched, or else the first few tags. */
+    tags: { type: "array", items: { type: "string" } },
+    /** `blob` is the digest of a layer or of the config. */
+    match: { type: "string", enum: [...searchKinds, "blob"] },
+    /** The whole tag, digest or label that matched. */
+    value: { type: "string" },
+    size: { type: "integer" },
+    push_time: time,
+  },
+} as const;
+export type ApiFoundArtifact = XStatic<typeof foundArtifactSchema>;
+
+export const artifactSearchSchema = {
+  type: "object",
+  required: ["artifacts", "complete"],
+  properties: {
+    artifacts: { type: "array", items: foundArtifactSchema },
+    /** False if the search stopped at its limit on results or on work. */
+    complete: { type: "boolean" },
+  },
+} as const;
+export type ApiArtifactSearch = XStatic<typeof artifactSearchSchema>;

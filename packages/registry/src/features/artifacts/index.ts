@@ -15,6 +15,8 @@ import { artifactRoutes } from "./artifacts.api.ts";
 import { copyRoutes } from "./copy/copy.api.ts";
 import { iconRoutes } from "./icons/icons.api.ts";
 import { repositoryRoutes } from "./repositories/repositories.api.ts";
+import { sizeRoute } from "./repositories/size.api.ts";
+import { searchRoute } from "./search/search.api.ts";
 import { repositoryTagRoutes } from "./tags/repository-tags.api.ts";
 import { ruleMatchesRoutes } from "./tags/rule-matches.api.ts";
 import { tagRoutes } from "./tags/tags.api.ts";
@@ -29,6 +31,8 @@ export function createArtifactsFeature(
   return {
     routes: [
       ...repositoryRoutes,
+      sizeRoute,
+      searchRoute,
       ...withDeps({ details: createArtifactDetails(artifactContent), verdicts: deps.verdicts }, [
         ...artifactRoutes,
         ...repositoryTagRoutes,

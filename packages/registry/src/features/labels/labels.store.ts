@@ -105,7 +105,7 @@ function encodeNumber(id: number): Uint8Array {
   return encodeJson(labelVersion, { id });
 }
 
-function decodeNumber(value: Uint8Array): number {
+export function decodeNumber(value: Uint8Array): number {
   return decodeJson<{ readonly id: number }>(value, labelVersion).id;
 }
 

@@ -14,6 +14,7 @@ import { listGroupMembers, listMembers } from "../members/members.store.ts";
 import { readQuota } from "../quotas/quotas.store.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { countRepositories, hasRepositories } from "./project.api.ts";
+import { type DeletionRequest, findObstacle, recursiveQuery } from "./project-contents.api.ts";
 import type { Project } from "./projects.store.ts";
 
 const one = "/api/v2.0/projects/:project";
@@ -32,7 +33,7 @@ export const projectSummaryRoutes: readonly Route[] = [
     method: "GET",
     path: `${one}/_deletable`,
     access: { project: "project:delete" },
-    schema: { params: projectParams, reply: projectDeletableSchema },
+    schema: { params: projectParams, query: recursiveQuery, reply: projectDeletableSchema },
     handle: deletable,
   },
 ];
@@ -100,7 +101,11 @@ async function quotaOf(reader: Snapshot, { name }: Project) {
   return { hard: { storage: hardBytes }, used: { storage: usedBytes } };
 }
 
-async function deletable(context: Context, request: ApiRequest): Promise<ApiReply> {
+async function deletable(context: Context, request: DeletionRequest): Promise<ApiReply> {
+  if (request.query.recursive) {
+    const obstacle = await read(context, (reader) => findObstacle(reader, request));
+    return reply(200, { deletable: obstacle === null, message: obstacle?.message });
+  }
   const project = projectIn(request);
   const count = await read(context, (reader) =>
     countRepositories(reader, project, request.repositories),

@@ -34,11 +34,11 @@ import { readConfiguration } from "../configuration/configuration.store.ts";
 import { storageLimitProblem } from "../quotas/quota.core.ts";
 import { setStorageLimit } from "../quotas/quotas.api.ts";
 import { mirrorExists, readRouting } from "../routing/settings.api.ts";
-import { type PermanentQuery, permanentQuery } from "../trash/entries/permanent.api.ts";
 import { purgeEntries } from "../trash/entries/purge.store.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
 import { apiProjects, hasRepositories } from "./project.api.ts";
+import { type DeletionRequest, deleteContents, deletionQuery } from "./project-contents.api.ts";
 import { deleteProject } from "./project-removal.store.ts";
 import { readSettings } from "./project-settings.api.ts";
 import type { Project } from "./projects.store.ts";
@@ -113,7 +113,7 @@ export const projectRoutes: readonly Route[] = [
     method: "DELETE",
     path: one,
     access: { project: "project:delete" },
-    schema: { params: projectParams, query: permanentQuery, reply: purgedSchema },
+    schema: { params: projectParams, query: deletionQuery, reply: purgedSchema },
     handle: remove,
   },
 ];
@@ -324,15 +324,19 @@ function projectGone(name: string): ApiReply {
   return failed("not-found", `project ${name} not found`);
 }
 
-async function remove(
-  context: Context,
-  request: ApiRequest<Params, PermanentQuery>,
-): Promise<ApiReply> {
+async function remove(context: Context, request: DeletionRequest): Promise<ApiReply> {
   const { id, name } = projectIn(request);
   const actor = actorOf(request.identity);
+  const contents = request.query.recursive ? await deleteContents(context, request) : null;
+  if (contents?.ok === false) return contents.error;
   let report: object | null = null;
   const onEmptied = async () => {
-    const purge = { project: name, actor, nowMs: context.env.clock.now() };
+    const purge = {
+      project: name,
+      actor,
+      nowMs: context.env.clock.now(),
+      blobs: contents?.value ?? [],
+    };
     const purged = await purgeEntries(context.store, { projectId: id }, purge);
     if (purged.ok) report = purged.value;
     return purged;
@@ -349,7 +353,11 @@ async function remove(
     case "project-unknown":
       return projectGone(name);
     case "project-not-empty":
-      return failed("precondition", hasRepositories({ name }));
+      if (contents === null) return failed("precondition", hasRepositories({ name }));
+      return failed(
+        "precondition",
+        `deleted the repositories of ${name}, but kept the project, because it received a push meanwhile`,
+      );
     case "read-only":
       return failed("denied", `cannot delete project ${name}: the registry is in read-only mode`);
     default:

@@ -53,6 +53,7 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanGetBackupBlob: () => ({ query: "location=none&bytes=0" }),
   ListWebhookJobs: () => ({ query: "policy_id=1" }),
   headProject: () => ({ query: "project_name=none" }),
+  sampanSearchArtifacts: () => ({ query: "q=v" }),
   createProject: () => ({ body: { project_name: "library" } }),
   ListRobot: ({ projectId }) => ({ query: `q=Level=project,ProjectID=${projectId}` }),
   CreateRobot: ({ project }) => ({

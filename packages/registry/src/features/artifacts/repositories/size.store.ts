@@ -1,0 +1,89 @@
+// Measures a repository from its links and their references, so that a push maintains no counter. A
+// repository has one link for each blob and manifest, so shared layers count once without a set of digests.
+
+import type { Entry, Range, Reader } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
+import { decodeManifest } from "../../../content/manifests/manifest-records.ts";
+import {
+  blobLinkKey,
+  blobLinksRange,
+  bytes,
+  keyAfter,
+  manifestsRange,
+  readKey,
+  referencesRange,
+} from "../../../meta/keys.ts";
+import { holdersPrefix } from "../../trash/entries/keys.store.ts";
+
+/** Bytes, by what else uses them: nothing, only entries of the recycle bin, or another repository. */
+export type Sizes = Record<"sole" | "trash" | "shared", number>;
+
+/** Blobs come first, then the content of manifests. */
+export interface Position {
+  readonly kind: "blob" | "content";
+  readonly after: Digest | null;
+}
+
+const linksPage = 50;
+/** Most digests have fewer references, and so need one read. */
+const referencesPage = 8;
+
+/** Adds one page of links to `sizes`. Returns null after the last page. */
+export async function measurePage(
+  reader: Reader,
+  repository: RepositoryName,
+  { kind, after }: Position,
+  sizes: Sizes,
+): Promise<Position | null> {
+  const range =
+    kind === "content"
+      ? manifestsRange(repository, after)
+      : {
+          ...blobLinksRange({ repository }),
+          ...(after && { start: keyAfter(blobLinkKey(repository, after)) }),
+        };
+  const links = await reader.scan(range, { limit: linksPage });
+  const digests = links.map(digestIn);
+  const stored =
+    kind === "blob"
+      ? await locateBlobs(reader, digests)
+      : links.map(({ value }) => decodeManifest(value));
+  const uses = await Promise.all(
+    digests.map((digest) => findUse(reader, repository, digest, kind)),
+  );
+  for (const [index, use] of uses.entries())
+    if (use !== null) sizes[use] += stored[index]?.bytes ?? 0;
+  const last = digests[linksPage - 1];
+  if (last !== undefined) return { kind, after: last };
+  return kind === "blob" ? { kind: "content", after: null } : null;
+}
+
+function digestIn({ key }: Entry): Digest {
+  const segments = readKey(key);
+  segments.text();
+  return segments.digest();
+}
+
+/** Returns null for a blob that no manifest of the repository references. */
+async function findUse(
+  reader: Reader,
+  repository: RepositoryName,
+  digest: Digest,
+  kind: Position["kind"],
+): Promise<keyof Sizes | null> {
+  const all = referencesRange(digest, kind, null);
+  const own = referencesRange(digest, kind, repository);
+  const holds = Buffer.concat([all.start, bytes(holdersPrefix(null))]);
+  const first = await reader.scan(all, { limit: referencesPage, keysOnly: true });
+  const has = async ({ start, end }: Range) => {
+    const next = first.find(({ key }) => Buffer.compare(key, start) >= 0);
+    if (next !== undefined) return end === null || Buffer.compare(next.key, end) < 0;
+    if (first.length < referencesPage) return false;
+    return (await reader.scan({ start, end }, { limit: 1, keysOnly: true })).length > 0;
+  };
+  if (!(await has(own))) return null;
+  if (await has({ start: all.start, end: own.start })) return "shared";
+  if (await has({ start: own.end ?? holds, end: holds })) return "shared";
+  return (await has({ start: holds, end: all.end })) ? "trash" : "sole";
+}

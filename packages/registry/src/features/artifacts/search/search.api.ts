@@ -1,0 +1,100 @@
+// Searches the artifacts that the caller may list, across projects.
+
+import type { XStatic } from "typebox/schema";
+import { isAdmin } from "../../../auth/permissions.ts";
+import { reachableProjects } from "../../../auth/visible-projects.ts";
+import { decodeManifest } from "../../../content/manifests/manifest-records.ts";
+import { listTagsOf } from "../../../content/tags/tags.ts";
+import { failed } from "../../../management/failure.ts";
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Context,
+  type Route,
+  read,
+  reply,
+} from "../../../management/route.ts";
+import { isoTime } from "../../../management/time.ts";
+import { manifestKey } from "../../../meta/keys.ts";
+import {
+  type ApiArtifactSearch,
+  type ApiFoundArtifact,
+  artifactSearchSchema,
+  searchKinds,
+} from "../../../schema/index.ts";
+
+const limitDefault = 100;
+const keysPerPass = 500_000;
+const tagsShownMax = 5;
+
+const words = { type: "string", maxLength: 255 } as const;
+const searchQuery = {
+  type: "object",
+  required: ["q"],
+  properties: {
+    q: words,
+    by: { type: "string", enum: searchKinds },
+    project: words,
+    /** A part of the repository's name. */
+    repository: words,
+    limit: { type: "integer", minimum: 1, maximum: 1_000 },
+  },
+} as const;
+
+export const searchRoute: Route = {
+  operation: "sampanSearchArtifacts",
+  method: "GET",
+  path: "/api/v2.0/search/artifacts",
+  access: "anyone",
+  schema: { query: searchQuery, reply: artifactSearchSchema },
+  handle: search,
+};
+
+async function search(
+  context: Context,
+  { identity, query }: ApiRequest<unknown, XStatic<typeof searchQuery>>,
+): Promise<ApiReply> {
+  const { digestStartsOf, findArtifacts } = await import("./search.store.ts");
+  const { by, project, repository = "", limit = limitDefault } = query;
+  const text = query.q.trim();
+  if (text === "") return failed("bad-request", "the text to search for is empty");
+  if (by === "digest" && digestStartsOf({ text, by }).length === 0) {
+    return failed(
+      "bad-request",
+      "a search by digest needs at least its first 4 hexadecimal digits",
+    );
+  }
+  return read(context, async (reader) => {
+    const reached = await reachableProjects(reader, identity, ["artifact:list"]);
+    const { matches, isComplete } = await findArtifacts(context.env, reader, {
+      text,
+      by,
+      projects: project ? reached.filter(({ name }) => name === project) : reached,
+      isEverywhere: !project && isAdmin(identity),
+      repository: repository.trim().toLowerCase(),
+      limit,
+      budget: keysPerPass,
+    });
+    const records = await reader.getMany(
+      matches.map((each) => manifestKey(each.repository, each.digest)),
+    );
+    const artifacts: ApiFoundArtifact[] = [];
+    for (const [index, { repository: name, digest, match, value }] of matches.entries()) {
+      const record = records[index];
+      if (!record) continue;
+      const { totalBytes: size, pushedMs } = decodeManifest(record);
+      const tags =
+        match === "tag" ? [value] : await listTagsOf(reader, name, { digest, limit: tagsShownMax });
+      artifacts.push({
+        repository_name: name,
+        digest,
+        tags,
+        match,
+        value,
+        size,
+        push_time: isoTime(pushedMs),
+      });
+    }
+    return reply(200, { artifacts, complete: isComplete } satisfies ApiArtifactSearch);
+  });
+}
