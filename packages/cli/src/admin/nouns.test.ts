@@ -14,7 +14,9 @@ test("projects and their contents", async (context) => {
   await sampan("project update team-a --public", /team-a is now public/);
   await sampan("project list", /^team-a +public +2 /m);
   await sampan("repository list team-a -q", /^team-a\/app\nteam-a\/web\/app\n$/);
-  await sampan("repository show team-a/web/app", /artifacts +1\n/);
+  await sampan("repository show team-a/web/app", /artifacts +1\n.*size +\d.*reclaimable +\d/s);
+  await sampan("repository list team-a --wide", /SIZE +RECLAIMABLE\n.* \d+ ?B\n/);
+  await sampan("search 1.0 --by tag --project team-a -q", /^team-a\/app:1\.0\n/);
 
   await sampan("tag create team-a/app:1.0 stable");
   const digest = (await sampan("artifact list team-a/app -q")).trim();

@@ -1,10 +1,16 @@
 // `sampan repository`: lists, shows and deletes repositories.
 
-import type { ApiRepository } from "@sampan/registry/schema";
-import { printList } from "./client/lists.ts";
+import {
+  type ApiRepository,
+  type ApiRepositorySize,
+  sumRepositorySize,
+} from "@sampan/registry/schema";
+import { pagesOf, printRows } from "./client/lists.ts";
 import { parseRepository, parseRepositoryOrArtifact, repositoryPath } from "./client/names.ts";
 import { api, conditions, fuzzy, withQuery } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
+import type { ServerClient } from "./client/server-client.ts";
+import { binarySize } from "./client/sizes.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
 import {
@@ -18,18 +24,58 @@ import {
 
 const repositoryWord = { "<REPOSITORY>": "PROJECT/REPOSITORY" } as const;
 
-const list = verb<{ match?: string }>({
+type Measured = Partial<ApiRepository & ApiRepositorySize>;
+
+/** Returns no fields if the server has no sizes, or if the user may not read them. */
+async function readSize(server: ServerClient, repository: string): Promise<Measured> {
+  const path = `${repository}/size`;
+  const first = await server.ask("GET", path);
+  if ([403, 404].includes(first.status)) return {};
+  if (first.status !== 200) throw server.refused(first);
+  return sumRepositorySize(async (cursor) => {
+    const { body } = cursor ? await server.demand("GET", withQuery(path, { cursor })) : first;
+    return (body ?? {}) as ApiRepositorySize;
+  });
+}
+
+async function* withSizes(server: ServerClient, pages: AsyncIterable<readonly Measured[]>) {
+  for await (const page of pages) {
+    const rows: Measured[] = [];
+    for (const row of page) {
+      const path = repositoryPath(parseRepository(row.name ?? "", server.url));
+      rows.push({ ...row, ...(await readSize(server, path)) });
+    }
+    yield rows;
+  }
+}
+
+const sizeText = (bytes: number | undefined) =>
+  bytes === undefined ? undefined : binarySize(bytes);
+
+const sizeColumns = {
+  SIZE: ({ size }: Measured) => sizeText(size),
+  RECLAIMABLE: ({ reclaimable_size }: Measured) => sizeText(reclaimable_size),
+};
+
+const list = verb<{ match?: string; wide?: boolean }>({
   name: "list",
   words: { "[PROJECT]": "the project; default: all projects that you can see" },
   description: "List repositories.",
-  options: [{ flags: "--match <TEXT>", means: "filter by names that contain TEXT" }],
+  options: [
+    { flags: "--match <TEXT>", means: "filter by names that contain TEXT" },
+    { flags: "--wide", means: "also show each size, and what deleting the repository would free" },
+  ],
   quiet: "the names",
   examples: ["sampan repository list team-a", "sampan repository list --match nginx"],
   async run(call, project?: string) {
     const path =
       project === undefined ? api`/repositories` : api`/projects/${project}/repositories`;
-    await printList<ApiRepository>(call, {
-      path: withQuery(path, { q: conditions({ name: fuzzy(call.options.match) }) }),
+    const { server, options } = call;
+    const pages = pagesOf<Measured>(
+      server,
+      withQuery(path, { q: conditions({ name: fuzzy(options.match) }) }),
+    );
+    await printRows<Measured>(call, options.wide ? withSizes(server, pages) : pages, {
       plural: "repositories",
       name: ({ name }) => name,
       columns: {
@@ -37,6 +83,7 @@ const list = verb<{ match?: string }>({
         ARTIFACTS: ({ artifact_count }) => artifact_count,
         PULLS: ({ pull_count }) => pull_count,
         UPDATED: ({ update_time }) => wholeSeconds(update_time),
+        ...(options.wide ? sizeColumns : {}),
       },
     });
   },
@@ -45,11 +92,12 @@ const list = verb<{ match?: string }>({
 const show = verb({
   name: "show",
   words: repositoryWord,
-  description: "Show a repository.",
+  description: "Show a repository, with its size and what deleting it would free.",
   examples: ["sampan repository show team-a/app"],
   async run(call, name) {
     const path = repositoryPath(parseRepositoryOrArtifact(name, call.server.url));
-    const repository = (await call.server.demand("GET", path)).body as Partial<ApiRepository>;
+    const { body } = await call.server.demand("GET", path);
+    const repository = { ...(body as Measured), ...(await readSize(call.server, path)) };
     printObject(call, {
       title: repository.name ?? name,
       facts: {
@@ -57,6 +105,10 @@ const show = verb({
         pulls: repository.pull_count,
         created: wholeSeconds(repository.creation_time),
         updated: wholeSeconds(repository.update_time),
+        size: sizeText(repository.size),
+        reclaimable: sizeText(repository.reclaimable_size),
+        shared: sizeText(repository.shared_size || undefined),
+        "also in trash": sizeText(repository.trash_size || undefined),
       },
       json: repository,
     });

@@ -1,47 +1,148 @@
-// `sampan search`: finds projects and repositories by a part of their name.
+// `sampan search`: finds projects and repositories by name, and artifacts by tag, digest or label.
 
-import type { ApiSearch } from "@sampan/registry/schema";
+import {
+  type ApiArtifactSearch,
+  type ApiFoundArtifact,
+  type ApiSearch,
+  searchKinds,
+} from "@sampan/registry/schema";
+import { InvalidArgumentError } from "commander";
+import { CommandFailure } from "../failure.ts";
+import { warn } from "../ignored-flags.ts";
 import { printable, printJson, printTable } from "../output.ts";
+import { textOf } from "./client/lists.ts";
 import { withoutHost } from "./client/names.ts";
 import { api, withQuery } from "./client/paths.ts";
-import { verb } from "./client/verb.ts";
+import { wholeSeconds } from "./client/times.ts";
+import { type Call, verb } from "./client/verb.ts";
 
 /** The server returns at most this many results of each kind. */
 const foundMax = 1_000;
+const kinds = ["name", ...searchKinds];
 
-export const searchVerb = verb({
+interface Options {
+  readonly by?: string;
+  readonly project?: string;
+}
+
+export const searchVerb = verb<Options>({
   name: "search",
-  words: { "<TEXT>": "a part of a name; a host, tag or digest in it is ignored" },
-  description: "Search projects and repositories by name.",
+  words: { "<TEXT>": "a part of a name, tag or label; the start of a digest; or NAME:TAG" },
+  description: "Search by name, tag, digest or label.",
+  options: [
+    { flags: "--by <KIND>", means: `search only by one of: ${kinds.join(", ")}`, parse: parseKind },
+    { flags: "--project <NAME>", means: "search only this project" },
+  ],
   quiet: "the names",
-  examples: ["sampan search nginx"],
-  async run({ server, terminal, options }, text) {
-    const q = withoutHost(text, server.url)
-      .replace(/[:@].*/, "")
-      .toLowerCase();
-    const found = (await server.demand("GET", withQuery(api`/search`, { q }))).body as ApiSearch;
-    const access = (isPublic: boolean): string => (isPublic ? "public" : "private");
-    const rows = [
-      ...found.project.map(({ name, metadata }) => [
-        name,
-        "project",
-        access(metadata.public === "true"),
-        "-",
-      ]),
-      ...found.repository.map((each) => [
-        each.repository_name,
-        "repository",
-        access(each.project_public),
-        String(each.artifact_count),
-      ]),
-    ];
-    if (options.json === true) printJson(terminal, found);
-    else if (options.quiet === true)
-      for (const [name = ""] of rows) terminal.out(`${printable(name)}\n`);
-    else if (rows.length > 0) printTable(terminal, ["NAME", "KIND", "ACCESS", "ARTIFACTS"], rows);
-    else terminal.err(`no project or repository that you can see matches ${JSON.stringify(q)}\n`);
-    if (Math.max(found.project.length, found.repository.length) >= foundMax) {
-      terminal.err(`only the first ${foundMax} matches are shown; use a longer text\n`);
+  notes: "With --quiet, artifacts are listed only for --by or for a text that starts with sha256:.",
+  examples: [
+    "sampan search nginx",
+    "sampan search sha256:4f2a9c",
+    "sampan search approved --by label --project team-a",
+  ],
+  async run(call, typed) {
+    const { server, terminal, options } = call;
+    const text = options.by === "label" ? typed : withoutHost(typed, server.url);
+    const isDigest = /^@?sha(256|512):/i.test(text);
+    // A script that reads names must not get references among them.
+    const by =
+      options.by ?? (isDigest ? "digest" : options.quiet || text === "" ? "name" : undefined);
+    const named =
+      (by ?? "name") === "name" ? await findNames(call, text) : { project: [], repository: [] };
+    const query = isDigest || by === "label" ? { q: text, by } : queryOf(text, by);
+    const { artifacts = [], complete = true } =
+      by === "name" ? {} : await findArtifacts(call, query);
+    const rows = rowsOf(named);
+    if (options.json) printJson(terminal, { ...named, artifacts, complete });
+    else if (options.quiet) {
+      const names = new Set([...rows.map(([name = ""]) => name), ...artifacts.map(referenceOf)]);
+      for (const name of names) terminal.out(`${printable(name)}\n`);
+    } else {
+      if (rows.length > 0) printTable(terminal, ["NAME", "KIND", "ACCESS", "ARTIFACTS"], rows);
+      if (rows.length > 0 && artifacts.length > 0) terminal.out("\n");
+      if (artifacts.length > 0)
+        printTable(terminal, ["MATCH", "TAGS", "PUSHED", "ARTIFACT"], artifacts.map(artifactRow));
+      else if (rows.length === 0 && complete)
+        terminal.err(`nothing that you can see matches ${JSON.stringify(text)}\n`);
     }
+    if (!complete)
+      warn(
+        terminal,
+        "the search is incomplete; narrow it with --project, NAME:TAG or a longer text",
+      );
   },
 });
+
+function parseKind(text: string): string {
+  if (kinds.includes(text.toLowerCase())) return text.toLowerCase();
+  throw new InvalidArgumentError(`expected one of: ${kinds.join(", ")}`);
+}
+
+async function findNames(
+  { server, terminal, options }: Call<Options>,
+  text: string,
+): Promise<ApiSearch> {
+  const q = text.replace(/[:@].*/, "").toLowerCase();
+  const found = (await server.demand("GET", withQuery(api`/search`, { q }))).body as ApiSearch;
+  if (Math.max(found.project.length, found.repository.length) >= foundMax) {
+    terminal.err(`only the first ${foundMax} matches are shown; use a longer text\n`);
+  }
+  const isWanted = (project: string) => project === (options.project ?? project);
+  return {
+    project: found.project.filter(({ name }) => isWanted(name)),
+    repository: found.repository.filter(({ project_name }) => isWanted(project_name)),
+  };
+}
+
+/** The name in a reference narrows the search for its digest or tag. */
+function queryOf(text: string, by: string | undefined) {
+  const [, repository, tag, digest] = /^([^:@]*)(?::([^@]+))?(?:@(.+))?$/.exec(text) ?? [];
+  if (digest) return { q: digest, by, repository };
+  return tag ? { q: tag, by: by ?? "tag", repository } : { q: text, by };
+}
+
+async function findArtifacts(
+  { server, options }: Call<Options>,
+  query: Record<string, string | undefined>,
+): Promise<Partial<ApiArtifactSearch>> {
+  const path = withQuery(api`/search/artifacts`, {
+    ...query,
+    project: options.project,
+    limit: foundMax,
+  });
+  const answer = await server.ask("GET", path);
+  if (answer.status === 200) return answer.body as ApiArtifactSearch;
+  if (answer.status !== 404) throw server.refused(answer);
+  // Harbor and older releases lack the route.
+  if (options.by === undefined && query["by"] !== "digest") return {};
+  throw new CommandFailure(`${server.url} can search only by name`);
+}
+
+function rowsOf({ project, repository }: ApiSearch): string[][] {
+  const access = (isPublic: boolean): string => (isPublic ? "public" : "private");
+  return [
+    ...project.map(({ name, metadata }) => [
+      name,
+      "project",
+      access(metadata.public === "true"),
+      "-",
+    ]),
+    ...repository.map((each) => [
+      each.repository_name,
+      "repository",
+      access(each.project_public),
+      String(each.artifact_count),
+    ]),
+  ];
+}
+
+function artifactRow(found: ApiFoundArtifact): string[] {
+  const match = found.match === "label" ? `label ${found.value}` : found.match;
+  return [match, found.tags.join(" "), wholeSeconds(found.push_time), referenceOf(found)].map(
+    textOf,
+  );
+}
+
+function referenceOf({ repository_name: name, match, value, digest }: ApiFoundArtifact): string {
+  return match === "tag" ? `${name}:${value}` : `${name}@${digest}`;
+}
