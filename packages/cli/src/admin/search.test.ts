@@ -21,7 +21,7 @@ test("search lists projects, repositories and artifacts, also for a pasted refer
   equal(server.asked.at(-2)?.path, "/api/v2.0/search?q=web");
   equal(
     server.asked.at(-1)?.path,
-    "/api/v2.0/search/artifacts?q=1.0&by=tag&repository=web&limit=1000",
+    "/api/v2.0/search/artifacts?q=1.0&by=tag&repository=Web&limit=1000",
   );
   match(terminal.errors(), /search is incomplete/);
   const rows = terminal.output().trim().split("\n");
