@@ -33,6 +33,7 @@ import { addSession } from "./admin/session.ts";
 import { trustNoun } from "./admin/signing/trust.ts";
 import { statusVerb } from "./admin/status.ts";
 import { storeNoun } from "./admin/store.ts";
+import { policyNoun } from "./admin/system-policy.ts";
 import { tagNoun } from "./admin/tag.ts";
 import { tokenNoun } from "./admin/token.ts";
 import { trashNoun } from "./admin/trash/trash.ts";
@@ -128,7 +129,16 @@ function addCommands(program: Command, terminal: Terminal): void {
   addNoun(program, terminal, ldapNoun);
   addNoun(program, terminal, oidcNoun);
   program.commandsGroup("Administration:");
-  const upkeep = [quotaNoun, gcNoun, storeNoun, jobNoun, auditNoun, configNoun, registryNoun];
+  const upkeep = [
+    quotaNoun,
+    gcNoun,
+    storeNoun,
+    jobNoun,
+    auditNoun,
+    configNoun,
+    policyNoun,
+    registryNoun,
+  ];
   for (const noun of upkeep) addNoun(program, terminal, noun);
   for (const each of [exportVerb, applyVerb]) addVerb(program, terminal, each);
   addBackup(program, terminal);

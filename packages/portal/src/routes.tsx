@@ -8,6 +8,7 @@ import { clusterRoutes } from "./pages/cluster/routes.ts";
 import { explorerRoutes } from "./pages/explorer/routes.ts";
 import { harborRoutes } from "./pages/harbor/routes.ts";
 import { peopleRoutes, peopleTabs } from "./pages/people/routes.ts";
+import { policyRoutes } from "./pages/policies/routes.ts";
 import { preheatRoutes, preheatTabs } from "./pages/preheat/routes.ts";
 import { projectTabs } from "./pages/project/routes.ts";
 import { replicationRoutes } from "./pages/replication/routes.ts";
@@ -15,7 +16,7 @@ import { retentionTabs } from "./pages/retention/routes.ts";
 import { securityRoutes, securityTabs } from "./pages/security/routes.ts";
 import { systemRoutes, systemTabs } from "./pages/system/routes.ts";
 import { tagHistoryRoutes, trashRoutes, trashTabs } from "./pages/undo/routes.ts";
-import { webhookTabs } from "./pages/webhooks/routes.ts";
+import { webhookRoutes, webhookTabs } from "./pages/webhooks/routes.ts";
 import { RequireAdmin, RequireUser, SessionRoot } from "./shell/guards.tsx";
 import { Layout } from "./shell/layout.tsx";
 import { ProjectRoot, ProjectTabs } from "./shell/project-layout.tsx";
@@ -55,6 +56,8 @@ const adminRoute: RouteObject = {
     ...systemRoutes,
     ...clusterRoutes,
     ...preheatRoutes,
+    ...policyRoutes,
+    ...webhookRoutes,
     ...trashRoutes,
   ],
 };

@@ -110,6 +110,9 @@ export {
   type KeyPair,
   replaceKeyPair,
 } from "./http/server.ts";
+
+import { createSystemPolicyFeature } from "./features/system-policy/index.ts";
+
 export { pathOf, takeOriginForm } from "./http/target.ts";
 
 export interface RegistryDeps extends Pick<SystemDeps, "rootCertificate"> {
@@ -205,6 +208,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createOidcFeature(env, deps),
     createProjectsFeature(),
     createRoutingFeature(),
+    createSystemPolicyFeature(),
     createMembersFeature(),
     createRolesFeature(),
     createGroupsFeature(),

@@ -6,6 +6,7 @@ export { type Document, documentSchema } from "./document/document.ts";
 export { maskedText, Secret, secretsIn } from "./document/secret.ts";
 export type { Note } from "./entries.ts";
 export { type Change, type Plan, planChanges } from "./plan.ts";
+export { withProjectDefaults } from "./project-defaults.ts";
 export { readDocument } from "./read.ts";
 export {
   documentBytesMax,

@@ -11,6 +11,7 @@ import type { Facts, Planning } from "./kinds/kind.ts";
 import { project } from "./kinds/projects.ts";
 import { defaultScanner } from "./kinds/scanners.ts";
 import { readOnlyMode, settings } from "./kinds/settings.ts";
+import { minimums } from "./kinds/system-policies.ts";
 
 export interface Change {
   readonly action: "create" | "update" | "delete";
@@ -83,6 +84,7 @@ export function planChanges(current: Document, desired: Document, options: PlanO
   for (const entry of inOrder(slots)) planEntry(draft, entry, faults.get(entry) ?? []);
   planRemovals(draft, stored, isManaged);
   checkUniqueFields(draft, slots);
+  if (current.project_minimums?.metadata === undefined) setMinimumsLast(draft);
   orderAroundReadOnlyMode(draft, current.settings?.read_only === true);
   const { changes, problems, notes, unlisted } = draft;
   return { changes, problems, notes, unlisted };
@@ -322,6 +324,12 @@ function checkUniqueFields(draft: Draft, entries: readonly Entry[]): void {
       report(draft, entry, `${holder} also has ${name}: ${value}`, [name]);
     holders.set(claim, holder);
   }
+}
+
+/** An export may have projects that are weaker than its minimums, which a new server must accept. */
+function setMinimumsLast({ changes }: Draft): void {
+  const index = changes.findIndex(({ kind }) => kind === minimums.metadata.name);
+  if (index >= 0) changes.push(...changes.splice(index, 1));
 }
 
 /** Read-only mode blocks every change but those of settings, so it is turned on last. */

@@ -20,7 +20,10 @@ function readHarbor(from: string | RegExp = "", to = "") {
   return readDocument({
     url: "http://harbor.test",
     async send(method, path) {
-      const [, status, body] = responses.find(([each]) => each === path) ?? [];
+      const absent = /^\/system\/(?:policies|webhook)\//.test(path)
+        ? ([path, 404, {}] as const)
+        : [];
+      const [, status, body] = responses.find(([each]) => each === path) ?? absent;
       ok(method === "GET" && status !== undefined, `${method} ${path} was not recorded`);
       return { status, body, text: JSON.stringify(body), headers: new Headers() };
     },

@@ -8,6 +8,7 @@ import { inNewTab } from "./fixture.ts";
 import { flows } from "./flows.ts";
 import { limitFlow } from "./limit-flow.ts";
 import { operationFlows } from "./operation-flows.ts";
+import { policiesFlow } from "./policies-flow.ts";
 import { reportFlow } from "./report-flow.ts";
 import { retentionFlow } from "./retention-flow.ts";
 import { roleFlow } from "./role-flow.ts";
@@ -42,6 +43,7 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
     webhookFlow,
     limitFlow,
     roleFlow,
+    policiesFlow,
     untrustedText,
     ...usability,
     reportFlow,

@@ -106,6 +106,8 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
     [policy, "Executions"],
     [`${policy}/executions/${execution?.id}`, "Each task covers"],
     ["/admin/quotas", "sandbox"],
+    ["/admin/policies/defaults", "Proxy caches do not get"],
+    ["/admin/webhooks", "No webhooks"],
     ["/admin/labels", "deprecated"],
     ["/admin/trash", "prototype"],
     ["/admin/audit-log", "Audit log"],

@@ -17,7 +17,9 @@ import { printDone } from "./client/results.ts";
 import { countMatches, warnOfProjectPrefix } from "./client/rule-matches.ts";
 import { binarySize } from "./client/sizes.ts";
 import { wholeSeconds } from "./client/times.ts";
-import { type Noun, verb } from "./client/verb.ts";
+import { type Noun, type VerbOption, verb } from "./client/verb.ts";
+import type { RuleOptions } from "./retention/options.ts";
+import { noteMinimums } from "./retention/policy.ts";
 import { history, rollback } from "./tag-history.ts";
 import { prepareUndo } from "./trash/notices.ts";
 
@@ -120,8 +122,8 @@ const listRules = verb({
   description: "List the tag immutability rules of a project.",
   quiet: "the rule IDs",
   examples: ["sampan tag immutable list team-a"],
-  run: (call, project) =>
-    printList<ApiImmutableRule>(call, {
+  async run(call, project) {
+    await printList<ApiImmutableRule>(call, {
       path: api`/projects/${project}/immutabletagrules`,
       plural: `rules in ${project}`,
       name: ({ id }) => id,
@@ -132,61 +134,65 @@ const listRules = verb({
         STATE: ({ disabled, problem }) =>
           (disabled ? "disabled" : "enabled") + (problem === undefined ? "" : `, but ${problem}`),
       },
-    }),
+    });
+    await noteMinimums(call, project, "immutable_rules");
+  },
 });
 
-const addRule = verb<{
-  repository?: string;
-  excludeRepository?: string;
-  tag?: string;
-  excludeTag?: string;
-}>({
+export const immutableRuleOptions: readonly VerbOption[] = [
+  { flags: "--tag <PATTERN>", means: "tags to match; default: all", parse: patternOf },
+  {
+    flags: "--repository <PATTERN>",
+    means: "repositories to match, without the project; default: all",
+    parse: patternOf,
+  },
+  { flags: "--exclude-tag <PATTERN>", means: "all tags except these", parse: patternOf },
+  {
+    flags: "--exclude-repository <PATTERN>",
+    means: "all repositories except these",
+    parse: patternOf,
+  },
+];
+
+export function immutableRuleOf(options: RuleOptions) {
+  const { repository, excludeRepository, tag, excludeTag } = options;
+  const tags = selectionOf("tag", tag, excludeTag);
+  const repositories = selectionOf("repository", repository, excludeRepository);
+  const rule = {
+    action: "immutable",
+    template: "immutable_template",
+    disabled: false,
+    tag_selectors: [
+      {
+        kind: "doublestar",
+        decoration: tags.excludes ? "excludes" : "matches",
+        pattern: tags.pattern,
+      },
+    ],
+    scope_selectors: {
+      repository: [
+        {
+          kind: "doublestar",
+          decoration: repositories.excludes ? "repoExcludes" : "repoMatches",
+          pattern: repositories.pattern,
+        },
+      ],
+    },
+  };
+  return { rule, tags, repositories };
+}
+
+const addRule = verb<RuleOptions>({
   name: "add",
   words: projectWord,
   description: "Add a tag immutability rule. Matching tags cannot be overwritten or deleted.",
-  options: [
-    { flags: "--tag <PATTERN>", means: "tags to match; default: all", parse: patternOf },
-    {
-      flags: "--repository <PATTERN>",
-      means: "repositories to match, without the project; default: all",
-      parse: patternOf,
-    },
-    { flags: "--exclude-tag <PATTERN>", means: "all tags except these", parse: patternOf },
-    {
-      flags: "--exclude-repository <PATTERN>",
-      means: "all repositories except these",
-      parse: patternOf,
-    },
-  ],
+  options: immutableRuleOptions,
   notes: `In a pattern, * matches any text without a slash, ** matches any text,
 ? matches one character, and a,b or {a,b} matches a or b.
 ${markNotes}`,
   examples: ["sampan tag immutable add team-a --tag 'v*'"],
   async run(call, project) {
-    const { repository, excludeRepository, tag, excludeTag } = call.options;
-    const tags = selectionOf("tag", tag, excludeTag);
-    const repositories = selectionOf("repository", repository, excludeRepository);
-    const rule = {
-      action: "immutable",
-      template: "immutable_template",
-      disabled: false,
-      tag_selectors: [
-        {
-          kind: "doublestar",
-          decoration: tags.excludes ? "excludes" : "matches",
-          pattern: tags.pattern,
-        },
-      ],
-      scope_selectors: {
-        repository: [
-          {
-            kind: "doublestar",
-            decoration: repositories.excludes ? "repoExcludes" : "repoMatches",
-            pattern: repositories.pattern,
-          },
-        ],
-      },
-    };
+    const { rule, tags, repositories } = immutableRuleOf(call.options);
     const answer = await call.server.ask("POST", api`/projects/${project}/immutabletagrules`, rule);
     if (answer.status === 409 && answer.text.includes("already exists")) {
       warn(call.terminal, `${project} already has this rule`);

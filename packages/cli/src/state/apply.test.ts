@@ -173,3 +173,33 @@ test("keyless and notation signers are exported whole", async (context) => {
   deepEqual(JSON.parse(JSON.parse(await sampan("export --json")).signers[0].trusted_root), root);
   doesNotMatch(await sampan("trust list --json"), /trusted_root/);
 });
+
+test("a new project gets the defaults, but from a document no retention policy", async (context) => {
+  const { sampan } = await start(context);
+  await sampan("policy defaults update --auto-scan --auto-sbom --retention-schedule daily");
+  await sampan("policy defaults immutable add --tag v*");
+  await sampan("policy defaults retention add --last-pushed 3", /retention 1 +retain the 3/);
+  const input =
+    "projects: [{name: library}, {name: filed, metadata: {auto_sbom_generation: false}}]";
+  await sampan("apply -f - --prune --yes", /create immutability rule filed/, { input });
+  for (const flag of ["", " --prune"]) await sampan(`apply -f -${flag}`, unchanged, { input });
+  await sampan("project policy filed", /auto-scan +on\s+auto-sbom +off/);
+  await sampan("project policy library", /auto-scan +off/);
+  await sampan("retention show filed", /has no retention policy/, { code: 1 });
+  await sampan("project create typed");
+  await sampan("retention show typed", /the 3 most recently pushed.*next/s);
+  await sampan("tag immutable list typed", /v\*/);
+
+  await sampan("policy minimums update --auto-scan");
+  await sampan("policy minimums immutable add --tag lts-*");
+  await sampan("policy minimums immutable add --repository typed/**", /project/, { code: 1 });
+  await sampan("project policy library", /auto-scan +on, by the system's minimums/);
+  await sampan("tag immutable list library", /minimum for all projects: .*lts-/);
+  for (const name of ["library", "typed"]) {
+    await sampan(`project policy ${name} --no-auto-scan`, /minimums require/, { code: 1 });
+  }
+  await sampan(
+    "webhook system create ops http://127.0.0.1:1/ --format teams --event all --disable",
+  );
+  await sampan("webhook system show ops", /backup-failed.*format +teams/s);
+});

@@ -1,7 +1,14 @@
 // Runs `sampan apply`.
 
 import { errorMessage } from "@sampan/env";
-import { applyChanges, type Change, maskedText, type Plan, planChanges } from "@sampan/state";
+import {
+  applyChanges,
+  type Change,
+  maskedText,
+  type Plan,
+  planChanges,
+  withProjectDefaults,
+} from "@sampan/state";
 import { confirm } from "../admin/client/results.ts";
 import type { Call } from "../admin/client/verb.ts";
 import { CommandFailure } from "../failure.ts";
@@ -32,7 +39,11 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
   }
   const { document, lineOf } = await readDocumentFile(terminal, file);
   const { document: current, facts } = await readServer(server);
-  const plan = planChanges(current, document, { prune, rotateSecrets, facts });
+  const plan = planChanges(current, withProjectDefaults(current, document, prune), {
+    prune,
+    rotateSecrets,
+    facts,
+  });
   const { changes, notes, unlisted } = plan;
   const problems = plan.problems.map(({ path, subject, message }) => ({
     line: lineOf(path),

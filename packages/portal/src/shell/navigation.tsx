@@ -14,6 +14,7 @@ import {
   KeyRound,
   ListChecks,
   Network,
+  Scale,
   ScrollText,
   Server,
   Settings,
@@ -23,6 +24,7 @@ import {
   UserCog,
   Users,
   UsersRound,
+  Webhook,
 } from "lucide-react";
 import { Fragment, type ReactNode } from "react";
 import { NavLink as RouterLink } from "react-router";
@@ -34,6 +36,7 @@ const groups = [
     title: "administration",
     links: [
       ["security", "/admin/security", ShieldCheck],
+      ["policies", "/admin/policies", Scale],
       ["users", "/admin/users", Users],
       ["groups", "/admin/groups", UsersRound],
       ["roles", "/admin/roles", UserCog],
@@ -42,6 +45,7 @@ const groups = [
       ["replication", "/admin/replication", ArrowLeftRight],
       ["quotas", "/admin/quotas", Gauge],
       ["labels", "/admin/labels", Tags],
+      ["webhooks", "/admin/webhooks", Webhook],
       ["trash", "/admin/trash", ArchiveRestore],
       ["auditLog", "/admin/audit-log", ScrollText],
       ["authentication", "/admin/authentication", KeyRound],

@@ -2,7 +2,7 @@
 
 import { Badge } from "@mantine/core";
 import type { ApiPermission, ApiProject } from "@sampan/registry/schema";
-import type { ReactNode } from "react";
+import { lazy, type ReactNode, Suspense } from "react";
 import { Outlet, useLocation, useParams } from "react-router";
 import { ApiError, path } from "../api/client.ts";
 import { useJson } from "../api/queries.ts";
@@ -15,6 +15,10 @@ import { projectLink } from "../links.ts";
 import { SignInFirst } from "./guards.tsx";
 import { useText } from "./messages.ts";
 import { ForbiddenPage, NotFoundPage } from "./status-pages.tsx";
+
+const MinimumsNote = lazy(async () => ({
+  default: (await import("../pages/policies/minimums-note.tsx")).MinimumsNote,
+}));
 
 const tabs = [
   { path: "", label: "repositories", needs: "repository:list" },
@@ -91,6 +95,7 @@ export function ProjectTabs(): ReactNode {
           isActive: tab.path === active,
         }))}
       />
+      <Suspense>{isAllowed && project.minimums && <MinimumsNote tab={active} />}</Suspense>
       {isAllowed ? <Outlet /> : <ForbiddenPage />}
     </>
   );

@@ -19,6 +19,8 @@ export interface PullCheck {
 export interface Pull {
   /** The same object is passed until the project is read again, so a check can key a cache by it. */
   readonly project: Project;
+  /** True if `project` has the settings of the system's minimums. */
+  readonly isMinimum?: boolean;
   readonly repository: RepositoryName;
   readonly manifest: ManifestStat;
   /** The snapshot in which the manifest was found. */

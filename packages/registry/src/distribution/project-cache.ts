@@ -8,6 +8,7 @@ import type { Auth } from "../auth/auth.ts";
 import { revalidateMs } from "../auth/revalidation.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { findProject, type Project } from "../features/projects/projects.store.ts";
+import { effectiveProject } from "../features/system-policy/policy.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 
 /** Returns null for an unknown project, and a promise only while the project is being read. */
@@ -35,7 +36,10 @@ export function createProjectCache<Value>(
   const entries = new LRUCache<ProjectName, Entry<Value>>({ max: projectsMax });
 
   async function read(name: ProjectName): Promise<Value | null> {
-    const project = await withSnapshot(store, (reader) => findProject(reader, name));
+    const project = await withSnapshot(store, async (reader) => {
+      const stored = await findProject(reader, name);
+      return stored && effectiveProject(reader, stored);
+    });
     if (project !== null) return derive(project);
     // Another process may create the project at any moment.
     entries.delete(name);

@@ -91,6 +91,21 @@ export type EventBody =
   | ({ readonly type: "quota.nearly-full" } & QuotaState)
   /** A write exceeded the quota. Emitted once, until storage is freed. */
   | ({ readonly type: "quota.exceeded" } & QuotaState)
+  /** Emitted once for each expiry date, if a webhook wants it. A system robot has no project. */
+  | {
+      readonly type: "robot.expiring";
+      readonly project: ProjectName | null;
+      readonly robotId: number;
+      readonly name: string;
+      readonly expiresS: number;
+    }
+  /** For a schedule, `failures` counts the attempts since the last success. Otherwise it is 1. */
+  | {
+      readonly type: "backup.failed";
+      readonly destination: string;
+      readonly failures: number;
+      readonly error: string;
+    }
   | { readonly type: "user.password-changed"; readonly user: string }
   /** Browser sessions only; other clients authenticate with every request. */
   | { readonly type: "user.logged-in" | "user.logged-out"; readonly user: string }

@@ -46,6 +46,7 @@ export * from "./security-hub.ts";
 export * from "./session.ts";
 export * from "./storage.ts";
 export * from "./system.ts";
+export * from "./system-policy.ts";
 export * from "./tag-history.ts";
 export * from "./token.ts";
 export * from "./trash.ts";

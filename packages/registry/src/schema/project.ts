@@ -2,6 +2,7 @@
 
 import type { XStatic } from "typebox/schema";
 import { flag, time } from "./api.ts";
+import { systemPolicySchema } from "./system-policy.ts";
 
 export const allowlistReasonCharsMax = 255;
 
@@ -90,6 +91,8 @@ export const projectSchema = {
       additionalProperties: { type: "string" },
     },
     cve_allowlist: cveAllowlistSchema,
+    /** Sampan only, and not in lists: the system's minimums, if any apply to the project. */
+    minimums: systemPolicySchema,
   },
 } as const;
 export type ApiProject = XStatic<typeof projectSchema>;
@@ -119,7 +122,12 @@ const settings = {
 export const projectRequestSchema = {
   type: "object",
   required: ["project_name"],
-  properties: { project_name: { type: "string", maxLength: 255 }, ...settings },
+  properties: {
+    project_name: { type: "string", maxLength: 255 },
+    ...settings,
+    /** Sampan only: false creates the project without the system's default policies. */
+    use_defaults: { type: "boolean" },
+  },
 } as const;
 export type ApiProjectRequest = XStatic<typeof projectRequestSchema>;
 

@@ -22,22 +22,44 @@ export const webhookEventTypes = [
   "SCANNING_COMPLETED",
   "REPLICATION",
   "TAG_RETENTION",
+  "ROBOT_EXPIRING",
 ] as const;
-export type WebhookEventType = (typeof webhookEventTypes)[number];
+/** A webhook of the system gets the events of every project, and those that belong to none. */
+export const systemWebhookEventTypes = [...webhookEventTypes, "BACKUP_FAILED"] as const;
+export type WebhookEventType = (typeof systemWebhookEventTypes)[number];
 
-export const webhookNotifyTypes = ["http", "slack"] as const;
+export const webhookNotifyTypes = ["http", "slack", "teams"] as const;
 export type WebhookNotifyType = (typeof webhookNotifyTypes)[number];
 
-/** The formats of an `http` target. A `slack` target has none. */
+/** The formats of an `http` target. */
 export const webhookPayloadFormats = ["Default", "CloudEvents"] as const;
 export type WebhookPayloadFormat = (typeof webhookPayloadFormats)[number];
+
+/** How a request selects each format. A `slack` target without `payload_format` keeps its format. */
+export const webhookFormats = {
+  Default: { type: "http", payload_format: "Default" },
+  CloudEvents: { type: "http", payload_format: "CloudEvents" },
+  SlackMessage: { type: "slack", payload_format: "Message" },
+  Slack: { type: "slack", payload_format: "Harbor" },
+  Teams: { type: "teams" },
+} as const;
+export type WebhookFormat = keyof typeof webhookFormats;
+
+export function webhookFormatOf({
+  type,
+  payload_format,
+}: Partial<ApiWebhookTarget>): WebhookFormat {
+  if (type === "teams") return "Teams";
+  if (type === "slack") return payload_format === "Message" ? "SlackMessage" : "Slack";
+  return payload_format === "CloudEvents" ? "CloudEvents" : "Default";
+}
 
 export const webhookTargetsMax = 5;
 
 export const webhookTargetRequestSchema = {
   type: "object",
   properties: {
-    /** `http` or `slack`. */
+    /** `http`, `slack` or `teams`. */
     type: name,
     address: { type: "string", maxLength: 2048 },
     /**

@@ -8,8 +8,8 @@ import {
   customRolesMax,
   preheatScopes,
   retentionRulesMax,
+  systemWebhookEventTypes,
   virtualMembersMax,
-  webhookEventTypes,
   webhookPayloadFormats,
   webhookTargetsMax,
 } from "@sampan/registry/schema";
@@ -39,7 +39,7 @@ import {
   trimmed,
 } from "./scalars.ts";
 import { secret } from "./secret.ts";
-import { metadata, settings } from "./settings.ts";
+import { metadata, policyMetadata, settings } from "./settings.ts";
 
 const description = (charsMax = 1024) => about("Free text", text(charsMax), "");
 const enabled = flag("False switches it off", true);
@@ -315,7 +315,12 @@ const webhookTarget = object({
     text(2048, (given) => ok(given.includes("://") ? given.trim() : `http://${given.trim()}`)),
   ),
   slack: about("The address of a Slack target, which contains its token", secret),
-  format: about("The payload of an HTTP target", choice(webhookPayloadFormats), "Default"),
+  teams: about("The address of a Teams workflow, which contains its token", secret),
+  format: about(
+    "The payload; Message sends Slack a sentence and a link",
+    choice([...webhookPayloadFormats, "Message"]),
+    "Default",
+  ),
   auth_header: about("The value of the Authorization header", secret),
   secret: about("The key of the HMAC signature", secret),
   insecure,
@@ -325,7 +330,7 @@ const webhook = object(
   {
     name: trimmed(255),
     description: description(4096),
-    events: setOf(choice<string>(webhookEventTypes), 100),
+    events: setOf(choice<string>(systemWebhookEventTypes), 100),
     targets: listOf(webhookTarget, webhookTargetsMax),
     enabled,
   },
@@ -390,6 +395,26 @@ const mirrorHost = text(255, (given) => {
   return host === null ? err("must be HOST or HOST:PORT, such as quay.io") : ok(host);
 });
 
+const immutability = listOf(object({ ...selection, enabled }), checks.immutableRulesMax);
+
+const systemPolicy = {
+  metadata: about("Scanning and pull policies", policyMetadata, {}),
+  immutability,
+};
+const rules = listOf(retentionRule, retentionRulesMax);
+const projectDefaults = object({
+  ...systemPolicy,
+  retention: about(
+    "Not for the projects that a document creates",
+    object({ schedule: cron, rules }),
+    {},
+  ),
+});
+const projectMinimums = object({
+  ...systemPolicy,
+  retention: about("What every retention policy keeps", object({ rules }), {}),
+});
+
 const project = object(
   {
     name: projectName,
@@ -412,7 +437,7 @@ const project = object(
     robots: listOf(projectRobot),
     labels: listOf(label),
     signers: listOf(signer, 64),
-    immutability: listOf(object({ ...selection, enabled }), checks.immutableRulesMax),
+    immutability,
     retention,
     webhooks: listOf(webhook, 50),
     preheat: listOf(preheatPolicy, 50),
@@ -440,9 +465,12 @@ export const documentField = object({
   default_scanner: about("The name of a scanner; the built-in one is Sampan", name()),
   preheat_instances: section(preheatInstance, 100),
   signers: section(signer, 64),
+  project_defaults: about("The policies that a new project starts with", projectDefaults),
+  project_minimums: about("The policies that no project can weaken", projectMinimums),
   projects: section(project),
   robots: section(systemRobot),
   replication: section(replicationPolicy),
+  webhooks: section(webhook, 10),
 });
 
 export const documentSchema = {

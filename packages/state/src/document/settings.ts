@@ -7,6 +7,7 @@ import {
   configurationItems,
   normalizeTrashSetting,
 } from "@sampan/registry/checks";
+import { initialPolicySettings, type PolicySetting } from "@sampan/registry/schema";
 import { about, type Field, object, scalar } from "./field.ts";
 import { choice, flag, integer, size, text } from "./scalars.ts";
 import { secret } from "./secret.ts";
@@ -87,3 +88,10 @@ export const metadataFields = {
 };
 
 export const metadata = object(metadataFields);
+
+/** The metadata that can be set for all projects. */
+export const policyMetadata = object(
+  Object.fromEntries(
+    Object.entries(metadataFields).filter(([key]) => key in initialPolicySettings),
+  ) as Pick<typeof metadataFields, PolicySetting>,
+);

@@ -20,6 +20,10 @@ export function translate(harbor: Document, robots: ReadonlySet<string>, report:
       .map((robot) => translateRobot(robot, prefix, report));
   return {
     ...document,
+    // Harbor lacks these sections, so Sampan's stay as they are.
+    project_defaults: undefined,
+    project_minimums: undefined,
+    webhooks: undefined,
     settings: translateSettings(document.settings ?? {}, report),
     registries: document.registries?.map((each) => translateRegistry(each, report)),
     robots: robotsOf(document.robots, ""),

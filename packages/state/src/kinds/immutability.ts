@@ -7,7 +7,7 @@ import {
 } from "@sampan/registry/schema";
 import { list } from "../api.ts";
 import type { ImmutabilityRule } from "../document/document.ts";
-import { collection, type Kind, projectPath, type Scope } from "./kind.ts";
+import { collection, type Kind, projectPath, type Scope, type Stored } from "./kind.ts";
 import { project } from "./projects.ts";
 import {
   hasOnlyPatterns,
@@ -35,40 +35,46 @@ export const immutabilityRule: Kind<ImmutabilityRule> = {
       : "its tags can then be overwritten, and deleted by users or by retention",
   async read(scope) {
     const rules = await list<ApiImmutableRule>(scope.api, pathOf(scope));
-    // Of two rules with the same patterns, the first is exported, so that must be the enabled one.
-    return rules
-      .toSorted((a, b) => Number(a.disabled ?? false) - Number(b.disabled ?? false))
-      .flatMap((rule) => {
-        const { id = 0, disabled } = rule;
-        if (!hasOnlyPatterns(rule)) {
-          scope.note(
-            `#${id}`,
-            "left out: its selectors are not patterns for repositories and tags",
-          );
-          return [];
-        }
-        const { repositories, tags } = decodeRetentionRule(rule);
-        const selection = selectionOf({
-          repositories: repositories.slice(0, 1),
-          tags: tags.slice(0, 1),
-        });
-        if (repositories.length + tags.length > 2)
-          scope.note(
-            selectionText(selection),
-            "only its first selectors are kept, as Harbor ignores the others",
-          );
-        return { id, value: { ...selection, enabled: !disabled } };
-      });
+    return decodeImmutability(scope, rules);
   },
-  ...collection<ImmutabilityRule>(pathOf, (value) => {
-    // Both kinds of rule have the same selectors.
-    const { tag_selectors, scope_selectors } = encodeRetentionRule({
-      ...selectorsOf(value),
-      template: "always",
-      amount: 0,
-      untagged: false,
-    });
-    const tags = tag_selectors?.map(({ extras, ...selector }) => selector);
-    return { tag_selectors: tags, scope_selectors, disabled: value.enabled === false };
-  }),
+  ...collection<ImmutabilityRule>(pathOf, encodeImmutability),
 };
+
+export function decodeImmutability(
+  scope: Scope,
+  rules: readonly ApiImmutableRule[],
+): Stored<ImmutabilityRule>[] {
+  // Of two rules with the same patterns, the first is exported, so that must be the enabled one.
+  return rules
+    .toSorted((a, b) => Number(a.disabled ?? false) - Number(b.disabled ?? false))
+    .flatMap((rule) => {
+      const { id = 0, disabled } = rule;
+      if (!hasOnlyPatterns(rule)) {
+        scope.note(`#${id}`, "left out: its selectors are not patterns for repositories and tags");
+        return [];
+      }
+      const { repositories, tags } = decodeRetentionRule(rule);
+      const selection = selectionOf({
+        repositories: repositories.slice(0, 1),
+        tags: tags.slice(0, 1),
+      });
+      if (repositories.length + tags.length > 2)
+        scope.note(
+          selectionText(selection),
+          "only its first selectors are kept, as Harbor ignores the others",
+        );
+      return { id, value: { ...selection, enabled: !disabled } };
+    });
+}
+
+export function encodeImmutability(value: ImmutabilityRule): object {
+  // Both kinds of rule have the same selectors.
+  const { tag_selectors, scope_selectors } = encodeRetentionRule({
+    ...selectorsOf(value),
+    template: "always",
+    amount: 0,
+    untagged: false,
+  });
+  const tags = tag_selectors?.map(({ extras, ...selector }) => selector);
+  return { tag_selectors: tags, scope_selectors, disabled: value.enabled === false };
+}

@@ -16,8 +16,9 @@ import { defaultScanner, projectScanner, scanner } from "./scanners.ts";
 import { schedules } from "./schedules.ts";
 import { readOnlyMode, settings } from "./settings.ts";
 import { projectSigner, signer } from "./signers.ts";
+import { defaults, minimums } from "./system-policies.ts";
 import { group, user } from "./users.ts";
-import { webhook } from "./webhooks.ts";
+import { systemWebhook, webhook } from "./webhooks.ts";
 
 /** In the order of creation: a kind follows those that it refers to, or that protect from it. */
 export const kinds: readonly Kind[] = [
@@ -33,6 +34,8 @@ export const kinds: readonly Kind[] = [
   defaultScanner,
   preheatInstance,
   signer,
+  ...Object.values(defaults),
+  ...Object.values(minimums),
   project,
   quota,
   projectScanner,
@@ -50,6 +53,7 @@ export const kinds: readonly Kind[] = [
   robot,
   workloadIdentity,
   replicationPolicy,
+  systemWebhook,
   ...schedules,
 ];
 

@@ -81,6 +81,8 @@ export const project: Kind<Project> = {
       public: value.public,
       registry_id,
       ...routingOf(value),
+      // The plan has the defaults that apply (project-defaults.ts).
+      use_defaults: false,
     });
     // The server adds the caller as a member, but the result must not depend on who applies.
     const members = `/projects/${name}/members`;
@@ -98,7 +100,7 @@ export const project: Kind<Project> = {
 };
 
 /** Sends the defaults too, because the server keeps the keys that a request omits. */
-function apiMetadata(value: Metadata, fields: readonly string[]): Record<string, string> {
+export function apiMetadata(value: Metadata, fields: readonly string[]): Record<string, string> {
   const entries = (fields as (keyof Metadata)[]).map((name) => {
     const text = String(value[name] ?? metadataFields[name]?.schema.default);
     return [name, name === "proxy_cache_size_limit" ? String(bytesOf(text)) : text];

@@ -52,7 +52,7 @@ const identityOf = (rule: RetentionRule) =>
     ...(rule.exclude_labels ?? []).map((name) => `!label ${name}`).sort(),
   ].join(" ");
 
-function encode(rule: RetentionRule): ApiRetentionRule {
+export function encode(rule: RetentionRule): ApiRetentionRule {
   const templates = Object.keys(fieldOf) as RetentionTemplate[];
   const template = templates.find((each) => rule[fieldOf[each]] !== undefined) ?? "always";
   const settings = {
@@ -67,7 +67,7 @@ function encode(rule: RetentionRule): ApiRetentionRule {
   return { ...encodeRetentionRule(settings), disabled: rule.enabled === false };
 }
 
-function decode(rule: ApiRetentionRule): RetentionRule {
+export function decode(rule: ApiRetentionRule): RetentionRule {
   const { template, amount, untagged, expiry, ...selectors } = decodeRetentionRule(rule);
   const unit = retentionTemplates[template];
   const criterion = unit === null || (unit === "DAYS" ? `${amount}d` : amount);

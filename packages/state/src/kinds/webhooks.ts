@@ -1,4 +1,4 @@
-// A project's webhooks.
+// The webhooks of a project and of the system.
 
 import { parseWebhookPolicy } from "@sampan/registry/checks";
 import type {
@@ -6,7 +6,7 @@ import type {
   ApiWebhookPolicyRequest,
   ApiWebhookTarget,
 } from "@sampan/registry/schema";
-import { list } from "../api.ts";
+import { list, listIfSupported } from "../api.ts";
 import type { Webhook } from "../document/document.ts";
 import { maskedText, Secret } from "../document/secret.ts";
 import { byName, collection, errorOf, type Kind, projectPath, type Scope } from "./kind.ts";
@@ -14,7 +14,11 @@ import { project } from "./projects.ts";
 
 type Target = Webhook["targets"][number];
 
-const pathOf = (scope: Scope) => projectPath(scope, "/webhook/policies");
+const pathOf = (scope: Scope) =>
+  scope.project === null ? "/system/webhook/policies" : projectPath(scope, "/webhook/policies");
+
+const chats = ["slack", "teams"] as const;
+const chatOf = (target: Target) => chats.find((chat) => target[chat] !== undefined);
 
 /** Null keeps the stored secret, and an empty string removes it. */
 const apiSecret = (secret: Secret | undefined) =>
@@ -33,9 +37,10 @@ function bodyOf({
     enabled,
     event_types: events,
     targets: targets.map((target) => ({
-      type: target.slack ? "slack" : "http",
-      address: target.slack?.value ?? target.url ?? "",
-      payload_format: target.format ?? (target.slack ? "" : "Default"),
+      type: chatOf(target) ?? "http",
+      address: (target.slack ?? target.teams)?.value ?? target.url ?? "",
+      payload_format:
+        target.format ?? { slack: "Harbor", teams: "", http: "Default" }[chatOf(target) ?? "http"],
       auth_header: apiSecret(target.auth_header),
       secret: apiSecret(target.secret),
       skip_cert_verify: target.insecure === true,
@@ -52,9 +57,10 @@ function decode(
   const placeholder = (word: string) => Secret.placeholder("webhook", ...words, word);
   const format = (stored.payload_format || "Default") as Target["format"];
   return {
-    ...(stored.type === "slack"
-      ? { slack: placeholder("slack").fill(address) }
-      : { url: address, format }),
+    ...(chats.some((chat) => chat === stored.type)
+      ? { [stored.type]: placeholder(stored.type).fill(address) }
+      : { url: address }),
+    format,
     auth_header:
       stored.has_auth_header || auth_header
         ? placeholder("auth-header").fill(auth_header || undefined)
@@ -64,28 +70,36 @@ function decode(
   };
 }
 
-export const webhook: Kind<Webhook> = {
-  name: "webhook",
-  parent: project,
+export const systemWebhook: Kind<Webhook> = {
+  name: "system webhook",
   at: ["webhooks"],
   key: byName,
   merge(wanted, { before }) {
-    // An update must repeat a Slack address, so the stored one is used if the targets are the same.
+    // An update must repeat a chat's address, so the stored one is used if the targets are the same.
     if (before === undefined || maskedText(wanted.targets) !== maskedText(before.targets))
       return wanted;
-    const targets = wanted.targets.map((each, index) =>
-      each.slack?.value === undefined ? { ...each, slack: before.targets[index]?.slack } : each,
-    );
+    const targets = wanted.targets.map((each, index) => {
+      const chat = chatOf(each);
+      return chat && each[chat]?.value === undefined
+        ? { ...each, [chat]: before.targets[index]?.[chat] }
+        : each;
+    });
     return { ...wanted, targets };
   },
-  check(value) {
-    const index = value.targets.findIndex(({ url, slack }) => !url === !slack);
+  check(value, planning) {
+    const index = value.targets.findIndex(
+      ({ url, slack, teams }) => [url, slack, teams].filter(Boolean).length !== 1,
+    );
     if (index >= 0)
-      return { at: ["targets", index], message: "a target needs either url or slack" };
-    return errorOf(parseWebhookPolicy(bodyOf(value)));
+      return {
+        at: ["targets", index],
+        message: "a target needs exactly one of url, slack and teams",
+      };
+    return errorOf(parseWebhookPolicy(bodyOf(value), planning.project === undefined));
   },
   async read(scope) {
-    return (await list<ApiWebhookPolicy>(scope.api, pathOf(scope))).map((each) => {
+    const read = scope.project === null ? listIfSupported : list;
+    return (await read<ApiWebhookPolicy>(scope.api, pathOf(scope))).map((each) => {
       const { id, name = `webhook-${id}`, description, enabled = false } = each;
       const targets = (each.targets ?? []).map((target, index) =>
         decode(target, [scope.project ?? "", name, `${index + 1}`]),
@@ -95,3 +109,5 @@ export const webhook: Kind<Webhook> = {
   },
   ...collection(pathOf, bodyOf),
 };
+
+export const webhook: Kind<Webhook> = { ...systemWebhook, name: "webhook", parent: project };

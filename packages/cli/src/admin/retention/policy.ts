@@ -10,6 +10,7 @@ import {
   type RetentionSelection,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
+import { printable } from "../../output.ts";
 import { api } from "../client/paths.ts";
 import type { Call } from "../client/verb.ts";
 
@@ -53,6 +54,25 @@ export function ruleText(rule: ApiRetentionRule): string {
     expiry && "those with an expiry until then",
   ];
   return `retain ${retainedText(settings)} (${conditions.filter(Boolean).join("; ")})`;
+}
+
+export function immutableRuleText(rule: ApiRetentionRule): string {
+  const { repositories, tags } = decodeRetentionRule(rule);
+  return `make immutable (repositories ${selectionText(repositories)}; tags ${selectionText(tags)})`;
+}
+
+/** Prints the rules that the system adds to the project's, unless the output is for a program. */
+export async function noteMinimums(
+  { server, terminal, options }: Call,
+  project: string,
+  field: "immutable_rules" | "retention_rules",
+): Promise<void> {
+  if (options.json === true || options.quiet === true) return;
+  const { status, body } = await server.ask("GET", api`/projects/${project}`);
+  const textOf = field === "immutable_rules" ? immutableRuleText : ruleText;
+  for (const rule of (status === 200 && (body as ApiProject).minimums?.[field]) || []) {
+    terminal.out(`minimum for all projects: ${printable(textOf(rule))}\n`);
+  }
 }
 
 function retainedText({ template, amount }: RetentionRuleSettings): string {

@@ -18,6 +18,7 @@ import { type Call, type Noun, verb } from "../client/verb.ts";
 import { newestExecution, retentionExecutionVerbs, summaryOf } from "./executions.ts";
 import { parseUnit, type RuleOptions, ruleOf, ruleOptions } from "./options.ts";
 import {
+  noteMinimums,
   policyPath,
   projectWord,
   readPolicy,
@@ -47,6 +48,7 @@ const show = verb({
       latest: latest === null ? undefined : summaryOf(latest),
     };
     printObject(call, { title: `retention policy of ${project}`, facts, json: policy });
+    await noteMinimums(call, project, "retention_rules");
   },
 });
 

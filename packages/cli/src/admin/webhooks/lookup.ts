@@ -11,7 +11,13 @@ export const webhookWords = {
   "<NAME>": "the name of the webhook",
 } as const;
 
-export const webhooksPath = (project: string): string => api`/projects/${project}/webhook/policies`;
+/** Takes the place of the project for a webhook of the system. No project can have this name. */
+export const systemOwner = "(system)";
+
+export const webhooksPath = (project: string): string =>
+  project === systemOwner
+    ? api`/system/webhook/policies`
+    : api`/projects/${project}/webhook/policies`;
 
 export async function findWebhook(
   { server }: Call,
@@ -22,6 +28,8 @@ export async function findWebhook(
   const policy = await findIn<ApiWebhookPolicy>(server, list, (each) => each.name === name);
   if (policy !== null) return { path: `${list}/${policy.id}`, policy: policy as ApiWebhookPolicy };
   throw new CommandFailure(
-    `webhook ${name} not found in project ${project}; see: sampan webhook list ${project}`,
+    project === systemOwner
+      ? `the system has no webhook ${name}; see: sampan webhook system list`
+      : `webhook ${name} not found in project ${project}; see: sampan webhook list ${project}`,
   );
 }

@@ -1,14 +1,18 @@
 // The options that describe a webhook's events and targets.
 
-import type {
-  ApiWebhookTarget,
-  ApiWebhookTargetRequest,
-  WebhookEventType,
+import {
+  type ApiWebhookTarget,
+  type ApiWebhookTargetRequest,
+  type WebhookEventType,
+  webhookEventTypes,
+  webhookFormatOf,
+  webhookFormats,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { invalidValue, rejectUnused } from "../../input.ts";
 import { readSecret } from "../../secret-source.ts";
 import type { VerbOption } from "../client/verb.ts";
+import { systemOwner } from "./lookup.ts";
 
 const eventNames: Readonly<Record<WebhookEventType, string>> = {
   PUSH_ARTIFACT: "push",
@@ -21,6 +25,8 @@ const eventNames: Readonly<Record<WebhookEventType, string>> = {
   QUOTA_WARNING: "quota-warning",
   REPLICATION: "replication",
   TAG_RETENTION: "retention",
+  ROBOT_EXPIRING: "robot-expiring",
+  BACKUP_FAILED: "backup-failed",
 };
 
 export function eventName(type: string): string {
@@ -29,16 +35,28 @@ export function eventName(type: string): string {
 
 /** Lists the events for a table cell, in the form that `--event` accepts. */
 export function eventSummary(types: readonly string[]): string {
-  const hasAll = Object.keys(eventNames).every((type) => types.includes(type));
+  const hasAll = webhookEventTypes.every((type) => types.includes(type));
   return hasAll ? "all" : types.map(eventName).join(",");
 }
 
 export const eventNotes = `Events: push, pull, delete, scan-completed, scan-failed, scan-stopped,
-quota-exceeded, quota-warning, replication, retention, or all. Harbor's names,
-such as PUSH_ARTIFACT, work too.`;
+quota-exceeded, quota-warning, replication, retention, robot-expiring,
+backup-failed (for the system only), or all. Harbor's names, such as
+PUSH_ARTIFACT, work too.
+
+The formats slack-message and teams send a sentence and a link. The format slack
+sends the event's JSON, as Harbor does.`;
 
 export function eventOption(means: string): VerbOption {
   return { flags: "--event <EVENT>", means, parse: parseEvents, repeatable: true };
+}
+
+/** For a project, `all` leaves out the events of the system. */
+export function eventsFor(project: string, types: readonly string[]): readonly string[] {
+  const isAll = types.length === Object.keys(eventNames).length;
+  return isAll && project !== systemOwner
+    ? types.filter((type) => type !== "BACKUP_FAILED")
+    : types;
 }
 
 function parseEvents(text: string, before: unknown): string[] {
@@ -54,21 +72,24 @@ function parseEvents(text: string, before: unknown): string[] {
 }
 
 const formats = {
-  default: { type: "http", payload_format: "Default" },
-  cloudevents: { type: "http", payload_format: "CloudEvents" },
-  slack: { type: "slack" },
+  default: "Default",
+  cloudevents: "CloudEvents",
+  "slack-message": "SlackMessage",
+  teams: "Teams",
+  slack: "Slack",
 } as const;
+const formatList = "default, cloudevents, slack-message, teams or slack";
 type Format = keyof typeof formats;
 
 function parseFormat(text: string): Format {
   const name = text.trim().toLowerCase();
   if (Object.hasOwn(formats, name)) return name as Format;
-  throw invalidValue(text, "is not a format", "default, cloudevents or slack");
+  throw invalidValue(text, "is not a format", formatList);
 }
 
-export function formatOf({ type, payload_format: format }: Partial<ApiWebhookTarget>): Format {
-  if (type === "slack") return "slack";
-  return format === "CloudEvents" ? "cloudevents" : "default";
+export function formatOf(target: Partial<ApiWebhookTarget>): Format {
+  const names = Object.keys(formats) as Format[];
+  return names.find((name) => formats[name] === webhookFormatOf(target)) ?? "default";
 }
 
 export interface TargetOptions {
@@ -82,7 +103,7 @@ export interface TargetOptions {
 }
 
 export const targetOptions: readonly VerbOption[] = [
-  { flags: "--format <FORMAT>", means: "default, cloudevents or slack", parse: parseFormat },
+  { flags: "--format <FORMAT>", means: formatList, parse: parseFormat },
   { flags: "--secret-file <FILE>", means: "sign requests with the HMAC key in this file" },
   { flags: "--auth-header-file <FILE>", means: "send its content as the Authorization header" },
   { flags: "--insecure", means: "skip TLS certificate verification" },
@@ -104,6 +125,7 @@ export async function targetOf(
   if (!/^\s*https?:\/\//i.test(address)) {
     throw new CommandFailure("the address of a target must start with https:// or http://", 2);
   }
+  const format = formats[options.format ?? formatOf(before)];
   const hasMoved = address.trim() !== before.address;
   const secret = await credentialOf("secret", {
     path: options.secretFile,
@@ -116,7 +138,10 @@ export async function targetOf(
     wouldBeLost: hasMoved && before.has_auth_header === true,
   });
   return {
-    ...formats[options.format ?? formatOf(before)],
+    // Harbor refuses a `payload_format` for Slack, so it is sent only to change the format back.
+    ...(format === "Slack" && before.payload_format !== "Message"
+      ? { type: "slack" }
+      : webhookFormats[format]),
     address: address.trim(),
     skip_cert_verify: options.insecure ?? before.skip_cert_verify ?? false,
     ...(secret !== undefined && { secret }),

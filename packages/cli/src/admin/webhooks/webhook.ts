@@ -1,4 +1,4 @@
-// `sampan webhook`: sends a project's events to HTTP and Slack targets.
+// `sampan webhook`: sends events to HTTP, Slack and Teams targets.
 
 import type { ApiWebhookPolicy, ApiWebhookTarget } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
@@ -8,12 +8,13 @@ import { printList } from "../client/lists.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import { type Noun, verb } from "../client/verb.ts";
 import { deliveryVerbs } from "./deliveries.ts";
-import { findWebhook, webhooksPath, webhookWords } from "./lookup.ts";
+import { findWebhook, systemOwner, webhooksPath, webhookWords } from "./lookup.ts";
 import {
   eventName,
   eventNotes,
   eventOption,
   eventSummary,
+  eventsFor,
   formatOf,
   type TargetOptions,
   targetOf,
@@ -107,10 +108,11 @@ The server refuses loopback, link-local and private addresses, unless its
 webhookAllow setting (SAMPAN_WEBHOOK_ALLOW) lists their network.`,
   examples: [
     "sampan webhook create team-a deploy https://ci.test/hook --secret-file key",
-    "sampan webhook create team-a chat https://chat.test/T1 --format slack",
+    "sampan webhook create team-a chat https://chat.test/T1 --format teams",
   ],
   async run(call, project, name, address) {
-    const { event = ["PUSH_ARTIFACT"], description, disable } = call.options;
+    const { description, disable } = call.options;
+    const event = eventsFor(project, call.options.event ?? ["PUSH_ARTIFACT"]);
     const targets = [await targetOf(call.options, address)];
     const body = { name, description, targets, event_types: event, enabled: disable !== true };
     const id = createdId(await call.server.demand("POST", webhooksPath(project), body));
@@ -157,7 +159,7 @@ const update = verb<PolicyOptions & { address?: string; target?: string; enable?
     await call.server.demand("PUT", path, {
       ...policy,
       targets,
-      event_types: event ?? policy.event_types,
+      event_types: eventsFor(project, event ?? policy.event_types),
       description: description ?? policy.description,
       enabled: disable === true ? false : (enable ?? policy.enabled),
     });
@@ -233,11 +235,39 @@ const removeTarget = verb<{ yes?: boolean }>({
   },
 });
 
-export const webhookNoun: Noun = {
+const projectNoun: Noun = {
   name: "webhook",
   description: "Send a project's events to other services.",
   verbs: [list, show, create, update, remove, ...deliveryVerbs],
   nouns: [
     { name: "target", description: "Add and remove targets.", verbs: [addTarget, removeTarget] },
   ],
+};
+
+/** Returns the same commands without their first argument, the project. */
+function forSystem({ verbs, nouns = [], ...noun }: Noun): Noun {
+  return {
+    ...noun,
+    nouns: nouns.map(forSystem),
+    verbs: verbs.map((row) => ({
+      ...row,
+      words: Object.fromEntries(Object.entries(row.words ?? {}).slice(1)),
+      description: row.description.replace("a project", "the system"),
+      examples: row.examples.map((line) =>
+        line.replace(/webhook (.*?) team-a/, "webhook system $1"),
+      ),
+      run: (call, ...words) => row.run(call, systemOwner, ...words),
+    })),
+  };
+}
+
+const systemNoun: Noun = {
+  ...forSystem(projectNoun),
+  name: "system",
+  description: "Send the events of all projects, system robots and backups. For administrators.",
+};
+
+export const webhookNoun: Noun = {
+  ...projectNoun,
+  nouns: [...(projectNoun.nouns ?? []), systemNoun],
 };

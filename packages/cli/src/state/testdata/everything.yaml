@@ -117,3 +117,15 @@ replication:
     rate_limit: 10MB/s
     enabled: false
   - {name: from-b, from: site-b, namespace: library, flatten: all, override: false, schedule: 30 2 1 1 *}
+project_defaults:
+  metadata: {auto_sbom_generation: true}
+  immutability: [{tags: stable}]
+  retention: {schedule: weekly, rules: [{last_pushed: 20}]}
+project_minimums:
+  metadata: {enable_content_trust: true, content_trust_audit_only: true}
+  immutability: [{tags: release-*}, {tags: lts-*}]
+  retention: {rules: [{pushed_within: 7d}]}
+webhooks:
+  - name: operations
+    events: [BACKUP_FAILED, ROBOT_EXPIRING]
+    targets: [{teams: {env: SLACK}}, {slack: {env: SLACK}, format: Message}]

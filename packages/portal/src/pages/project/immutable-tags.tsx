@@ -32,6 +32,10 @@ export function ImmutableTagsPage(): ReactNode {
       request("PUT", `${target}/${rule.id}`, { body: { ...rule, disabled: !rule.disabled } }),
     { success: common("saved") },
   );
+  const save = (body: ApiImmutableRule) =>
+    body.id === undefined
+      ? request("POST", target, { body })
+      : request("PUT", `${target}/${body.id}`, { body });
   const isFull = (rules.data?.total ?? 0) >= rulesMax;
   const nameOf = (rule: ApiImmutableRule): string => {
     const { tags, repositories } = ruleValues(rule);
@@ -98,7 +102,7 @@ export function ImmutableTagsPage(): ReactNode {
         rowKey={(rule) => rule.id ?? 0}
         empty={<EmptyState icon={Lock} title={t("noRules")} hint={t("noRulesHint")} />}
       />
-      {editing && <RuleDialog target={target} rule={editing} onClose={() => setEditing(null)} />}
+      {editing && <RuleDialog save={save} rule={editing} onClose={() => setEditing(null)} />}
       {deleting && (
         <ConfirmDialog
           title={t("deleteRule")}

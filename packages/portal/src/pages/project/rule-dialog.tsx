@@ -3,9 +3,9 @@
 import { Group, NativeSelect, Paper, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import type { ApiImmutableRule } from "@sampan/registry/schema";
-import type { ReactNode } from "react";
-import { path, request } from "../../api/client.ts";
-import { useProject } from "../../api/session.ts";
+import { type ReactNode, use } from "react";
+import { path } from "../../api/client.ts";
+import { ProjectContext } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { joinPatterns } from "../../components/patterns.ts";
 import { RuleMatches } from "../../components/rule-matches.tsx";
@@ -15,14 +15,13 @@ import { useText } from "./messages.ts";
 import { RuleSentence } from "./rule-sentence.tsx";
 
 export interface RuleDialogProps {
-  /** The API path of the project's rules. */
-  readonly target: string;
+  readonly save: (rule: ApiImmutableRule) => Promise<unknown>;
   /** A rule without an id is added. */
   readonly rule: ApiImmutableRule;
   readonly onClose: () => void;
 }
 
-export function RuleDialog({ target, rule, onClose }: RuleDialogProps): ReactNode {
+export function RuleDialog({ save, rule, onClose }: RuleDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   const pattern = (text: string): string | null =>
@@ -33,7 +32,7 @@ export function RuleDialog({ target, rule, onClose }: RuleDialogProps): ReactNod
   });
   const isNew = rule.id === undefined;
   const body = { ...rule, ...apiRule(form.values) };
-  const project = useProject().project.name;
+  const project = use(ProjectContext)?.project.name;
   const selections = (field: keyof RuleValues) => {
     const { pattern, mode } = form.values[field];
     return [{ pattern: joinPatterns(pattern), excludes: mode === "Excluding" }];
@@ -49,9 +48,7 @@ export function RuleDialog({ target, rule, onClose }: RuleDialogProps): ReactNod
       submitLabel={common(isNew ? "add" : "save")}
       success={isNew ? t("ruleAdded") : common("saved")}
       validate={() => !form.validate().hasErrors}
-      submit={() =>
-        isNew ? request("POST", target, { body }) : request("PUT", `${target}/${rule.id}`, { body })
-      }
+      submit={() => save(body)}
       onClose={onClose}
     >
       {(["tags", "repositories"] as const).map((field) => (
@@ -81,10 +78,12 @@ export function RuleDialog({ target, rule, onClose }: RuleDialogProps): ReactNod
       {form.isValid() && (
         <Paper withBorder p="sm" fz="sm">
           <RuleSentence rule={body} />
-          <RuleMatches
-            base={path`/projects/${project}`}
-            rule={{ repositories: selections("repositories"), tags: selections("tags") }}
-          />
+          {project && (
+            <RuleMatches
+              base={path`/projects/${project}`}
+              rule={{ repositories: selections("repositories"), tags: selections("tags") }}
+            />
+          )}
         </Paper>
       )}
     </FormDialog>

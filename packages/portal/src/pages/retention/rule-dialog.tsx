@@ -19,10 +19,10 @@ import {
   type RetentionTemplate,
   retentionTemplates,
 } from "@sampan/registry/schema";
-import type { ReactNode } from "react";
+import { type ReactNode, use } from "react";
 import { path } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
-import { useProject } from "../../api/session.ts";
+import { ProjectContext } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { joinPatterns } from "../../components/patterns.ts";
 import { RuleMatches } from "../../components/rule-matches.tsx";
@@ -34,6 +34,8 @@ import { RuleSummary } from "./rule-summary.tsx";
 export interface RuleDialogProps {
   /** Null adds a rule. */
   readonly rule: ApiRetentionRule | null;
+  /** Saves a rule of the system, which has no project, labels or expiry. */
+  readonly save?: (rule: ApiRetentionRule) => Promise<unknown>;
   readonly onClose: () => void;
 }
 
@@ -47,12 +49,15 @@ const offeredTemplates: readonly RetentionTemplate[] = [
   "always",
 ];
 
-export function RuleDialog({ rule, onClose }: RuleDialogProps): ReactNode {
+export function RuleDialog({ rule, save, onClose }: RuleDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const { name: project, project_id } = useProject().project;
+  const { name: project = "", project_id } = use(ProjectContext)?.project ?? {};
   const labels = [
-    useJson<ApiLabel[]>("/labels", { query: { scope: "p", project_id, page_size: 100 } }),
+    useJson<ApiLabel[]>("/labels", {
+      query: { scope: "p", project_id, page_size: 100 },
+      enabled: !save,
+    }),
     useJson<ApiLabel[]>("/labels", { query: { scope: "g", page_size: 100 } }),
   ].flatMap(({ data = [] }) => data.map(({ name }) => name));
   const stored = rule
@@ -118,7 +123,7 @@ export function RuleDialog({ rule, onClose }: RuleDialogProps): ReactNode {
       submitLabel={common(rule ? "save" : "add")}
       success={common("saved")}
       validate={() => !form.validate().hasErrors}
-      submit={() => replaceRule(project, rule, edited)}
+      submit={() => save?.(edited) ?? replaceRule(project, rule, edited)}
       onClose={onClose}
     >
       <Group gap="xs" wrap="nowrap" align="flex-start">
@@ -143,25 +148,29 @@ export function RuleDialog({ rule, onClose }: RuleDialogProps): ReactNode {
       {(["repositories", "tags"] as const).flatMap((field) =>
         values[field].map(({ excludes }, index) => selection(field, index, excludes)),
       )}
-      <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-        {(["labels", "excludeLabels"] as const).map((field) => (
-          <TagsInput
-            key={field}
-            label={t(field)}
-            description={t(`${field}Hint`)}
-            inputWrapperOrder={["label", "input", "description"]}
-            data={[...new Set(labels)]}
-            maxTags={8}
-            maxLength={128}
-            {...form.getInputProps(field)}
+      {project && (
+        <>
+          <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
+            {(["labels", "excludeLabels"] as const).map((field) => (
+              <TagsInput
+                key={field}
+                label={t(field)}
+                description={t(`${field}Hint`)}
+                inputWrapperOrder={["label", "input", "description"]}
+                data={[...new Set(labels)]}
+                maxTags={8}
+                maxLength={128}
+                {...form.getInputProps(field)}
+              />
+            ))}
+          </SimpleGrid>
+          <Checkbox
+            label={t("expiry")}
+            description={t("expiryHint")}
+            {...form.getInputProps("expiry", { type: "checkbox" })}
           />
-        ))}
-      </SimpleGrid>
-      <Checkbox
-        label={t("expiry")}
-        description={t("expiryHint")}
-        {...form.getInputProps("expiry", { type: "checkbox" })}
-      />
+        </>
+      )}
       <Checkbox
         label={t("untagged")}
         description={t("untaggedHint")}
@@ -170,7 +179,9 @@ export function RuleDialog({ rule, onClose }: RuleDialogProps): ReactNode {
       {form.isValid() && (
         <Paper withBorder p="sm">
           <RuleSummary rule={edited} />
-          <RuleMatches base={path`/projects/${project}`} rule={decodeRetentionRule(edited)} />
+          {project && (
+            <RuleMatches base={path`/projects/${project}`} rule={decodeRetentionRule(edited)} />
+          )}
         </Paper>
       )}
     </FormDialog>

@@ -1,4 +1,4 @@
-// A project's scan settings and pull policies. Only the settings that the user changed are sent, so
+// Scan settings and pull policies. For a project, only the settings that the user changed are sent, so
 // another administrator's change to a different setting is not overwritten.
 
 import {
@@ -12,12 +12,18 @@ import {
   Switch,
   Text,
 } from "@mantine/core";
-import type { ApiSigner } from "@sampan/registry/schema";
+import {
+  type ApiSigner,
+  type ApiSystemPolicy,
+  initialPolicySettings,
+  isEnforced,
+  type SystemPolicyName,
+} from "@sampan/registry/schema";
 import { TriangleAlert } from "lucide-react";
-import { type ReactNode, useState } from "react";
+import { type ReactNode, use, useState } from "react";
 import { path, request } from "../../api/client.ts";
 import { queryClient, useAction, usePage } from "../../api/queries.ts";
-import { useProject } from "../../api/session.ts";
+import { ProjectContext } from "../../api/session.ts";
 import { NumberField } from "../../components/number-field.tsx";
 import { Section } from "../../components/page.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -31,6 +37,7 @@ type Flag =
   | "prevent_vul"
   | "prevent_vul_fixable_only"
   | "prevent_vul_vex"
+  | "reuse_sys_cve_allowlist"
   | "prevent_vul_allow_not_covered"
   | "prevent_vul_strict_coverage"
   | "prevent_vul_audit_only"
@@ -40,28 +47,28 @@ type Flag =
 /** All but `scanner` are keys of the project's metadata. */
 type Setting = Flag | "severity" | "prevent_vul_unrated" | "prevent_vul_grace_hours" | "scanner";
 
-const defaults: Partial<Record<Setting, string>> = {
-  severity: "none",
-  prevent_vul_grace_hours: "0",
-  prevent_vul_unrated: "allow",
-};
-/** The registry stores these when the policy is first turned on. */
-const newPolicyDefaults = {
-  ...defaults,
-  prevent_vul_strict_coverage: "true",
-  prevent_vul_unrated: "auto",
-};
+/** What a policy that is on does if it lacks these settings. */
+const lenient = { prevent_vul_strict_coverage: "false", prevent_vul_unrated: "allow" };
 const graceHoursMax = 365 * 24;
 
-export function PolicyForm(): ReactNode {
+export interface PolicyFormProps {
+  /** Outside a project, the form edits the system's defaults or minimums. */
+  readonly system?: { readonly name: SystemPolicyName; readonly policy: ApiSystemPolicy };
+}
+
+export function PolicyForm({ system }: PolicyFormProps): ReactNode {
   const t = usePolicyText();
   const common = useCommonText();
-  const { project, can } = useProject();
-  const target = path`/projects/${project.name}`;
+  const { project, can = () => true } = use(ProjectContext) ?? {};
+  const target = project ? path`/projects/${project.name}` : `/system/policies/${system?.name}`;
   const isReadOnly = !can("project:update");
   const [changes, setChanges] = useState<Partial<Record<Setting, string>>>({});
-  const unset = project.metadata["prevent_vul"] === "true" ? defaults : newPolicyDefaults;
-  const stored = (name: Setting): string => project.metadata[name] ?? unset[name] ?? "false";
+  const saved: Partial<Record<string, string>> = {
+    ...initialPolicySettings,
+    ...(project?.metadata["prevent_vul"] === "true" && lenient),
+    ...(project ?? system?.policy)?.metadata,
+  };
+  const stored = (name: Setting): string => saved[name] ?? "false";
   const get = (name: Setting): string => changes[name] ?? stored(name);
   const isOn = (name: Flag): boolean => get(name) === "true";
   const set = (name: Setting, value: string): void => {
@@ -70,7 +77,7 @@ export function PolicyForm(): ReactNode {
   };
   const save = useAction(
     async () => {
-      const { scanner, ...metadata } = changes;
+      const { scanner, ...metadata } = { ...system?.policy.metadata, ...changes };
       if (scanner !== undefined)
         await request("PUT", `${target}/scanner`, { body: { uuid: scanner } });
       if (Object.keys(metadata).length > 0) await request("PUT", target, { body: { metadata } });
@@ -80,17 +87,24 @@ export function PolicyForm(): ReactNode {
     },
     { success: common("saved") },
   );
-  const toggle = (name: Flag, description?: string): ReactNode => (
-    <Switch
-      label={t(name)}
-      description={description}
-      checked={isOn(name)}
-      disabled={isReadOnly}
-      onChange={(event) => set(name, String(event.currentTarget.checked))}
-    />
-  );
+  const toggle = (name: Flag, description?: string): ReactNode => {
+    const isRequired = isEnforced(project?.minimums, name);
+    // A project can turn on a vulnerability policy of its own, to be stricter than the minimum.
+    const isLocked = isRequired && (name !== "prevent_vul" || stored(name) === "true");
+    return (
+      <Switch
+        label={t(name)}
+        description={isRequired ? t(isLocked ? "required" : "minimumBlocks") : description}
+        checked={isLocked || isOn(name)}
+        disabled={isLocked || isReadOnly}
+        onChange={(event) => set(name, String(event.currentTarget.checked))}
+      />
+    );
+  };
+  const isMinimum = system?.name === "minimums";
+  const scansOnPush = isOn("auto_scan") || isEnforced(project?.minimums, "auto_scan");
   const needsSignature = isOn("enable_content_trust_cosign") || isOn("enable_content_trust");
-  const signers = usePage<ApiSigner>(`${target}/signers`, {
+  const signers = usePage<ApiSigner>(project ? `${target}/signers` : "/system/signers", {
     query: { page_size: 1 },
     enabled: needsSignature && can("member:list"),
   });
@@ -109,12 +123,14 @@ export function PolicyForm(): ReactNode {
         <Section
           title={t("scanning")}
           description={t("scanningHint")}
-          actions={can("export-cve:create") && <ExportButton project={project.name} />}
+          actions={project && can("export-cve:create") && <ExportButton project={project.name} />}
         >
           <Stack>
             {toggle("auto_scan")}
             {toggle("auto_sbom_generation")}
-            <ScannerChoice value={changes.scanner} onChange={(uuid) => set("scanner", uuid)} />
+            {project && (
+              <ScannerChoice value={changes.scanner} onChange={(uuid) => set("scanner", uuid)} />
+            )}
           </Stack>
         </Section>
         <Section title={t("signatureGate")} description={t("signatureGateHint")}>
@@ -132,7 +148,7 @@ export function PolicyForm(): ReactNode {
         <SimpleGrid cols={{ base: 1, md: 2 }} spacing={60} verticalSpacing="md">
           <Stack>
             {toggle("prevent_vul")}
-            {isOn("prevent_vul") && !isOn("auto_scan") && <Warning text={t("noAutoScan")} />}
+            {isOn("prevent_vul") && !scansOnPush && <Warning text={t("noAutoScan")} />}
             <NativeSelect
               label={t("threshold")}
               data={[{ value: "none", label: t("anySeverity") }, ...thresholds]}
@@ -162,6 +178,8 @@ export function PolicyForm(): ReactNode {
           <Stack>
             {toggle("prevent_vul_fixable_only")}
             {toggle("prevent_vul_vex")}
+            {system &&
+              toggle("reuse_sys_cve_allowlist", isMinimum ? t("systemListOnly") : undefined)}
             {toggle("prevent_vul_allow_not_covered", t("allowNotCoveredHint"))}
             {wantsCoverage && toggle("prevent_vul_strict_coverage", t("strictCoverageHint"))}
             {wantsCoverage && isOn("prevent_vul") && !isOn("prevent_vul_strict_coverage") && (

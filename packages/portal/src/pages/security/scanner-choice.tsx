@@ -1,7 +1,7 @@
 // Shows a project's scanner, and lets its administrators choose another.
 
 import { NativeSelect } from "@mantine/core";
-import type { ApiScanner } from "@sampan/registry/schema";
+import { type ApiScanner, isEnforced } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { path } from "../../api/client.ts";
 import { describeError, useJson, usePage } from "../../api/queries.ts";
@@ -18,7 +18,8 @@ export function ScannerChoice({ value, onChange }: ScannerChoiceProps): ReactNod
   const t = usePolicyText();
   const { project, can } = useProject();
   const target = path`/projects/${project.name}/scanner`;
-  const canChoose = can("scanner:create");
+  const isFixed = isEnforced(project.minimums, "prevent_vul");
+  const canChoose = can("scanner:create") && !isFixed;
   const current = useJson<ApiScanner>(target);
   const candidates = usePage<ApiScanner>(`${target}/candidates`, {
     query: { page_size: 100 },
@@ -38,6 +39,7 @@ export function ScannerChoice({ value, onChange }: ScannerChoiceProps): ReactNod
   return (
     <NativeSelect
       label={t("scanner")}
+      description={isFixed && t("required")}
       data={scanners.map(({ uuid, name }) => ({ value: uuid, label: name }))}
       value={chosen?.uuid ?? ""}
       disabled={!canChoose || current.isPending}

@@ -6,7 +6,6 @@ import { History } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { request } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
-import { useProject } from "../../api/session.ts";
 import { CodeBlock, LogView } from "../../components/code.tsx";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog, Dialog } from "../../components/dialogs.tsx";
@@ -17,7 +16,7 @@ import { isUnfinished, StatusBadge, Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 import { hostOf } from "./target-form.ts";
-import { EventName } from "./webhook-parts.tsx";
+import { EventName, useWebhookScope } from "./webhook-parts.tsx";
 
 /** `target` is the API path of the webhook's executions. */
 export function Deliveries({ target }: { readonly target: string }): ReactNode {
@@ -63,7 +62,7 @@ export function Deliveries({ target }: { readonly target: string }): ReactNode {
       cell: (row) => row.extra_attrs.attempts,
     },
     { title: common("created"), visibleFrom: "sm", cell: (row) => <Time value={row.start_time} /> },
-    useProject().can("notification-policy:update") && {
+    useWebhookScope().can("notification-policy:update") && {
       title: common("actions"),
       align: "right",
       cell: (row) => {

@@ -1,4 +1,4 @@
-// A project's webhooks and their deliveries.
+// The webhooks of a project or of the system, and their deliveries.
 
 import type { RouteObject } from "react-router";
 
@@ -10,5 +10,12 @@ export const webhookTabs: RouteObject[] = [
   {
     path: "webhooks/:webhook",
     lazy: async () => ({ Component: (await import("./webhook.tsx")).WebhookPage }),
+  },
+];
+
+export const webhookRoutes: RouteObject[] = [
+  {
+    lazy: async () => ({ Component: (await import("./webhooks.tsx")).SystemWebhooksLayout }),
+    children: webhookTabs,
   },
 ];

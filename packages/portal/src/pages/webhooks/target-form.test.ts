@@ -28,7 +28,7 @@ test("a credential is replaced or removed, and a pasted header loses its name", 
   });
   deepEqual(
     [target.type, target.payload_format, target.secret, target.auth_header],
-    ["slack", undefined, "", "Bearer x"],
+    ["slack", "Harbor", "", "Bearer x"],
   );
 });
 

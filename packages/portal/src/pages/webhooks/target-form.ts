@@ -1,8 +1,14 @@
 // Converts between a webhook target in the API and the values of its form.
 
-import type { ApiWebhookTarget, ApiWebhookTargetRequest } from "@sampan/registry/schema";
+import {
+  type ApiWebhookTarget,
+  type ApiWebhookTargetRequest,
+  type WebhookFormat,
+  webhookFormatOf,
+  webhookFormats,
+} from "@sampan/registry/schema";
 
-export const formats = ["Default", "CloudEvents", "Slack"] as const;
+export const formats = Object.keys(webhookFormats) as WebhookFormat[];
 
 /** The API never returns a credential, so an empty `text` keeps the stored one. */
 export interface CredentialValues {
@@ -15,15 +21,10 @@ export interface TargetValues {
   readonly address: string;
   /** Null for a new target. */
   readonly storedAddress: string | null;
-  readonly format: (typeof formats)[number];
+  readonly format: WebhookFormat;
   readonly verifiesCertificate: boolean;
   readonly secret: CredentialValues;
   readonly authHeader: CredentialValues;
-}
-
-export function formatOf(target: Partial<ApiWebhookTarget>): TargetValues["format"] {
-  if (target.type === "slack") return "Slack";
-  return target.payload_format === "CloudEvents" ? "CloudEvents" : "Default";
 }
 
 export function targetValues(target: Partial<ApiWebhookTarget> = {}): TargetValues {
@@ -31,7 +32,7 @@ export function targetValues(target: Partial<ApiWebhookTarget> = {}): TargetValu
   return {
     address: target.address ?? "",
     storedAddress: target.address ?? null,
-    format: formatOf(target),
+    format: webhookFormatOf(target),
     verifiesCertificate: target.skip_cert_verify !== true,
     secret: credential(target.has_secret),
     authHeader: credential(target.has_auth_header),
@@ -49,9 +50,8 @@ function credentialOf({ text, isRemoved }: CredentialValues): string | undefined
 }
 
 export function apiTarget(values: TargetValues): ApiWebhookTargetRequest {
-  const { format } = values;
   return {
-    ...(format === "Slack" ? { type: "slack" } : { type: "http", payload_format: format }),
+    ...webhookFormats[values.format],
     address: values.address.trim(),
     skip_cert_verify: !values.verifiesCertificate,
     secret: credentialOf(values.secret),

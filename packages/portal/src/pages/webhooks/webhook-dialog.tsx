@@ -2,11 +2,7 @@
 
 import { Button, Checkbox, Group, SimpleGrid, TextInput } from "@mantine/core";
 import { isNotEmpty, useForm } from "@mantine/form";
-import {
-  type ApiWebhookPolicy,
-  webhookEventTypes,
-  webhookTargetsMax,
-} from "@sampan/registry/schema";
+import { type ApiWebhookPolicy, webhookTargetsMax } from "@sampan/registry/schema";
 import { Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { request } from "../../api/client.ts";
@@ -15,6 +11,7 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 import { isValidTarget, TargetFields } from "./target-fields.tsx";
 import { apiTarget, targetValues } from "./target-form.ts";
+import { useWebhookScope } from "./webhook-parts.tsx";
 
 export interface WebhookDialogProps {
   /** The API path of the project's webhooks. */
@@ -27,6 +24,7 @@ export interface WebhookDialogProps {
 export function WebhookDialog({ base, webhook, onClose }: WebhookDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
+  const { eventTypes } = useWebhookScope();
   const isNew = webhook.id === undefined;
   const form = useForm({
     initialValues: {
@@ -77,7 +75,7 @@ export function WebhookDialog({ base, webhook, onClose }: WebhookDialogProps): R
       </SimpleGrid>
       <Checkbox.Group label={t("events")} {...form.getInputProps("event_types")}>
         <SimpleGrid cols={{ base: 1, xs: 2, sm: 3 }} spacing="xs" my="xs">
-          {webhookEventTypes.map((type) => (
+          {eventTypes.map((type) => (
             <Checkbox key={type} value={type} label={t(type)} />
           ))}
         </SimpleGrid>

@@ -1,26 +1,40 @@
 // The values that the list of webhooks and the page of one webhook both show.
 
 import { Badge, Group } from "@mantine/core";
-import { type ApiWebhookTarget, webhookEventTypes } from "@sampan/registry/schema";
-import type { ReactNode } from "react";
+import {
+  type ApiWebhookTarget,
+  systemWebhookEventTypes,
+  webhookEventTypes,
+} from "@sampan/registry/schema";
+import { type ReactNode, use } from "react";
 import { path } from "../../api/client.ts";
-import { useProject } from "../../api/session.ts";
+import { ProjectContext } from "../../api/session.ts";
+import { projectLink } from "../../links.ts";
 import { useText } from "./messages.ts";
 
-/** Returns the API path of the current project's webhooks. */
-export function useWebhooksPath(): string {
-  return path`/projects/${useProject().project.name}/webhook/policies`;
+/** Describes the owner of the page's webhooks: the current project, or else the system. */
+export function useWebhookScope() {
+  const scope = use(ProjectContext);
+  const name = scope?.project.name;
+  return {
+    isSystem: name === undefined,
+    base:
+      name === undefined ? "/system/webhook/policies" : path`/projects/${name}/webhook/policies`,
+    link: `${name === undefined ? "/admin" : projectLink(name)}/webhooks`,
+    eventTypes: name === undefined ? systemWebhookEventTypes : webhookEventTypes,
+    can: (permission: `${string}:${string}`) => scope?.can(permission) ?? true,
+  };
 }
 
 export function EventName({ type }: { readonly type: string }): ReactNode {
   const t = useText();
-  const known = webhookEventTypes.find((each) => each === type);
+  const known = systemWebhookEventTypes.find((each) => each === type);
   return known === undefined ? type : t(known);
 }
 
 export function EventBadges({ types }: { readonly types: readonly string[] }): ReactNode {
   const t = useText();
-  if (types.length === webhookEventTypes.length)
+  if (types.length === useWebhookScope().eventTypes.length)
     return <Badge color="gray">{t("allEvents")}</Badge>;
   return (
     <Group gap={4}>

@@ -1,24 +1,25 @@
 // One webhook: the state of its targets, and its deliveries.
 
 import { Badge, Button, Group, Stack, Text } from "@mantine/core";
-import type { ApiWebhookPolicy, ApiWebhookTarget } from "@sampan/registry/schema";
+import {
+  type ApiWebhookPolicy,
+  type ApiWebhookTarget,
+  webhookFormatOf,
+} from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { Link, useParams } from "react-router";
 import { useJson } from "../../api/queries.ts";
-import { useProject } from "../../api/session.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { Section } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { projectLink } from "../../links.ts";
 import { Deliveries } from "./deliveries.tsx";
 import { useText } from "./messages.ts";
-import { formatOf } from "./target-form.ts";
 import { WebhookDialog } from "./webhook-dialog.tsx";
-import { DeliveryState, EventBadges, useWebhooksPath } from "./webhook-parts.tsx";
+import { DeliveryState, EventBadges, useWebhookScope } from "./webhook-parts.tsx";
 
 export function WebhookPage(): ReactNode {
-  const base = useWebhooksPath();
+  const { base } = useWebhookScope();
   const target = `${base}/${encodeURIComponent(useParams()["webhook"] ?? "")}`;
   // An event can arrive at any time.
   const query = useJson<ApiWebhookPolicy>(target, { isLive: true });
@@ -37,7 +38,7 @@ export function WebhookPage(): ReactNode {
 function Overview({ base, webhook }: { base: string; webhook: ApiWebhookPolicy }): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const { project, can } = useProject();
+  const { link, can } = useWebhookScope();
   const [isEditing, setEditing] = useState(false);
   const columns: Column<ApiWebhookTarget>[] = [
     {
@@ -46,7 +47,7 @@ function Overview({ base, webhook }: { base: string; webhook: ApiWebhookPolicy }
         <div className="wrap-anywhere">
           {target.address}
           <Group gap={4} mt={4}>
-            <Badge color="gray">{t(formatOf(target))}</Badge>
+            <Badge color="gray">{t(webhookFormatOf(target))}</Badge>
             {target.has_secret && <Badge color="gray">{t("signed")}</Badge>}
             {target.has_auth_header && <Badge color="gray">{t("authHeader")}</Badge>}
             {target.skip_cert_verify && <Badge color="orange">{t("unverified")}</Badge>}
@@ -78,7 +79,7 @@ function Overview({ base, webhook }: { base: string; webhook: ApiWebhookPolicy }
   );
   const actions = (
     <>
-      <Button variant="default" component={Link} to={`${projectLink(project.name)}/webhooks`}>
+      <Button variant="default" component={Link} to={link}>
         {t("allWebhooks")}
       </Button>
       {can("notification-policy:update") && (

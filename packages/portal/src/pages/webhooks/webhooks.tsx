@@ -1,30 +1,38 @@
-// The webhooks of a project.
+// The webhooks of a project or of the system.
 
 import { Anchor, Button, Menu, Switch, Text } from "@mantine/core";
 import type { ApiWebhookPolicy } from "@sampan/registry/schema";
 import { Plus, Webhook } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { Link } from "react-router";
+import { Link, Outlet } from "react-router";
 import { request } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
-import { useProject } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
-import { Section } from "../../components/page.tsx";
+import { PageHeader, Section } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
 import { RowMenu } from "../../components/toolbar.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 import { hostOf } from "./target-form.ts";
 import { WebhookDialog } from "./webhook-dialog.tsx";
-import { DeliveryState, EventBadges, useWebhooksPath } from "./webhook-parts.tsx";
+import { DeliveryState, EventBadges, useWebhookScope } from "./webhook-parts.tsx";
+
+export function SystemWebhooksLayout(): ReactNode {
+  const t = useText();
+  return (
+    <>
+      <PageHeader title={t("systemWebhooks")} />
+      <Outlet />
+    </>
+  );
+}
 
 export function WebhooksPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const { can } = useProject();
-  const base = useWebhooksPath();
+  const { base, can, isSystem } = useWebhookScope();
   const list = useListState({ defaultSort: "name" });
   const webhooks = usePage<ApiWebhookPolicy>(base, {
     query: list.query,
@@ -91,7 +99,12 @@ export function WebhooksPage(): ReactNode {
     </Button>
   );
   return (
-    <Section bare title={t("webhooks")} description={t("webhooksHint")} actions={add}>
+    <Section
+      bare
+      title={t("webhooks")}
+      description={t(isSystem ? "systemHint" : "webhooksHint")}
+      actions={add}
+    >
       <DataTable
         label={t("webhooks")}
         query={webhooks}

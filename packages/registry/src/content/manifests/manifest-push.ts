@@ -245,7 +245,7 @@ async function runPush(
     return err({ code: "being-deleted" });
   }
   if (isPushSuperseded(push, seen)) return err({ code: "tag-superseded" });
-  const kept = immutableAmong(push, seen.tags, seen.rules[0] ?? null);
+  const kept = await immutableAmong(transaction, push, seen.tags, seen.rules[0] ?? null);
   if (kept !== null) return err(kept);
   const { links, blobs, children } = seen;
   const named = { ...push, outline, links, blobs, children };

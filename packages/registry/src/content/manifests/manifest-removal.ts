@@ -13,7 +13,7 @@ import { createOutbox } from "../../events/outbox.ts";
 import { immutableTagsKey } from "../../features/immutability/immutable-keys.store.ts";
 import {
   findImmutable,
-  immutableTagsIn,
+  readImmutableTags,
   type TagImmutable,
 } from "../../features/immutability/immutable-tags.store.ts";
 import { projectKey } from "../../features/projects/project-keys.store.ts";
@@ -183,8 +183,10 @@ export async function deleteManifestIn(
   ];
   if (link === null) return err({ code: "manifest-unknown" });
   if (await what.isNeeded(transaction)) return ok("needed");
-  const immutable = immutableTagsIn(repository, what.evenImmutable === true ? null : rules);
-  const immutableTag = await findImmutable(transaction, what, immutable);
+  const immutable = what.evenImmutable
+    ? null
+    : await readImmutableTags(transaction, repository, rules);
+  const immutableTag = immutable && (await findImmutable(transaction, what, immutable));
   if (immutableTag !== null) return err(immutableTag);
   const limit = tagsTogetherMax + 1;
   const tags = await listTagsOf(transaction, repository, { digest, limit });
@@ -367,7 +369,8 @@ export async function deleteTagUnless(
     const state = { version: record.tagVersion, digest };
     const version = what.tagVersion ?? deletionVersion(state);
     if (!isNewerTagState({ version, digest: null }, state)) return err({ code: "tag-superseded" });
-    if (immutableTagsIn(repository, rules).has(tag)) return err({ code: "tag-immutable", tag });
+    const immutable = await readImmutableTags(transaction, repository, rules);
+    if (immutable.has(tag)) return err({ code: "tag-immutable", tag });
     if (await isNeeded(transaction)) return ok(null);
     const step = { ...what, digest, project: await findProjectOf(transaction, repository) };
     if (!(await keep(transaction, step, { kind: "tag", tags: [tag], spareKeys: keysMax })))

@@ -5,7 +5,7 @@ import type { Digest, RepositoryName, Tag, TagState } from "@sampan/oci/model";
 import { isNewerTagState } from "@sampan/oci/model";
 import { byPush, type Cause } from "../../core/cause.ts";
 import {
-  immutableTagsIn,
+  readImmutableTags,
   type TagImmutable,
 } from "../../features/immutability/immutable-tags.store.ts";
 import { decodeProject } from "../../features/projects/projects.store.ts";
@@ -57,21 +57,21 @@ export function isPushSuperseded(push: TagsPush, stored: StoredTags): boolean {
 
 /**
  * Returns the first immutable tag that the push would move. `values` are the current tag records
- * and `rules` is the project's record of immutability rules.
+ * and `rules` is the project's record of immutability rules. A push that moves no tag reads nothing.
  */
-export function immutableAmong(
+export async function immutableAmong(
+  transaction: Transaction,
   push: TagsPush,
   values: Values,
   rules: Uint8Array | null,
-): TagImmutable | null {
-  if (rules === null) return null;
-  const immutable = immutableTagsIn(push.repository, rules);
-  for (const [index, tag] of push.tags.entries()) {
+): Promise<TagImmutable | null> {
+  const moved = push.tags.filter((_, index) => {
     const value = values[index] ?? null;
-    const isMoved = value !== null && decodeTag(value).digest !== push.digest;
-    if (isMoved && immutable.has(tag)) return { code: "tag-immutable", tag };
-  }
-  return null;
+    return value !== null && decodeTag(value).digest !== push.digest;
+  });
+  if (moved.length === 0) return null;
+  const tag = moved.find((await readImmutableTags(transaction, push.repository, rules)).has);
+  return tag === undefined ? null : { code: "tag-immutable", tag };
 }
 
 export interface TagChanges {

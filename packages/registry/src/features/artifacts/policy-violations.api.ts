@@ -8,6 +8,7 @@ import type { Feature } from "../../management/feature.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { projectIn, read, reply, withDeps } from "../../management/route.ts";
 import { type ApiPolicyViolation, arrayOf, policyViolationSchema } from "../../schema/index.ts";
+import { effectiveProject } from "../system-policy/policy.store.ts";
 import type { ArtifactParams } from "./path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "./path-params.api.ts";
 
@@ -39,13 +40,13 @@ async function list(
   request: ApiRequest<ArtifactParams>,
   { checks, kinds }: Deps,
 ): Promise<ApiReply> {
-  const project = projectIn(request);
   const { identity } = request;
   return read(context, async (reader) => {
     const source = await artifactAt(reader, request);
     if (!source.ok) return source.error;
     const manifest = source.value;
     const { repository } = manifest;
+    const project = await effectiveProject(reader, projectIn(request));
     const pull = { project, repository, manifest, reader, kinds, identity, userAgent: "" };
     const violations: ApiPolicyViolation[] = [];
     for (const check of checks) {

@@ -31,7 +31,7 @@ export async function listEnabledPolicies(store: Store): Promise<EnabledPolicies
   const { replication, webhook, preheat } = await readEnabled(store);
   return {
     replication: replication.map(({ name }) => name),
-    webhook: webhook.map(({ project, name }) => `${project}/${name}`),
+    webhook: webhook.map(({ project, name }) => (project === null ? name : `${project}/${name}`)),
     preheat: preheat.map(({ project, name }) => `${project}/${name}`),
     retention: (await readActiveRetention(store)).map(({ policy }) => policy.project),
   };

@@ -4,6 +4,7 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import { createOutbox } from "../../events/outbox.ts";
 import { textSegment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
@@ -26,6 +27,8 @@ export interface BackupScheduleState {
 }
 
 const recordVersion = 1;
+/** Retries slow down to one an hour, so a lasting failure is announced about once a day. */
+const failuresPerEvent = 24;
 
 /**
  * Stores and returns the result of `change`, which must be idempotent. Nothing is written if it
@@ -42,6 +45,15 @@ export async function changeBackupSchedule(
     const before = stored === null ? null : decodeJson<BackupScheduleState>(stored, recordVersion);
     const after = change(before);
     if (after !== before) transaction.put(key, encodeJson(recordVersion, after));
+    const { failures, failedMs, error = "the cause is unknown" } = after;
+    if (
+      failedMs !== null &&
+      failures > (before?.failures ?? 0) &&
+      failures % failuresPerEvent === 1
+    ) {
+      const outbox = createOutbox(transaction, { actor: "system", occurredMs: failedMs });
+      outbox.add({ type: "backup.failed", destination, failures, error });
+    }
     return ok(after);
   });
 }

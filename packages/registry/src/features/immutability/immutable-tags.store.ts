@@ -9,6 +9,7 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { subjectOfTag } from "../../content/tags/accessory-tags.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { keyAfter, manifestTagsRange, readKey, tagsRange } from "../../meta/keys.ts";
@@ -17,6 +18,8 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { lineUpForNumber, nextNumber } from "../../meta/settings.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
+import { findProject } from "../projects/projects.store.ts";
+import { readMinimums } from "../system-policy/policy.store.ts";
 import type { ImmutableRule } from "./immutability.core.ts";
 import { immutableRulesMax, rulesFor } from "./immutability.core.ts";
 import { immutableTagsKey } from "./immutable-keys.store.ts";
@@ -54,26 +57,24 @@ export interface ImmutableTags {
   has(tag: Tag): boolean;
 }
 
-/** `value` is the stored record of the project's rules. */
-export function immutableTagsIn(
-  repository: RepositoryName,
-  value: Uint8Array | null,
-): ImmutableTags {
-  const rules = rulesFor(decodeRules(value).rules, repository);
-  return {
-    isEmpty: rules.length === 0,
-    has: (tag) => rules.some((isImmutable) => isImmutable(tag)),
-  };
-}
-
-/** Like `immutableTagsIn`, but reads the record itself. */
+/**
+ * Combines the project's rules with the minimums. Those leave out the tags that have to move: the tags
+ * of a proxy cache, and those that attach signatures. `stored` is the project's record, if already read.
+ */
 export async function readImmutableTags(
   reader: Reader,
   repository: RepositoryName,
+  stored?: Uint8Array | null,
 ): Promise<ImmutableTags> {
   const project = projectOf(repository);
-  const value = project === null ? null : await reader.get(immutableTagsKey(project));
-  return immutableTagsIn(repository, value);
+  if (project === null) return { isEmpty: true, has: () => false };
+  const value = stored === undefined ? await reader.get(immutableTagsKey(project)) : stored;
+  const rules = [...rulesFor(decodeRules(value).rules, repository)];
+  const minimums = rulesFor((await readMinimums(reader)).immutability, repository);
+  if (minimums.length > 0 && (await findProject(reader, project))?.registryId === undefined) {
+    rules.push((tag) => subjectOfTag(tag) === null && minimums.some((selects) => selects(tag)));
+  }
+  return { isEmpty: rules.length === 0, has: (tag) => rules.some((selects) => selects(tag)) };
 }
 
 /** The error for an attempt to move or delete an immutable tag. */
@@ -147,6 +148,21 @@ export function createImmutableRule(
     addEvent(transaction, what, { operation: "create", id });
     return ok(id);
   });
+}
+
+/** Called in the transaction that creates the project. */
+export async function putFirstRules(
+  transaction: Transaction,
+  by: By,
+  given: readonly ImmutableRule[],
+): Promise<void> {
+  const rules: Rules["rules"][number][] = [];
+  for (const rule of given) {
+    const id = await nextNumber(transaction, ruleSequence);
+    rules.push({ ...rule, id, birthTs: String(transaction.startTs) });
+    addEvent(transaction, by, { operation: "create", id });
+  }
+  putRules(transaction, by.project, { rules });
 }
 
 function isSameRule(a: Omit<ImmutableRule, "id">, b: Omit<ImmutableRule, "id">): boolean {

@@ -88,7 +88,7 @@ async function list(context: Context, request: ApiRequest<unknown, PageQuery>): 
 }
 
 /** Harbor has one action and one template, and its clients expect both fields. */
-function apiRule({ id, disabled, repositories, tags }: ImmutableRule): ApiImmutableRule {
+export function apiRule({ id, disabled, repositories, tags }: ImmutableRule): ApiImmutableRule {
   const selector = ({ pattern, excludes }: Selector, decorations: Decorations): ApiSelector => ({
     kind: "doublestar",
     decoration: excludes ? decorations.excludes : decorations.matches,
@@ -170,7 +170,7 @@ async function checkedRule(
   });
 }
 
-function ruleOf(body: ApiImmutableRule): Result<Omit<ImmutableRule, "id">, string> {
+export function ruleOf(body: ApiImmutableRule): Result<Omit<ImmutableRule, "id">, string> {
   const tags = selectorOf(body.tag_selectors, tagDecorations);
   if (!tags.ok) return err(`tag_selectors: ${tags.error}`);
   const repositories = selectorOf(body.scope_selectors?.["repository"], repositoryDecorations);

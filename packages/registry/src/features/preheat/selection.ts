@@ -15,6 +15,7 @@ import {
   subjectOfTag,
 } from "../replication/policies/filters.core.ts";
 import { readArtifact } from "../replication/transfer/local-source.store.ts";
+import { effectiveProject } from "../system-policy/policy.store.ts";
 import type { Policy } from "./policy.core.ts";
 
 export interface Image extends ManifestOf {
@@ -87,12 +88,13 @@ async function* imagesIn(
 export async function refusalOf(
   reader: Snapshot,
   { checks, kinds }: Gate,
-  { project, image }: { readonly project: Project; readonly image: Image },
+  { project: stored, image }: { readonly project: Project; readonly image: Image },
 ): Promise<string | null> {
   const { repository, digest } = image;
   const manifest = await statManifest(reader, repository, { type: "digest", digest });
   if (manifest === null) return "the image was deleted";
   const identity = { type: "token", name: preheatUser, access: [] } as const;
+  const project = await effectiveProject(reader, stored);
   const pull = { project, repository, manifest, reader, kinds, identity, userAgent: "" };
   for (const check of checks) {
     const reason = check.modeOf(project) === "enforce" ? await check.check(pull) : null;

@@ -9,6 +9,7 @@ import { projectIn, projectParams, read, reply } from "../../management/route.ts
 import { type ApiMetadata, metadataSchema } from "../../schema/index.ts";
 import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
 import { mirrorExists, virtualPolicyProblem } from "../routing/settings.api.ts";
+import { denyWeakening } from "../system-policy/weakening.api.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
 import { apiMetadata } from "./project.api.ts";
 import { readMetadata } from "./project-metadata.api.ts";
@@ -145,7 +146,9 @@ async function write(
     );
     if (refused !== null) return refused;
   }
-  const denied = await denyShorterPeriod(context, request, { [key]: value });
+  const denied =
+    (await denyShorterPeriod(context, request, { [key]: value })) ??
+    (await denyWeakening(context, projectIn(request), { metadata: { [key]: value } }));
   if (denied !== null) return denied;
   const change = key === "public" ? { public: value === "true" } : { metadata: { [key]: value } };
   const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };

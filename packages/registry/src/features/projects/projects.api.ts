@@ -34,6 +34,9 @@ import { readConfiguration } from "../configuration/configuration.store.ts";
 import { storageLimitProblem } from "../quotas/quota.core.ts";
 import { setStorageLimit } from "../quotas/quotas.api.ts";
 import { mirrorExists, readRouting } from "../routing/settings.api.ts";
+import { createProjectWithDefaults } from "../system-policy/defaults.ts";
+import { apiMinimums } from "../system-policy/policies.api.ts";
+import { denyWeakening } from "../system-policy/weakening.api.ts";
 import { purgeEntries } from "../trash/entries/purge.store.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
@@ -238,7 +241,10 @@ async function create(
   if (problem !== null) return failed("bad-request", problem);
   const routing = await read(context, (reader) => readRouting(reader, request, null));
   if (!routing.ok) return routing.error;
-  const created = await createProject(context.store, {
+  const denied = await denyWeakening(context, null, settings.value);
+  if (denied !== null) return denied;
+  const add = body.use_defaults === false ? createProject : createProjectWithDefaults;
+  const created = await add(context.store, {
     name,
     public: false,
     ...settings.value,
@@ -277,7 +283,8 @@ async function get(context: Context, request: ApiRequest<Params>): Promise<ApiRe
   const shown = await read(context, (reader) => apiProjects(reader, [project], request.identity));
   const { periodMs } = await read(context, (reader) => readTrashPeriod(reader, project));
   const headers = { [trashRetentionHeader]: formatTrashPeriod(periodMs) };
-  return { ...reply(200, shown[0] ?? null), headers };
+  const minimums = await read(context, (reader) => apiMinimums(reader, project));
+  return { ...reply(200, { ...shown[0], ...minimums }), headers };
 }
 
 async function update(
@@ -303,7 +310,9 @@ async function update(
   }
   const routing = await read(context, (reader) => readRouting(reader, request, projectIn(request)));
   if (!routing.ok) return routing.error;
-  const denied = await denyShorterPeriod(context, request, settings.value.metadata);
+  const denied =
+    (await denyShorterPeriod(context, request, settings.value.metadata)) ??
+    (await denyWeakening(context, projectIn(request), settings.value));
   if (denied !== null) return denied;
   const changed = await changeProject(context.store, {
     name,

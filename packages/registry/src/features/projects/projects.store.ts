@@ -52,6 +52,8 @@ export interface Project extends Routing {
   readonly metadata: ProjectMetadata;
   /** The vulnerabilities that do not block a pull, unless the project reuses the system's list. */
   readonly cveAllowlist: CveAllowlist;
+  /** The project with the settings of the minimums. `effectiveProject` adds it; it is never stored. */
+  readonly minimum?: Project;
   /** The upstream registry of a proxy cache project. It never changes. */
   readonly registryId?: number;
   /** Wall clock, milliseconds since the epoch. */
@@ -208,6 +210,7 @@ export type ProjectCreationFailure =
 export function createProject(
   store: Store,
   creation: ProjectCreation,
+  onCreated?: (transaction: Transaction, project: Project) => Promise<void>,
 ): Promise<Result<Project, ProjectCreationFailure | CommitFailure>> {
   return runTransaction<Project, ProjectCreationFailure>(store, async (transaction, attempt) => {
     await lineUpForNumber(transaction, projectSequence, attempt);
@@ -221,7 +224,9 @@ export function createProject(
     const taken = await moveMirror(transaction, { name, ...creation.routing });
     if (taken !== null) return err(taken);
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
-    return ok(await addProject(transaction, outbox, creation));
+    const project = await addProject(transaction, outbox, creation);
+    await onCreated?.(transaction, project);
+    return ok(project);
   });
 }
 

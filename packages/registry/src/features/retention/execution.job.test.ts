@@ -24,9 +24,11 @@ import { createLabel } from "../labels/labels.store.ts";
 import { deleteProject, deleteRepository } from "../projects/project-removal.store.ts";
 import { createProject } from "../projects/projects.store.ts";
 import { addPulls } from "../pulls/pulls.store.ts";
+import { changeSystemPolicy } from "../system-policy/policy.store.ts";
 import { createRetentionFeature } from "./index.ts";
 import { createProjectCleanup, startRun } from "./policies.ts";
 import { type Counts, findPolicy, pageTasks, vendorOf } from "./records.store.ts";
+import { parseRules } from "./rules.api.ts";
 import {
   dayMs,
   exists,
@@ -111,6 +113,27 @@ for (const unit of ["artifact", "tag"] as const) {
       }));
   }
 }
+
+test("a minimum retains whole artifacts, and deletes nothing where no rule applies", () =>
+  withMeta({}, async (meta) => {
+    const images = [old, testImage("newer"), testImage("newest")];
+    const other = repository("library/other");
+    for (const [at, image] of images.entries()) {
+      await push(meta, image, [`a${at}`, `b${at}`], 5 - at);
+      await pushAt(meta.calm, image, { repository: other, tags: [`a${at}`], nowMs: at + 1 });
+    }
+    await setPolicy(meta, [ruleOf("latestPushedK", 1, { repositories: "app" })], { unit: "tag" });
+    const retention = value(parseRules([ruleOf("latestPushedK", 2)]));
+    value(
+      await changeSystemPolicy(meta.calm, "minimums", { retention }, { actor: "admin", nowMs: 0 }),
+    );
+    const counts = await runPolicy(meta.env, { store: meta.calm });
+    assert.deepEqual([counts?.deletedArtifacts, counts?.deletedTags], [1, 2]);
+    assert.deepEqual(
+      [await exists(meta.calm, app, old), await exists(meta.calm, other, old)],
+      [false, true],
+    );
+  }));
 
 test("a tag stays if its artifact is pulled while the tag is being deleted", () =>
   withMeta({}, async (meta) => {

@@ -9,6 +9,7 @@ import { listRepositoryNames } from "../../content/repositories/repositories.ts"
 import { listExecutions } from "../../jobs/executions.ts";
 import { FinalJobError, type JobContext } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { readMinimums } from "../system-policy/policy.store.ts";
 import { rulesFor } from "./evaluation.core.ts";
 import { deleteHistory, History } from "./history.ts";
 import type { Policy, Rule } from "./policy.core.ts";
@@ -62,6 +63,7 @@ export async function runExecution(
     signal,
     cause: { type: "retention", executionId: id },
     unit: policy.unit,
+    minimums: (await withSnapshot(store, readMinimums)).retention,
     gone: new Set(),
     nameOf: (rule) =>
       policy.rules.includes(rule) ? `rule ${policy.rules.indexOf(rule) + 1}` : "a system minimum",
@@ -83,7 +85,7 @@ export async function runExecution(
     for (let more = true; more; ) {
       const cursor = { project: policy.project, after, limit: repositoriesPage };
       const page = await withSnapshot(store, async (reader) => {
-        const reason = await whyToEnd(reader, given);
+        const reason = await whyToEnd(reader, run);
         if (reason !== null) throw new FinalJobError(reason);
         return listRepositoryNames(reader, cursor);
       });

@@ -12,7 +12,7 @@ import { isFinal } from "../../jobs/jobs.core.ts";
 import { checkCron, deleteSchedule, writeSchedule } from "../../jobs/schedules.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { lineUpForNumber, nextNumber } from "../../meta/settings.ts";
-import { findProjectById, putProjectMetadata } from "../projects/projects.store.ts";
+import { findProjectById, type Project, putProjectMetadata } from "../projects/projects.store.ts";
 import { putRecord } from "../replication/records.store.ts";
 import type { Policy, PolicyFields } from "./policy.core.ts";
 import {
@@ -65,31 +65,42 @@ export function savePolicy(store: Store, change: PolicyChange, by: Actor): Outco
     const checked = cron === "" ? null : checkCron(cron, nowMs);
     if (checked?.ok === false) return err({ code: "bad-request", message: checked.error.message });
 
-    const isSame = before?.unit === unit && isDeepStrictEqual(before.rules, rules);
-    const policy: Policy = {
-      id: id ?? (await nextNumber(transaction, policySequence)),
-      project: project.name,
-      projectId,
-      rules,
-      unit,
-      cron: checked?.value.cron ?? "",
-      revision: (before?.revision ?? 0) + (isSame ? 0 : 1),
-      changeTs: String(transaction.startTs),
-    };
-    putRecord(transaction, policyKey(policy.id), policy);
-    if (id === null) {
-      await putProjectMetadata(transaction, project.name, { retention_id: String(policy.id) });
-    }
-    const vendor = vendorOf(policy.id);
-    if (cron === "") await deleteSchedule(transaction, vendor);
-    else {
-      const parameters = parametersOf(policy, { isDryRun: false, actor: scheduleActor });
-      const job = { vendor, kind: retentionJob, parameters };
-      await writeSchedule(transaction, { ...job, type: "Custom", cron, nowMs });
-    }
-    audit(transaction, policy, by, id === null ? "create" : "update");
-    return ok(policy.id);
+    const fields = { rules, unit, cron: checked?.value.cron ?? "" };
+    return ok(await writePolicy(transaction, { project, before }, fields, by));
   });
+}
+
+/** Writes a checked policy with its schedule, and returns its id. */
+export async function writePolicy(
+  transaction: Transaction,
+  { project, before }: { readonly project: Project; readonly before: Policy | null },
+  { rules, unit, cron }: PolicyFields,
+  by: Actor,
+): Promise<number> {
+  const isSame = before?.unit === unit && isDeepStrictEqual(before.rules, rules);
+  const policy: Policy = {
+    id: before?.id ?? (await nextNumber(transaction, policySequence)),
+    project: project.name,
+    projectId: project.id,
+    rules,
+    unit,
+    cron,
+    revision: (before?.revision ?? 0) + (isSame ? 0 : 1),
+    changeTs: String(transaction.startTs),
+  };
+  putRecord(transaction, policyKey(policy.id), policy);
+  if (before === null) {
+    await putProjectMetadata(transaction, project.name, { retention_id: String(policy.id) });
+  }
+  const vendor = vendorOf(policy.id);
+  if (cron === "") await deleteSchedule(transaction, vendor);
+  else {
+    const parameters = parametersOf(policy, { isDryRun: false, actor: scheduleActor });
+    const job = { vendor, kind: retentionJob, parameters };
+    await writeSchedule(transaction, { ...job, type: "Custom", cron, nowMs: by.nowMs });
+  }
+  audit(transaction, policy, by, before === null ? "create" : "update");
+  return policy.id;
 }
 
 /** A run of the policy ends before its next deletion. */

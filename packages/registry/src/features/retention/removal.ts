@@ -1,6 +1,7 @@
 // Deletes one artifact or tag that no rule retains or, in a dry run, records that it would be deleted. The
 // deleting transaction checks again that the policy and the artifact are as they were when evaluated.
 
+import { isDeepStrictEqual } from "node:util";
 import type { Env } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
@@ -23,10 +24,12 @@ import { hasParent, manifestName } from "../gc/untagged.store.ts";
 import type { ImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
+import { readMinimums } from "../system-policy/policy.store.ts";
 import { readSparedUntil } from "../trash/restore/restored.store.ts";
 import { hasChanged } from "./candidates.store.ts";
 import type { Candidate, Item, PullLoss } from "./evaluation.core.ts";
 import { addBlobSizes } from "./freed-bytes.store.ts";
+import type { Rule } from "./policy.core.ts";
 import { lockPulls, readLastPulls } from "./pull-times.store.ts";
 import { findPolicy, type RunParameters } from "./records.store.ts";
 import { findLabelProblem, hasOtherLabels } from "./rule-labels.store.ts";
@@ -46,6 +49,7 @@ export interface Removal extends RetentionDeps, RunParameters {
   readonly cause: Cause;
   readonly repository: RepositoryName;
   readonly immutable: ImmutableTags;
+  readonly minimums: readonly Rule[];
   /** True if a rule of the repository depends on pull times. */
   readonly pullsCount: boolean;
   /** The loss of pulls that the evaluation allowed for. */
@@ -63,7 +67,10 @@ export interface Removal extends RetentionDeps, RunParameters {
 }
 
 /** Returns the reason why the run must end, or null. */
-export async function whyToEnd(reader: Reader, run: RunParameters): Promise<string | null> {
+export async function whyToEnd(
+  reader: Reader,
+  run: RunParameters & Partial<Pick<Removal, "minimums">>,
+): Promise<string | null> {
   const policy = await findPolicy(reader, run.policy);
   if (policy === null) return "the retention policy was deleted";
   // A new project may have taken the name.
@@ -71,6 +78,9 @@ export async function whyToEnd(reader: Reader, run: RunParameters): Promise<stri
   if (policy.revision !== run.revision) return "the retention policy was changed; run it again";
   const problem = await findLabelProblem(reader, policy);
   if (problem !== null) return problem;
+  if (run.minimums && !isDeepStrictEqual(run.minimums, (await readMinimums(reader)).retention)) {
+    return "the system's retention minimums were changed; run the policy again";
+  }
   if (run.isDryRun || !(await readConfiguration(reader)).read_only) return null;
   return "cannot apply the retention policy: the registry is read-only";
 }

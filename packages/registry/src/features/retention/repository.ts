@@ -24,6 +24,7 @@ import {
   lossEndsMs,
   type PullLoss,
   retainedBy,
+  rulesFor,
   selectorOf,
   uncertainBy,
 } from "./evaluation.core.ts";
@@ -46,6 +47,8 @@ export interface Run extends RetentionDeps, RunParameters {
   readonly cause: Cause;
   readonly signal: AbortSignal;
   readonly unit: PolicyFields["unit"];
+  /** The rules of the system, which only retain. */
+  readonly minimums: readonly Rule[];
   /** The artifacts and tags that are held in memory at once. */
   readonly partSizeMax: number;
   /** The manifests that a dry run would have deleted so far, in all repositories. */
@@ -78,7 +81,8 @@ export async function applyRules(
   { repository, rules }: { readonly repository: RepositoryName; readonly rules: readonly Rule[] },
   progress: Progress,
 ): Promise<void> {
-  const pullsCount = rules.some(dependsOnPulls);
+  const minimums = rulesFor(run.minimums, repository);
+  const pullsCount = [...rules, ...minimums].some(dependsOnPulls);
   const labelsCount = rules.some((rule) => labelNamesOf(rule).length > 0);
   let after: Digest | null = null;
   do {
@@ -91,16 +95,11 @@ export async function applyRules(
     const nowMs = run.env.clock.now();
     const { loss } = part;
     const isPartial = start !== null || part.next !== null;
-    const kept = await evaluate(run, {
-      repository,
-      isPartial,
-      rules,
-      items: part.items,
-      loss,
-      nowMs,
-    });
+    const of = { repository, isPartial, items: part.items, loss, nowMs };
+    const kept = await evaluate(run, { ...of, rules });
+    if (minimums.length > 0) await keepMinimums(run, { ...of, rules: minimums }, kept);
     if (loss !== null && [...kept.values()].includes("UNCERTAIN")) {
-      progress.warn(lossWarning(rules, loss));
+      progress.warn(lossWarning([...rules, ...minimums], loss));
     }
 
     const retained = new Set<Digest>();
@@ -202,7 +201,7 @@ async function evaluate(
     readonly repository: RepositoryName;
     readonly isPartial: boolean;
   },
-): Promise<ReadonlyMap<Item, Verdict>> {
+): Promise<Map<Item, Verdict>> {
   const { loss, nowMs } = of;
   const kept = new Map<Item, Verdict>();
   const expiryOf = expiryReader(run, of.repository);
@@ -246,6 +245,24 @@ function expiryReader(run: Run, repository: RepositoryName) {
     }
     return known.get(candidate) ?? null;
   };
+}
+
+/** The minimums count whole artifacts, since a project could otherwise shrink them by counting tags. */
+async function keepMinimums(
+  run: Run,
+  of: Parameters<typeof evaluate>[1],
+  kept: Map<Item, Verdict>,
+) {
+  const candidates = [...new Set(of.items.map(({ candidate }) => candidate))];
+  const wholes = new Map(candidates.map((each) => [each, itemsOf(each, "artifact")[0] as Item]));
+  const verdicts = await evaluate(run, { ...of, items: [...wholes.values()] });
+  for (const item of of.items) {
+    const whole = wholes.get(item.candidate) as Item;
+    const verdict = verdicts.get(whole);
+    if (verdict === undefined || kept.get(item) === "RETAIN") continue;
+    kept.set(item, verdict);
+    item.reason = whole.reason ?? "";
+  }
 }
 
 /** Returns the reason why an item that no rule retains stays anyway, or null. */

@@ -9,12 +9,14 @@ import type { ProjectName } from "../../core/project-name.ts";
 import type { RobotGrant } from "../../core/rbac.ts";
 import { isLimited } from "../../core/rbac.ts";
 import { createOutbox } from "../../events/outbox.ts";
+import { keyPrefixes, under } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { findProject } from "../projects/projects.store.ts";
+import { scanRecords } from "../replication/records.store.ts";
 import { robotKey, robotNameKey, robotNamesRange, workloadRulesKey } from "./robot-keys.store.ts";
 
 const robotVersion = 1;
@@ -38,6 +40,8 @@ export interface Robot {
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;
   readonly updatedMs: number;
+  /** The expiry for which `robot.expiring` was emitted. */
+  readonly announcedExpiryS?: number;
   /** The fingerprints of the secret before the first import, and of the last imported one. */
   readonly imported?: { readonly placeholder: string; readonly base: { readonly secret: string } };
 }
@@ -199,6 +203,29 @@ export async function replaceSecretHash(
   const record = await findRecord(transaction, id);
   if (record?.secretHash !== from) return;
   transaction.put(robotKey(id), encodeRobot({ ...record, secretHash: to }));
+}
+
+/** Yields the robots of the system and of all projects. */
+export function scanRobots(reader: Reader): AsyncGenerator<Robot> {
+  return scanRecords<Robot>(reader, under(keyPrefixes.robot));
+}
+
+/** The mark commits with the event, so an expiry is announced once, whichever processes try. */
+export async function announceExpiry(
+  transaction: Transaction,
+  { id, expiresS }: { readonly id: number; readonly expiresS: number },
+  nowMs: number,
+): Promise<void> {
+  const record = await findRecord(transaction, id);
+  if (record === null || expiryOf(record) !== expiresS || record.announcedExpiryS === expiresS)
+    return;
+  transaction.put(
+    robotKey(id),
+    encodeJson(robotVersion, { ...record, announcedExpiryS: expiresS }),
+  );
+  const robot = { robotId: id, name: nameInSystem(record), project: record.project?.name ?? null };
+  const outbox = createOutbox(transaction, { actor: "system", occurredMs: nowMs });
+  outbox.add({ type: "robot.expiring", ...robot, expiresS });
 }
 
 export function deleteRobot(

@@ -18,6 +18,7 @@ import { findProject } from "../projects/projects.store.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import type { Reports, SbomScans, ScanRefusal } from "../scanning/scan-services.ts";
 import { emitScanFinished } from "../scanning/scans/finished-event.store.ts";
+import { isOnFor } from "../system-policy/policy.store.ts";
 import { type ImageRecord, sbomJobName } from "./sbom.core.ts";
 import { findSbomRecord, putSbomRecord } from "./sbom-records.store.ts";
 import { findImageRecords, readImageRecords } from "./sbom-status.ts";
@@ -106,7 +107,7 @@ export function createSbomOnPush(env: Env, { reports }: SbomRequestDeps): EventC
         const { repository, digest } = event;
         const name = projectOf(repository);
         const project = name === null ? null : await findProject(transaction, name);
-        if (project?.metadata["auto_sbom_generation"] !== "true") continue;
+        if (!(await isOnFor(transaction, project, "auto_sbom_generation"))) continue;
         const manifest = { repository, digest };
         const images = await imagesOf(reports, transaction, manifest);
         if (images.length === 0) continue;

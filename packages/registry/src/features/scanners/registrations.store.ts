@@ -14,7 +14,9 @@ import { textSegment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, under } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { isEnforced } from "../../schema/system-policy.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
+import { readMinimums } from "../system-policy/policy.store.ts";
 import { builtIn, type Registration, type RegistrationFields } from "./registration.core.ts";
 
 const recordVersion = 1;
@@ -55,7 +57,12 @@ export function findDefaultScanner(reader: Reader): Promise<Registration> {
   return findChosen(reader, [defaultKey()]);
 }
 
-export function findProjectScanner(reader: Reader, project: ProjectName): Promise<Registration> {
+/** A minimum that denies vulnerable images relies on the default scanner, whatever a project chose. */
+export async function findProjectScanner(
+  reader: Reader,
+  project: ProjectName,
+): Promise<Registration> {
+  if (isEnforced(await readMinimums(reader), "prevent_vul")) return findDefaultScanner(reader);
   return findChosen(reader, [choiceKey(project), defaultKey()]);
 }
 

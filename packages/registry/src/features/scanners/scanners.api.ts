@@ -18,7 +18,10 @@ import {
   scannerRequestSchema,
   scannerSchema,
 } from "../../schema/index.ts";
+import { isEnforced } from "../../schema/system-policy.ts";
 import { sealSecret } from "../registries/sealed-secrets.ts";
+import { minimumsHint } from "../system-policy/minimums.ts";
+import { readMinimums } from "../system-policy/policy.store.ts";
 import { openTarget } from "./external-scanner.ts";
 import {
   type AdapterTarget,
@@ -225,6 +228,11 @@ async function setOfProject(
   request: ApiRequest<unknown, unknown, ApiProjectScanner>,
 ): Promise<ApiReply> {
   const change = changeOf(context, request, request.body.uuid);
+  if (isEnforced(await read(context, readMinimums), "prevent_vul")) {
+    const { uuid, name } = await read(context, findDefaultScanner);
+    const cause = `the system's minimums require the default scanner, ${name}; ${minimumsHint}`;
+    if (uuid !== change.uuid) return failed("precondition", `cannot choose the scanner: ${cause}`);
+  }
   return replyTo(await chooseScanner(context.store, projectIn(request).name, change));
 }
 

@@ -2,6 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Feature } from "../../management/feature.ts";
+import { withMinimum } from "../system-policy/pull-checks.ts";
 import { createSignatureCheck, type SignatureCheckDeps } from "./pull-check.ts";
 import { signerRoutes } from "./signers.api.ts";
 import { createVerdictConsumer, createVerdictRefresher } from "./verdict-updates.job.ts";
@@ -11,7 +12,7 @@ export { createVerdicts } from "./verdicts.ts";
 export function createSigningFeature(env: Env, deps: SignatureCheckDeps): Feature {
   return {
     routes: signerRoutes,
-    pullChecks: [createSignatureCheck(env, deps)],
+    pullChecks: withMinimum(createSignatureCheck(env, deps)),
     consumers: [createVerdictConsumer(deps.verdicts)],
     loops: [createVerdictRefresher(env, deps)],
   };

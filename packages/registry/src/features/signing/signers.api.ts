@@ -15,10 +15,12 @@ import { isoTime } from "../../management/time.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ApiSigner, ApiSignerRequest } from "../../schema/index.ts";
 import { arrayOf, signerRequestSchema, signerSchema } from "../../schema/index.ts";
+import { minimumsHint } from "../system-policy/minimums.ts";
 import type { SignerChange, SignerFailure, SignerRecord } from "./signers.store.ts";
 import {
   addSigner,
   listSigners,
+  readOverruled,
   removeSigner,
   signersBytesMax,
   signersMax,
@@ -118,6 +120,10 @@ async function list(context: Context, request: ListRequest, project: Project): P
 async function add(context: Context, request: AddRequest, project: Project): Promise<ApiReply> {
   const signer = await parseSignerRequest(request.body);
   if (!signer.ok) return failed("bad-request", signer.error);
+  if (project !== null && (await read(context, readOverruled))(signer.value)) {
+    const cause = `the system's minimums accept only the system's signers; ${minimumsHint}`;
+    return failed("precondition", `cannot add signer ${signer.value.name}: ${cause}`);
+  }
   const added = await addSigner(context.store, changeOf(context, request, project), signer.value);
   if (!added.ok) return signerFailed(added.error, signer.value.name, project);
   return reply(200, apiSigner(added.value, project === null ? "system" : "project"));

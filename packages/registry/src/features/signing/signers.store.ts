@@ -1,5 +1,5 @@
 // Stores the trusted signers of each project and of the whole system. A project trusts its own
-// signers and the system's.
+// signers and the system's, unless the minimums overrule its own.
 //
 //   SV signing 8 scope:u32    revision of the scope's signers
 //   SV signing 9 scope:u32    the signers, with their keys and certificates
@@ -16,7 +16,9 @@ import { u32Segment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { isEnforced } from "../../schema/system-policy.ts";
 import { projectIdKey } from "../projects/project-keys.store.ts";
+import { readMinimums } from "../system-policy/policy.store.ts";
 
 const recordVersion = 1;
 const systemScope = 0;
@@ -53,7 +55,7 @@ export async function readSignersRevision(reader: Reader, projectId: number): Pr
 }
 
 export interface EffectiveSigners {
-  /** As `readSignersRevision` returns it. */
+  /** It changes whenever `signers` does. */
   readonly revision: string;
   /** The project's signers, then the system's. */
   readonly signers: readonly Signer[];
@@ -63,11 +65,32 @@ export async function readEffectiveSigners(
   reader: Reader,
   projectId: number,
 ): Promise<EffectiveSigners> {
-  const [revision, values] = await Promise.all([
+  const [revision, own, system] = await Promise.all([
     readSignersRevision(reader, projectId),
-    reader.getMany([signersKey(projectId), signersKey(systemScope)]),
+    listSigners(reader, projectId),
+    listSigners(reader, null),
   ]);
-  return { revision, signers: values.flatMap(decodeRecords).map(({ signer }) => signer) };
+  const isOverruled = own.length === 0 ? () => false : await readOverruled(reader);
+  const overruled = own.flatMap(({ signer }, index) => (isOverruled(signer) ? [index] : []));
+  const records = [...own.filter(({ signer }) => !isOverruled(signer)), ...system];
+  return {
+    revision: [revision, ...overruled].join("-"),
+    signers: records.map(({ signer }) => signer),
+  };
+}
+
+/**
+ * Returns a predicate for the signers that a project cannot trust, because the minimums require their
+ * format. If the system has no signers, they all count: with no signer left, any signature would pass.
+ */
+export async function readOverruled(reader: Reader): Promise<(signer: Signer) => boolean> {
+  const [minimums, system] = await Promise.all([readMinimums(reader), listSigners(reader, null)]);
+  return ({ type }) =>
+    system.length > 0 &&
+    isEnforced(
+      minimums,
+      type === "certificate" ? "enable_content_trust" : "enable_content_trust_cosign",
+    );
 }
 
 /** Returns the signers of one project, or the system's if `projectId` is null, oldest first. */

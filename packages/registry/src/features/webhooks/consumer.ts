@@ -11,9 +11,10 @@ import type { WebhookEventType } from "../../schema/webhook.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { cursorName, listPolicies } from "./policies.store.ts";
+import { type Policy, systemScope } from "./policy.core.ts";
 import { enqueue } from "./queues.store.ts";
 
-/** With `projectTargetsMax` targets and three keys for each delivery, a batch has few enough keys. */
+/** With three keys for each target of a project and of the system, a batch has few enough keys. */
 const batchEventsMax = 20;
 
 export interface ConsumerDeps {
@@ -41,6 +42,10 @@ function eventTypeOf(event: LogEvent): WebhookEventType | null {
       return "REPLICATION";
     case "retention.finished":
       return "TAG_RETENTION";
+    case "robot.expiring":
+      return "ROBOT_EXPIRING";
+    case "backup.failed":
+      return "BACKUP_FAILED";
     default:
       return null;
   }
@@ -50,17 +55,22 @@ function eventTypeOf(event: LogEvent): WebhookEventType | null {
 export function createWebhookConsumer(env: Env, deps: ConsumerDeps): EventConsumerGroup {
   let counts = { queued: 0, dropped: 0 };
 
-  async function queueEvent(transaction: Transaction, event: LogEvent, found: Subscribers) {
+  async function queueEvent(
+    transaction: Transaction,
+    event: LogEvent,
+    found: Subscribers,
+    system: readonly Policy[],
+  ) {
     const { project, policies, firstSeq } = found;
     const type = eventTypeOf(event);
-    if (type === null || event.seq < firstSeq) return;
-    for (const policy of policies) {
+    if (type === null) return;
+    for (const policy of event.seq < firstSeq ? system : [...policies, ...system]) {
       if (event.seq <= policy.afterSeq || !policy.eventTypes.includes(type)) continue;
-      const { payloadOf } = await import("./payloads.ts");
+      const { messageOf } = await import("./payloads.ts");
       const origin = deps.externalUrl ?? policy.origin;
-      const payload = await payloadOf(transaction, event, { type, project, origin });
+      const content = await messageOf(transaction, event, { type, project, origin });
       for (const target of policy.targets) {
-        const message = { uuid: env.random.uuid(), payload };
+        const message = { uuid: env.random.uuid(), ...content };
         const how = { trigger: "EVENT", nowMs: env.clock.now() } as const;
         const id = await enqueue(transaction, { policy, target }, message, how);
         counts[id === null ? "dropped" : "queued"] += 1;
@@ -75,13 +85,13 @@ export function createWebhookConsumer(env: Env, deps: ConsumerDeps): EventConsum
     async handle(transaction, events) {
       counts = { queued: 0, dropped: 0 };
       if (!(await readConfiguration(transaction)).notification_enable) return;
-      const known = new Map<ProjectName, Subscribers | null>();
+      const system = await listEnabled(transaction, systemScope);
+      const known = new Map<ProjectName | null, Subscribers>();
       for (const event of events) {
         const name = projectOfEvent(event);
-        if (name === null) continue;
         if (!known.has(name)) known.set(name, await findSubscribers(transaction, name));
         const found = known.get(name);
-        if (found) await queueEvent(transaction, event, found);
+        if (found) await queueEvent(transaction, event, found, system);
       }
     },
     onCommitted() {
@@ -93,13 +103,18 @@ export function createWebhookConsumer(env: Env, deps: ConsumerDeps): EventConsum
   return { list: async () => [consumer] };
 }
 
-type Subscribers = NonNullable<Awaited<ReturnType<typeof findSubscribers>>>;
+type Subscribers = Awaited<ReturnType<typeof findSubscribers>>;
 
-async function findSubscribers(reader: Reader, name: ProjectName) {
-  const project = await findProject(reader, name);
-  if (project === null) return null;
-  const policies = (await listPolicies(reader, project.id)).filter(({ enabled }) => enabled);
-  if (policies.length === 0) return null;
+async function listEnabled(reader: Reader, scope: number): Promise<Policy[]> {
+  return (await listPolicies(reader, scope)).filter(({ enabled }) => enabled);
+}
+
+async function findSubscribers(reader: Reader, name: ProjectName | null) {
+  const found = name && (await findProject(reader, name));
+  // The system's webhooks also get the last events of a deleted project.
+  const project = name && { name, public: found?.public === true };
+  const policies = found === null ? [] : await listEnabled(reader, found.id);
+  if (name === null || policies.length === 0) return { project, policies, firstSeq: 1 };
   // Earlier events belong to a deleted project of the same name.
   const firstSeq = (await firstSeqsOf(reader, [name])).get(name) ?? 1;
   return { project, policies, firstSeq };

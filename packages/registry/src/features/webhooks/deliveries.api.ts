@@ -16,6 +16,7 @@ import {
   type ApiWebhookJob,
   type ApiWebhookTask,
   webhookExecutionSchema,
+  webhookFormats,
   webhookJobSchema,
   webhookTaskSchema,
 } from "../../schema/webhook.ts";
@@ -207,7 +208,7 @@ function apiExecution(delivery: Delivery, payload: string, policy: Policy): ApiW
   const count = (status: string): number => (taskStatusOf(delivery) === status ? 1 : 0);
   return {
     ...summary,
-    vendor_type: delivery.format === "Slack" ? "SLACK" : "WEBHOOK",
+    vendor_type: webhookFormats[delivery.format].type === "slack" ? "SLACK" : "WEBHOOK",
     vendor_id: policy.id,
     status_message: delivery.message,
     metrics: {
@@ -247,7 +248,7 @@ function apiJob(delivery: Delivery, payload: string, policy: Policy): ApiWebhook
     id,
     policy_id: policy.id,
     event_type,
-    notify_type: delivery.format === "Slack" ? "slack" : "http",
+    notify_type: webhookFormats[delivery.format].type,
     status,
     job_detail: payload,
     creation_time: start_time,

@@ -1,4 +1,4 @@
-// Webhooks, which send a project's events to HTTP endpoints and to Slack.
+// Webhooks, which send events to HTTP endpoints, Slack and Teams.
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
@@ -9,7 +9,9 @@ import { createAddressGuard } from "./address-guard.ts";
 import { createWebhookConsumer } from "./consumer.ts";
 import { deliveryRoutes } from "./deliveries.api.ts";
 import { policyRoutes } from "./policies.api.ts";
+import { watchRobotExpiries } from "./robot-expiry.job.ts";
 import { Sender } from "./sender.job.ts";
+import { systemRoutesOf } from "./system.api.ts";
 
 export interface WebhookOptions {
   /** The networks that webhooks may reach in addition to public addresses. */
@@ -25,9 +27,10 @@ export function createWebhooksFeature(
   const mayReach = createAddressGuard(webhookAllow);
   const sender = new Sender(env, { store, mayReach }, instance);
   const { wake, dropped } = sender;
+  const routes = [...policyRoutes, ...deliveryRoutes];
   return {
-    routes: withDeps({ mayReach, wake }, [...policyRoutes, ...deliveryRoutes]),
+    routes: withDeps({ mayReach, wake }, [...routes, ...systemRoutesOf(routes)]),
     consumers: [createWebhookConsumer(env, { externalUrl, dropped, wake })],
-    loops: [sender],
+    loops: [sender, { run: (signal) => watchRobotExpiries(env, store, signal) }],
   };
 }

@@ -1,6 +1,6 @@
 // The keys of webhooks, after `featurePrefix("webhooks", kind)`.
 //
-//   1  project:u32 policy:u32    a policy
+//   1  project:u32 policy:u32    a policy; the project is 0 for the system
 //   2  target:u32                the end of a target's queue, written when deliveries are added
 //   3  target:u32                the sender's progress in it; separate, so the two rarely conflict
 //   4  target:u32                present while the queue may need a sender

@@ -12,14 +12,16 @@ import type { Project } from "../projects/projects.store.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { findExecution } from "../replication/executions/executions.store.ts";
 import { findPolicy } from "../replication/policies/policies.store.ts";
-import type { Payload } from "./formats.core.ts";
+import type { Message, Payload } from "./formats.core.ts";
+import { noticeOf } from "./notices.ts";
 
-/** With `projectTargetsMax` copies, the largest payload still fits a transaction. */
+/** With a copy for each project and system target, the largest payload still fits a transaction. */
 const dataBytesMax = 64 * 1024;
 
 export interface PayloadContext {
   readonly type: WebhookEventType;
-  readonly project: Pick<Project, "name" | "public">;
+  /** Null if the event belongs to no project. */
+  readonly project: Pick<Project, "name" | "public"> | null;
   /** The registry's URL. */
   readonly origin: string;
 }
@@ -27,6 +29,22 @@ export interface PayloadContext {
 type EventOf<Type extends LogEvent["type"]> = LogEvent & { readonly type: Type };
 
 const seconds = (ms: number): number => Math.floor(ms / 1_000);
+
+/** Every target gets both forms, because its format may change while the delivery waits. */
+export async function messageOf(
+  reader: Reader,
+  event: LogEvent,
+  context: PayloadContext,
+): Promise<Omit<Message, "uuid">> {
+  const [tag] =
+    event.type === "scan.finished"
+      ? await listTagsOf(reader, event.repository, { digest: event.digest, limit: 1 })
+      : [];
+  return {
+    payload: await payloadOf(reader, event, context),
+    notice: noticeOf(event, context.origin, tag),
+  };
+}
 
 export async function payloadOf(
   reader: Reader,
@@ -71,6 +89,14 @@ async function dataOf(reader: Reader, event: LogEvent, context: PayloadContext):
       return { replication: await replicationOf(reader, event, context) };
     case "retention.finished":
       return { retention: retentionOf(event, context) };
+    case "robot.expiring": {
+      const { robotId: id, name, project, expiresS } = event;
+      return { robot: { id, name, project_name: project ?? undefined, expires_at: expiresS } };
+    }
+    case "backup.failed": {
+      const { destination, failures, error } = event;
+      return { backup: { destination, failures, error } };
+    }
     default:
       return {};
   }
@@ -82,9 +108,9 @@ const shortName = (repository: string): string => repository.slice(repository.in
 function repositoryOf(repository: RepositoryName | undefined, { project }: PayloadContext) {
   return {
     name: shortName(repository ?? ""),
-    namespace: project.name,
+    namespace: project?.name,
     repo_full_name: repository ?? "",
-    repo_type: project.public ? "public" : "private",
+    repo_type: project?.public ? "public" : "private",
   };
 }
 
@@ -150,7 +176,7 @@ async function replicationOf(
   const registry = policy && (await findRemoteRegistry(reader, policy.registryId));
   const execution = await findExecution(reader, event.executionId);
   const { origin, project } = context;
-  const local = { registry_type: "harbor", endpoint: origin, namespace: project.name };
+  const local = { registry_type: "harbor", endpoint: origin, namespace: project?.name };
   const remote = {
     registry_name: registry?.name,
     registry_type: registry?.type ?? "",
@@ -184,7 +210,7 @@ function retentionOf(event: EventOf<"retention.finished">, context: PayloadConte
     total: event.total,
     retained: event.retained,
     harbor_hostname: hostnameOf(context),
-    project_name: context.project.name,
+    project_name: context.project?.name,
     retention_policy_id: event.policyId,
     retention_rule: event.rules.map(({ template, params, tag_selectors, scope_selectors }) => {
       return { template, params, tag_selectors, scope_selectors };

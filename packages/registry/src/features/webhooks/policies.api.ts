@@ -18,6 +18,7 @@ import {
   type ApiWebhookTarget,
   webhookEventsSchema,
   webhookEventTypes,
+  webhookFormats,
   webhookLastTriggerSchema,
   webhookNotifyTypes,
   webhookPayloadFormats,
@@ -28,7 +29,13 @@ import { listQuery, listReply, replyTo } from "../preheat/replies.api.ts";
 import { sealSecret } from "../registries/sealed-secrets.ts";
 import { allowHint, mayBeReachable } from "./address-guard.ts";
 import { deletePolicy, findPolicy, listPolicies, savePolicy } from "./policies.store.ts";
-import { type Policy, sealedFor, type Target, type TargetFields } from "./policy.core.ts";
+import {
+  type Policy,
+  sealedFor,
+  systemScope,
+  type Target,
+  type TargetFields,
+} from "./policy.core.ts";
 import { parsePolicy } from "./policy-request.api.ts";
 import { readQueue } from "./queues.store.ts";
 
@@ -39,6 +46,7 @@ export interface WebhookDeps {
 }
 
 export const webhookPath = "/api/v2.0/projects/:project/webhook";
+export const systemWebhookPath = "/api/v2.0/system/webhook";
 export const policyPath = `${webhookPath}/policies/:policy`;
 
 export const policyParams = {
@@ -120,6 +128,9 @@ export const policyRoutes: readonly Route<WebhookDeps>[] = [
   },
 ];
 
+/** The routes of the system's webhooks have no project. */
+const scopeOf = ({ project }: Pick<ApiRequest, "project">): number => project?.id ?? systemScope;
+
 /** Answers 404 unless the policy belongs to the request's project. */
 export function withPolicy(
   context: Context,
@@ -128,7 +139,7 @@ export function withPolicy(
 ): Promise<ApiReply> {
   const id = request.params.policy;
   return read(context, async (reader) => {
-    const policy = await findPolicy(reader, { id, projectId: projectIn(request).id });
+    const policy = await findPolicy(reader, { id, projectId: scopeOf(request) });
     if (policy === null) return failed("not-found", `webhook policy ${id} not found`);
     return await answer(reader, policy);
   });
@@ -138,7 +149,7 @@ async function apiTarget(reader: Reader, target: Target): Promise<ApiWebhookTarg
   const { tail, progress, backlog } = await readQueue(reader, target.id);
   const { address, format } = target;
   return {
-    ...(format === "Slack" ? { type: "slack" } : { type: "http", payload_format: format }),
+    ...(format === "Slack" ? { type: "slack" } : webhookFormats[format]),
     address,
     skip_cert_verify: target.skipCertVerify,
     has_auth_header: target.authHeader !== "",
@@ -167,7 +178,7 @@ async function apiPolicy(reader: Reader, policy: Policy): Promise<ApiWebhookPoli
 
 async function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
   const items = await read(context, async (reader) => {
-    const policies = await listPolicies(reader, projectIn(request).id);
+    const policies = await listPolicies(reader, scopeOf(request));
     return await Promise.all(policies.reverse().map((policy) => apiPolicy(reader, policy)));
   });
   const times = ["creation_time", "update_time"] as const;
@@ -197,7 +208,7 @@ async function save(
   request: ApiRequest<{ readonly policy?: number }, unknown, ApiWebhookPolicyRequest>,
   { mayReach, wake }: WebhookDeps,
 ): Promise<ApiReply> {
-  const parsed = parsePolicy(request.body);
+  const parsed = parsePolicy(request.body, request.project === null);
   if (!parsed.ok) return failed("bad-request", parsed.error);
   const targets: TargetFields[] = [];
   for (const target of parsed.value.targets) {
@@ -210,7 +221,7 @@ async function save(
     if (!sealed.ok) return sealed.error;
     targets.push(sealed.value);
   }
-  const { id: projectId, name: project } = projectIn(request);
+  const [projectId, project] = [scopeOf(request), request.project?.name ?? null];
   const id = request.params.policy ?? null;
   const origin = context.originOf(request.headers);
   const change = { id, project, projectId, origin, fields: { ...parsed.value, targets } };
@@ -219,8 +230,9 @@ async function save(
   return replyTo(saved, saved.ok && id === null ? locationOf(request, saved.value) : undefined);
 }
 
-export function locationOf(request: ApiRequest, policyId: number): string {
-  return `${webhookPath.replace(":project", projectIn(request).name)}/policies/${policyId}`;
+export function locationOf({ project }: ApiRequest, policyId: number): string {
+  const base = project === null ? systemWebhookPath : webhookPath.replace(":project", project.name);
+  return `${base}/policies/${policyId}`;
 }
 
 async function sealTarget(

@@ -17,6 +17,7 @@ import {
   type PolicyFields,
   type PolicyRef,
   projectTargetsMax,
+  systemTargetsMax,
   type Target,
 } from "./policy.core.ts";
 import { retryNow } from "./queues.store.ts";
@@ -63,15 +64,18 @@ export function savePolicy(store: Store, change: PolicyChange, by: By): Promise<
     const namesake = all.find((each) => each.name === name);
     if (namesake && attempt.isOurs(BigInt(namesake.changeTs))) return ok(namesake.id);
     const before = all.find((each) => each.id === id);
-    if ((await transaction.get(projectIdKey(projectId))) === null || (id !== null && !before)) {
+    const isGone = project !== null && (await transaction.get(projectIdKey(projectId))) === null;
+    if (isGone || (id !== null && !before)) {
       return err({ code: "not-found", message: `webhook policy ${id ?? name} not found` });
     }
     if (namesake !== undefined && namesake !== before) {
       return err({ code: "conflict", message: `webhook policy ${name} already exists` });
     }
     const others = all.flatMap((each) => (each === before ? [] : each.targets));
-    if (others.length + fields.targets.length > projectTargetsMax) {
-      const message = `a project can have at most ${projectTargetsMax} webhook targets`;
+    const [owner, max] =
+      project === null ? ["the system", systemTargetsMax] : ["a project", projectTargetsMax];
+    if (others.length + fields.targets.length > max) {
+      const message = `${owner} can have at most ${max} webhook targets`;
       return err({ code: "bad-request", message });
     }
     const policy: Policy = {
@@ -113,6 +117,7 @@ async function storedTargets(
     const same = match?.address === target.address ? match : undefined;
     result.push({
       ...target,
+      format: target.format ?? (match?.format === "SlackMessage" ? match.format : "Slack"),
       id: match?.id ?? (await nextNumber(transaction, "webhook-target-id")),
       authHeader: target.authHeader ?? same?.authHeader ?? "",
       secret: target.secret ?? same?.secret ?? "",

@@ -4,23 +4,30 @@ import { err, ok, type Result } from "@sampan/env";
 import {
   type ApiWebhookPolicyRequest,
   type ApiWebhookTargetRequest,
+  systemWebhookEventTypes,
   type WebhookEventType,
   webhookEventTypes,
+  webhookFormatOf,
   webhookNotifyTypes,
   webhookPayloadFormats,
 } from "../../schema/webhook.ts";
 import type { PolicyFields, TargetFields } from "./policy.core.ts";
 
-export function parsePolicy(request: ApiWebhookPolicyRequest): Result<PolicyFields, string> {
+export function parsePolicy(
+  request: ApiWebhookPolicyRequest,
+  isSystem = false,
+): Result<PolicyFields, string> {
   const name = (request.name ?? "").trim();
   if (name === "" || /\p{Cc}/u.test(name)) {
     return err("a webhook policy needs a name without control characters");
   }
   const eventTypes = new Set<WebhookEventType>();
-  const supported = `use ${webhookEventTypes.join(", ")}`;
+  const known: readonly WebhookEventType[] = isSystem ? systemWebhookEventTypes : webhookEventTypes;
+  const supported = `use ${known.join(", ")}`;
   for (const given of request.event_types ?? []) {
-    const type = findName(webhookEventTypes, given);
+    const type = findName(systemWebhookEventTypes, given);
     if (type === undefined) return err(`unsupported event type ${given}; ${supported}`);
+    if (!known.includes(type)) return err(`only a webhook of the system can receive ${type}`);
     eventTypes.add(type);
   }
   if (eventTypes.size === 0) return err(`event_types is empty; ${supported}`);
@@ -39,15 +46,20 @@ function findName<Name extends string>(names: readonly Name[], given: string): N
   return names.find((name) => name.toLowerCase() === given.trim().toLowerCase());
 }
 
+const formatNames = { http: webhookPayloadFormats, slack: ["Message", "Harbor"], teams: [] };
+
 function parseTarget(request: ApiWebhookTargetRequest): Result<TargetFields, string> {
   const type = findName(webhookNotifyTypes, request.type ?? "");
-  if (type === undefined) return err(`unsupported type "${request.type ?? ""}"; use http or slack`);
+  if (type === undefined)
+    return err(`unsupported type "${request.type ?? ""}"; use http, slack or teams`);
   const given = request.payload_format ?? "";
-  if (type === "slack" && given !== "") return err("a slack target has no payload_format");
-  const format = type === "slack" ? "Slack" : findName(webhookPayloadFormats, given || "Default");
-  if (format === undefined) {
-    return err(`unsupported payload_format ${given}; use Default or CloudEvents`);
+  const payload_format = given && findName<string>(formatNames[type], given);
+  if (payload_format === undefined) {
+    const names = formatNames[type].join(" or ") || "none";
+    return err(`a target of type ${type} has no payload_format ${given}; use ${names}`);
   }
+  const format =
+    type === "slack" && given === "" ? null : webhookFormatOf({ type, payload_format });
   const address = parseAddress(request.address ?? "");
   if (!address.ok) return address;
   const authHeader = request.auth_header?.trim() ?? null;

@@ -1,13 +1,14 @@
 // Webhook policies as they are stored.
 
 import type { ProjectName } from "../../core/project-name.ts";
-import type { WebhookEventType, WebhookPayloadFormat } from "../../schema/webhook.ts";
+import type { WebhookEventType, WebhookFormat } from "../../schema/webhook.ts";
 
-export type Format = WebhookPayloadFormat | "Slack";
+export type Format = WebhookFormat;
 
 export interface TargetFields {
   readonly address: string;
-  readonly format: Format;
+  /** Null, in a request for a Slack target, keeps its format. */
+  readonly format: Format | null;
   readonly skipCertVerify: boolean;
   /** Both are sealed in a stored target. Empty means none; null, in a request, keeps the value. */
   readonly authHeader: string | null;
@@ -17,6 +18,7 @@ export interface TargetFields {
 export interface Target extends TargetFields {
   /** Identifies the target's queue. It is unique among all policies. */
   readonly id: number;
+  readonly format: Format;
   readonly authHeader: string;
   readonly secret: string;
 }
@@ -32,7 +34,8 @@ export interface PolicyFields {
 export interface Policy extends PolicyFields {
   readonly id: number;
   readonly projectId: number;
-  readonly project: ProjectName;
+  /** Null for a webhook of the system. */
+  readonly project: ProjectName | null;
   readonly targets: readonly Target[];
   readonly creator: string;
   /** The registry's URL as the last editor saw it. Payloads use it if no external URL is set. */
@@ -49,6 +52,10 @@ export type PolicyRef = Pick<Policy, "id" | "projectId">;
 
 /** In all policies of a project. It bounds the writes and the connections that one event causes. */
 export const projectTargetsMax = 50;
+export const systemTargetsMax = 10;
+
+/** The `projectId` of the system's webhooks. */
+export const systemScope = 0;
 
 /** What a target's secrets are sealed for, so that they open for no other address or feature. */
 export const sealedFor = (address: string): string => `webhook ${address}`;

@@ -7,8 +7,10 @@ import { purgeEventsBefore } from "../../events/purge.ts";
 import { answerFaults } from "../../management/testing/answer-faults.ts";
 import { featurePrefix, under } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { changeBackupSchedule } from "../backup/schedule.store.ts";
 import { openPeer, openSite, runPolicy, until } from "../replication/testing/sites.ts";
 import { listPolicies } from "./policies.store.ts";
+import { announceExpiries } from "./robot-expiry.job.ts";
 import { startReceiver } from "./testing/receiver.ts";
 
 const base = "/projects/team/webhook";
@@ -100,7 +102,7 @@ test("a push is sent in Harbor's three formats, with secrets that are never show
   equal((await get(`${first}/executions/1/tasks`))[0].run_count, 1);
   match(await call(`GET ${first}/executions/1/tasks/1/log`, 200), /attempt 1: .* status 200\n$/);
   ok((await get(`${base}/lasttrigger`))[0].last_trigger_time);
-  equal((await get(`${base}/events`)).event_type.length, 10);
+  equal((await get(`${base}/events`)).event_type.length, 11);
 
   await call(`POST ${first}/executions/1/redeliver`, 201);
   equal((await until(() => received[3])).body, toPlain.body);
@@ -180,4 +182,60 @@ test("replications, deletions and quotas are reported with Harbor's fields", asy
     task_id: 1,
   });
   deepEqual([deleted.type, deleted.event_data.resources[0].digest], ["DELETE_ARTIFACT", digest]);
+});
+
+test("expiries are announced once, and only the system hears of its robots and backups", async (t) => {
+  const { site, call, get } = await start(t);
+  const [slack, teams] = [await startReceiver(t), await startReceiver(t)];
+  const permissions = [
+    { kind: "project", namespace: "team", access: [{ resource: "repository", action: "pull" }] },
+  ];
+  for (const [name, level, duration] of [
+    ["ci", "project", 3],
+    ["ops", "system", 3],
+    ["late", "project", 30],
+  ]) {
+    await call("POST /robots", 201, { name, level, duration, permissions });
+  }
+  const announce = () => announceExpiries(site.store, site.env.clock.now());
+  await announce();
+  const events = ["ROBOT_EXPIRING", "PUSH_ARTIFACT"];
+  const all = policy([{ type: "teams", address: teams.url }], [...events, "BACKUP_FAILED"]);
+  const target = { type: "slack", address: slack.url };
+  match(await call(`POST ${base}/policies`, 400, all), /only a webhook of the system/);
+  await call(
+    `POST ${base}/policies`,
+    201,
+    policy([{ ...target, payload_format: "Message" }], events),
+  );
+  // Harbor's clients omit the format of a Slack target.
+  await call(`PUT ${first}`, 200, policy([target], events));
+  await call("POST /system/webhook/policies", 201, all);
+  await call(`GET ${base}/policies/2`, 404);
+
+  await Promise.all([announce(), announce()]);
+  await announce();
+  await call("PUT /robots/1", 200, { ...(await get("/robots/1")), duration: 4 });
+  await announce();
+  for (const failures of [1, 1, 2]) {
+    const state = { createdMs: 1, succeededMs: null, failedMs: 1, lease: null, error: "disk full" };
+    await changeBackupSchedule(site.store, "/backups", () => ({ ...state, failures }));
+  }
+  const { digest } = await site.push("team/app:v1", "one");
+  await until(() =>
+    [slack, teams].every(({ received }) => received.at(-1)?.body.includes("pushed")),
+  );
+  const short = (text: string) =>
+    text.replace(/^The robot account (\S+) expires on .* UTC\.$/, "$1");
+  const pushed = "admin pushed team/app:v1.";
+  deepEqual(
+    slack.payloads().map(({ text }) => short(text)),
+    ["team+ci", "team+ci", pushed],
+  );
+  const cards = teams.payloads().map(({ attachments }) => attachments[0].content);
+  deepEqual(
+    cards.map(({ body }) => short(body[0].inlines[0].text)),
+    ["team+ci", "ops", "team+ci", "The backup to /backups failed: disk full.", pushed],
+  );
+  equal(cards.at(-1).actions[0].url, `${site.url}/projects/team/artifacts/app@${digest}`);
 });

@@ -14,7 +14,7 @@ const retentionCounts = [
 /** Sampan's extra fields in Harbor's objects. Harbor's generated clients ignore unknown fields. */
 const ownFields: Readonly<Record<string, readonly string[]>> = {
   ConfigurationsResponse: ["trash_retention"],
-  Project: ["mirror", "mirror_host", "virtual_members"],
+  Project: ["minimums", "mirror", "mirror_host", "virtual_members"],
   ProjectMetadata: ["trash_retention"],
   CVEAllowlist: ["expiring_items", "reasons"],
   GeneralInfo: ["sampan_auth", "sampan_version"],

@@ -8,9 +8,10 @@ import type { OpenLocalRepository } from "../../../content/repositories/local-re
 import { projectOf } from "../../../core/project-name.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
-import { createProject, findProject } from "../../projects/projects.store.ts";
+import { findProject } from "../../projects/projects.store.ts";
 import { proxyNamesOf } from "../../proxy-cache/names.core.ts";
 import type { Connect, RegistryConnection } from "../../registries/connection.ts";
+import { createProjectWithDefaults } from "../../system-policy/defaults.ts";
 import { whyStopped } from "../policies/filter-problems.store.ts";
 import { compileFilters, type Filters, subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
@@ -131,7 +132,7 @@ export class Sides {
     }
     const nowMs = this.#env.clock.now();
     const creation = { name: project, public: false, actor: this.policy.creator, nowMs };
-    const created = await createProject(store, creation);
+    const created = await createProjectWithDefaults(store, creation);
     if (created.ok || created.error.code === "project-exists") return ok(null);
     const message = `cannot create project ${project}: the metadata store is busy`;
     return err({ code: "refused", status: 409, message });

@@ -10,6 +10,7 @@ import { projectOf } from "../../../core/project-name.ts";
 import type { EventConsumer } from "../../../events/consumer.ts";
 import { outlineKey } from "../../../meta/keys.ts";
 import { findProject } from "../../projects/projects.store.ts";
+import { isOnFor } from "../../system-policy/policy.store.ts";
 import { indexesOf } from "../../vulnerability-policy/exemptions.store.ts";
 import { findScanRecords, type ImageRecord } from "../records/scan-records.store.ts";
 import { type QueueDeps, queueScan, summarizeIndex } from "./scan-queue.ts";
@@ -54,7 +55,7 @@ function isScanned(record: ImageRecord | null): boolean {
 async function scansOnPush(reader: Reader, repository: RepositoryName): Promise<boolean> {
   const name = projectOf(repository);
   const project = name === null ? null : await findProject(reader, name);
-  return project?.metadata["auto_scan"] === "true";
+  return isOnFor(reader, project, "auto_scan");
 }
 
 async function hasScannedChild(

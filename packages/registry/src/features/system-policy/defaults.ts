@@ -1,0 +1,33 @@
+// Creates a project together with its copy of the default policies, in one transaction.
+
+import type { Store } from "@sampan/kv/txn";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { putFirstRules } from "../immutability/immutable-tags.store.ts";
+import { createProject, type ProjectCreation } from "../projects/projects.store.ts";
+import { writePolicy } from "../retention/policies.ts";
+import { readSystemPolicy } from "./policy.store.ts";
+
+/** The creation's own metadata overrides the defaults. */
+export async function createProjectWithDefaults(
+  store: Store,
+  creation: ProjectCreation,
+): ReturnType<typeof createProject> {
+  // A virtual project stores nothing, and its members' policies apply.
+  if (creation.routing?.virtualOf !== undefined) return createProject(store, creation);
+  const defaults = await withSnapshot(store, (reader) => readSystemPolicy(reader, "defaults"));
+  const { immutability, retention: rules, cron } = defaults;
+  const metadata = { ...defaults.metadata, ...creation.metadata };
+  return createProject(store, { ...creation, metadata }, async (transaction, project) => {
+    // The tags of a proxy cache must follow its upstream.
+    if (immutability.length > 0 && project.registryId === undefined) {
+      await putFirstRules(transaction, { ...creation, project: project.name }, immutability);
+    }
+    if (rules.length === 0) return;
+    await writePolicy(
+      transaction,
+      { project, before: null },
+      { rules, unit: "artifact", cron },
+      creation,
+    );
+  });
+}

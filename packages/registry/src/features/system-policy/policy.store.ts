@@ -1,0 +1,87 @@
+// Stores the defaults and the minimums, each as one setting.
+
+import { ok, type Result } from "@sampan/env";
+import type { Reader, Store } from "@sampan/kv/txn";
+import { createOutbox } from "../../events/outbox.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { findSetting, putSetting } from "../../meta/settings.ts";
+import { initialPolicySettings, type SystemPolicyName } from "../../schema/system-policy.ts";
+import type { ImmutableRule } from "../immutability/immutability.core.ts";
+import type { Project, ProjectMetadata } from "../projects/projects.store.ts";
+import type { Rule } from "../retention/policy.core.ts";
+
+export interface SystemPolicy {
+  /** Only the settings that differ from `initialPolicySettings`. */
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly immutability: readonly ImmutableRule[];
+  readonly retention: readonly Rule[];
+  /** The schedule of the default retention policy, or empty. */
+  readonly cron: string;
+}
+
+const empty: SystemPolicy = { metadata: {}, immutability: [], retention: [], cron: "" };
+
+export async function readSystemPolicy(
+  reader: Reader,
+  name: SystemPolicyName,
+): Promise<SystemPolicy> {
+  return (await findSetting<SystemPolicy>(reader, `policy-${name}`)) ?? empty;
+}
+
+export const readMinimums = (reader: Reader) => readSystemPolicy(reader, "minimums");
+
+/** Returns the project as pull checks need it: with its `minimum`, if the system has one. */
+export async function effectiveProject(reader: Reader, project: Project): Promise<Project> {
+  const { metadata } = await readMinimums(reader);
+  if (Object.keys(metadata).length === 0) return project;
+  return { ...project, minimum: { ...project, metadata: minimumFor(metadata, project.metadata) } };
+}
+
+/** Returns the metadata of the minimum policy. It has the project's exemptions only if it allows them. */
+function minimumFor(minimums: ProjectMetadata, own: ProjectMetadata): ProjectMetadata {
+  const metadata: Record<string, string> = { ...initialPolicySettings, ...minimums };
+  for (const key of ["prevent_vul_vex", "reuse_sys_cve_allowlist"] as const) {
+    if (key in minimums) metadata[key] = own[key] ?? initialPolicySettings[key];
+  }
+  return metadata;
+}
+
+/** Returns true if the project or the minimums turn the setting on. */
+export async function isOnFor(
+  reader: Reader,
+  project: Project | null,
+  key: "auto_scan" | "auto_sbom_generation",
+): Promise<boolean> {
+  if (project === null) return false;
+  return project.metadata[key] === "true" || (await readMinimums(reader)).metadata[key] === "true";
+}
+
+export function changeSystemPolicy(
+  store: Store,
+  name: SystemPolicyName,
+  change: Partial<SystemPolicy>,
+  { actor, nowMs }: { readonly actor: string; readonly nowMs: number },
+): Promise<Result<null, CommitFailure>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    const before = await readSystemPolicy(transaction, name);
+    const after = { ...before, ...change };
+    const text = describeChange(before, after);
+    if (text === "") return ok(null);
+    putSetting(transaction, `policy-${name}`, after);
+    const event = { resource: "system-policy", operation: "update", project: null } as const;
+    const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
+    outbox.add({ type: "managed", ...event, name: `${name}: ${text}` });
+    return ok(null);
+  });
+}
+
+function describeChange(before: SystemPolicy, after: SystemPolicy): string {
+  const settings = Object.keys({ ...before.metadata, ...after.metadata })
+    .filter((key) => before.metadata[key] !== after.metadata[key])
+    .map((key) => `${key}=${after.metadata[key] ?? "default"}`);
+  const rules = (["immutability", "retention"] as const)
+    .filter((kind) => JSON.stringify(before[kind]) !== JSON.stringify(after[kind]))
+    .map((kind) => `${kind}_rules=${after[kind].length}`);
+  const schedule = before.cron === after.cron ? [] : [`retention_schedule=${after.cron || "none"}`];
+  return [...settings, ...rules, ...schedule].join(" ");
+}
