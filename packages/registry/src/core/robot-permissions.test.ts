@@ -72,7 +72,7 @@ test("a robot can grant only roles whose permissions it has", () => {
   const maker = robot({ kind: "project", project: team.id, permissions: guest });
   assert.equal(missingForRole(maker, team, whole("guest")), null);
   assert.equal(missingForRole(maker, team, whole("limitedGuest")), null);
-  assert.equal(missingForRole(maker, team, whole("developer")), "repository:update");
+  assert.equal(missingForRole(maker, team, whole("developer")), "repository:push");
   assert.equal(missingForRole(maker, other, whole("guest")), "project:read");
   const all = robot({ kind: "project", project: "*", permissions: [...projectCatalogue] });
   assert.equal(missingForRole(all, team, whole("projectAdmin")), null);

@@ -59,6 +59,7 @@ users:
     comment: Platform team
 groups:
   - name: acme-engineers
+roles: []
 labels:
   - name: acme-approved
     description: "Ready: 已批准"
