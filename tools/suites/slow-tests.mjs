@@ -69,6 +69,7 @@ export const slowTests = [
   "packages/registry/src/features/audit/failed-logins.test.ts",
   "packages/registry/src/features/backup/source.test.ts",
   "packages/registry/src/features/configuration/configuration.api.test.ts",
+  "packages/registry/src/features/charts/charts.api.test.ts",
   "packages/registry/src/features/gc/collect.job.test.ts",
   "packages/registry/src/features/gc/garbage-collection.job.test.ts",
   "packages/registry/src/features/groups/groups.api.test.ts",

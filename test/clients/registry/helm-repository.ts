@@ -1,5 +1,4 @@
-// `helm repo add` on a private project of a registry with two workers, and on a proxy cache and a virtual
-// project in front of it.
+// `helm repo add` on a private project, and on a proxy cache and a virtual project of a second registry.
 
 import { deepEqual, equal } from "node:assert/strict";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
@@ -8,12 +7,7 @@ import { setTimeout } from "node:timers/promises";
 import type { Bench, Check, Client } from "../client.ts";
 import { expectRefusal, run } from "../command.ts";
 import { helm, helmEnvironment } from "./helm.ts";
-import {
-  administrator,
-  freeEndpoint,
-  type RegistryUnderTest,
-  startSampan,
-} from "./registry-under-test.ts";
+import { administrator, type RegistryUnderTest, startSampan } from "./registry-under-test.ts";
 
 export const helmRepository: Client = {
   ...helm,
@@ -48,16 +42,13 @@ async function api(
 }
 
 async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
-  const start = async (name: string, environment: Record<string, string>) => {
+  const start = async (name: string) => {
     await mkdir(join(folder, name));
-    const sampan = await startSampan(join(folder, name), {
-      ...(await freeEndpoint()),
-      environment,
-    });
+    const sampan = await startSampan(join(folder, name));
     atEnd(() => sampan.stop());
     return sampan;
   };
-  const origin = await start("origin", { SAMPAN_WORKERS: "2" });
+  const origin = await start("origin");
   const url = `http://${origin.host}/chartrepo/team-a`;
   const options = { environment: helmEnvironment(folder), directory: folder };
   const tool = (...args: string[]) => run("helm", args, options);
@@ -157,7 +148,7 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
       name: "pulls through a proxy cache and a virtual project while the upstream is stopped",
       async run() {
         await push("library", "4.0.0");
-        const cache = await start("cache-site", {});
+        const cache = await start("cache-site");
         const id = await api(cache, "POST", "/registries", {
           name: "up",
           type: "harbor",

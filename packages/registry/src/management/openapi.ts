@@ -21,7 +21,7 @@ export function openApiRoute(routes: () => readonly Route[]): Route {
 function openApiOf(routes: readonly Route[], version: string): object {
   const paths: Record<string, Record<string, object>> = {};
   for (const route of routes) {
-    const path = route.path.replace(/:(\w+)/g, "{$1}").replace("*", "{*}");
+    const path = route.path.replace(/:(\w+)/g, "{$1}").replace("*", "{file}");
     paths[path] = { ...paths[path], [route.method.toLowerCase()]: operationOf(route) };
   }
   return {
@@ -73,7 +73,7 @@ function parametersIn(location: "path" | "query", schema: object | undefined): o
     readonly required?: readonly string[];
   };
   return Object.entries(properties).map(([name, of]) => ({
-    name,
+    name: name === "*" ? "file" : name,
     in: location,
     // A parameter with a default is optional for the client, though the handler always gets it.
     required: location === "path" || (required.includes(name) && !("default" in of)),

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
-import { roleCatalogue } from "../features/roles/role.core.ts";
+import { roleCatalogue } from "../features/roles/custom-role.ts";
 import { withImpliedPermissions } from "../schema/index.ts";
 import {
   makeCustomMember,

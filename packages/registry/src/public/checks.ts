@@ -42,7 +42,11 @@ export { parseRegistryUrl, registryTypes } from "../features/registries/registry
 export { parsePlatforms } from "../features/replication/policies/platforms.core.ts";
 export { parsePolicyRequest } from "../features/replication/policies/policy-request.api.ts";
 export { parseRules as parseRetentionRules } from "../features/retention/rules.api.ts";
-export { permissionsProblem, roleCatalogue, roleNameProblem } from "../features/roles/role.core.ts";
+export {
+  permissionsProblem,
+  roleCatalogue,
+  roleNameProblem,
+} from "../features/roles/custom-role.ts";
 export { parseMirrorHost } from "../features/routing/hosts.core.ts";
 export { parseTarget as parseScannerTarget } from "../features/scanners/registration.core.ts";
 export { parseSignerRequest, signerRequestOf } from "../features/signing/signers-request.api.ts";

@@ -75,5 +75,6 @@ export function contentLines(config: unknown, archiveDigest: string): string {
 
 /** Returns the first lines of an entry. `path` is relative to the index. */
 export function tagLines(path: string, version: string, created: string): string {
-  return `  - name: ${yamlOf(chartNameOf(path))}\n${linesOf({ version, created, urls: [urlOf(path, version)] })}`;
+  const urls = [urlOf(path, version)];
+  return `  - name: ${yamlOf(chartNameOf(path))}\n${linesOf({ version, created, urls })}`;
 }

@@ -25,8 +25,7 @@ import {
 import { findGroupsById } from "../groups/group-records.store.ts";
 import { resolveGroup } from "../groups/group-request.api.ts";
 import type { Project } from "../projects/projects.store.ts";
-import type { CustomRole } from "../roles/role.core.ts";
-import { findCustomRole, listCustomRoles } from "../roles/role-records.store.ts";
+import { type CustomRole, findCustomRole, listCustomRoles } from "../roles/role-records.store.ts";
 import { findUser, findUserById, findUserNames } from "../users/users.store.ts";
 import {
   type Assignment,

@@ -10,8 +10,13 @@ import { encodeJson } from "../../meta/record-bytes.ts";
 import { nextNumber } from "../../meta/settings.ts";
 import { customRolesMax } from "../../schema/role.ts";
 import { findProjectsWithRole } from "../members/members.store.ts";
-import type { CustomRole } from "./role.core.ts";
-import { findCustomRole, listCustomRoles, roleKey, roleVersion } from "./role-records.store.ts";
+import {
+  type CustomRole,
+  findCustomRole,
+  listCustomRoles,
+  roleKey,
+  roleVersion,
+} from "./role-records.store.ts";
 
 const sequence = "role-id";
 /** Leaves the lower ids to Harbor. An id is never reused, because the recycle bin may still refer to it. */

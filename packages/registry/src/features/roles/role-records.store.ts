@@ -3,13 +3,20 @@
 //   1 ‖ id:u32   the role
 
 import type { Key, Reader } from "@sampan/kv/txn";
+import type { ProjectPermission } from "../../core/permission.ts";
 import type { MemberRole } from "../../core/rbac.ts";
 import { u32Segment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, under } from "../../meta/keys.ts";
 import { decodeJson } from "../../meta/record-bytes.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
 import { customRolesMax } from "../../schema/role.ts";
-import type { CustomRole } from "./role.core.ts";
+
+export interface CustomRole {
+  readonly id: number;
+  readonly name: string;
+  readonly description: string;
+  readonly permissions: readonly ProjectPermission[];
+}
 
 export const roleVersion = 1;
 const prefix = featurePrefix("roles", 1);

@@ -22,7 +22,7 @@ import {
   withImpliedPermissions,
 } from "../../schema/index.ts";
 import { findPermissions } from "../members/roles.store.ts";
-import { type CustomRole, permissionsProblem, roleNameProblem } from "./role.core.ts";
+import { permissionsProblem, roleNameProblem } from "./custom-role.ts";
 import {
   createRole,
   deleteRole,
@@ -30,7 +30,7 @@ import {
   type RoleFields,
   updateRole,
 } from "./role-changes.store.ts";
-import { listCustomRoles } from "./role-records.store.ts";
+import { type CustomRole, listCustomRoles } from "./role-records.store.ts";
 
 const all = "/api/v2.0/roles";
 const one = `${all}/:role`;

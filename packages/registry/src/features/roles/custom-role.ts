@@ -1,15 +1,7 @@
 // The rules for the name and the permissions of a custom role.
 
-import type { ProjectPermission } from "../../core/permission.ts";
 import { permissionsOfRole } from "../../core/rbac.ts";
 import { builtInRoleNamed } from "../../schema/role.ts";
-
-export interface CustomRole {
-  readonly id: number;
-  readonly name: string;
-  readonly description: string;
-  readonly permissions: readonly ProjectPermission[];
-}
 
 /** No role has more than a project administrator, who can therefore give every role. */
 export const roleCatalogue: ReadonlySet<string> = permissionsOfRole("projectAdmin");
