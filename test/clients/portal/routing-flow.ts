@@ -37,7 +37,7 @@ export const routingFlow: TabCheck = {
     await page.goto("/projects/everything/settings");
     await button(page, "Move library up").click();
     await button(page, "Save").click();
-    await page.getByText("Saved").waitFor();
+    await page.getByText("Saved", { exact: true }).waitFor();
     const saved = await site.api.read<{ virtual_members: string[] }>("/projects/everything");
     deepEqual(saved.virtual_members, ["library", "mirrored"]);
   },

@@ -20,8 +20,8 @@ export interface Reply {
   readonly body: BlobBody | null;
   /** Appended to the status line of a response to HEAD, which has no body to explain an error. */
   readonly reason?: string;
-  /** A proxy cache lacks the content, and its upstream has failed. */
-  readonly isUpstreamFailure?: boolean;
+  /** A proxy cache lacks the content, and its upstream is down or has refused the request. */
+  readonly upstreamFailure?: "outage" | "refusal" | undefined;
 }
 
 /**

@@ -12,12 +12,19 @@ import type { FetchFailure } from "./upstream.ts";
 
 const retryAfterMsDefault = 10_000;
 
+const upstreamFailures: Partial<Record<FetchFailure["code"], Reply["upstreamFailure"]>> = {
+  failed: "outage",
+  "too-many-requests": "outage",
+  unauthorized: "refusal",
+  denied: "refusal",
+  refused: "refusal",
+};
+
 export function fetchFailureReply(
   failure: FetchFailure,
   unknown: "manifest-unknown" | "blob-unknown",
 ): Reply {
-  const isUpstreamFailure = failure.code === "failed" || failure.code === "too-many-requests";
-  return { ...replyTo(failure, unknown), isUpstreamFailure };
+  return { ...replyTo(failure, unknown), upstreamFailure: upstreamFailures[failure.code] };
 }
 
 function replyTo(failure: FetchFailure, unknown: "manifest-unknown" | "blob-unknown"): Reply {

@@ -7,8 +7,9 @@
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, under } from "../../meta/keys.ts";
+import { bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts";
 
+const mirrorsMax = 10_000;
 const mirrorsPrefix = featurePrefix("routing", 1);
 
 export const mirrorKey = (host: string): Key => bytes(mirrorsPrefix + textSegment(host));
@@ -21,8 +22,12 @@ export async function findMirror(reader: Reader, host: string): Promise<ProjectN
   return value === null ? null : (Buffer.from(value).toString() as ProjectName);
 }
 
-export async function hasMirrors(reader: Reader): Promise<boolean> {
-  return (await reader.scan(under(mirrorsPrefix), { limit: 1, keysOnly: true })).length > 0;
+/** Returns the projects by host. */
+export async function listMirrors(reader: Reader): Promise<Map<string, string>> {
+  const entries = await reader.scan(under(mirrorsPrefix), { limit: mirrorsMax });
+  return new Map(
+    entries.map(({ key, value }) => [readFeatureKey(key).text(), Buffer.from(value).toString()]),
+  );
 }
 
 export interface MirrorExists {

@@ -9,10 +9,12 @@ import { insufficientAccess } from "../../auth/failure.ts";
 import { grants } from "../../auth/identity.ts";
 import { findBlob } from "../../content/blobs/blob-links.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
+import { findRepository } from "../../content/repositories/repositories.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { DistributionContext } from "../../distribution/context.ts";
 import { authFailure } from "../../distribution/distribution.ts";
 import { getBlob } from "../../distribution/endpoints/blobs.ts";
+import { getReferrers } from "../../distribution/endpoints/referrers.ts";
 import { getTags } from "../../distribution/endpoints/tags.ts";
 import { dispatch } from "../../distribution/miss-handler.ts";
 import type { Resolution } from "../../distribution/name-resolution.ts";
@@ -20,9 +22,8 @@ import { failureReply, type Reply } from "../../distribution/reply.ts";
 import { type Call, headerOf, queryOf } from "../../distribution/request.ts";
 import type { RepositoryRoute } from "../../distribution/routes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import type { Project } from "../projects/projects.store.ts";
 import { isList, mergeLists } from "./lists.api.ts";
-import { findCandidates, sharedProject } from "./sources.store.ts";
+import { findCandidates, type Member, sharedProject } from "./sources.store.ts";
 
 export function throughMirror(source: RepositoryName): Resolution {
   return {
@@ -34,20 +35,26 @@ export function throughMirror(source: RepositoryName): Resolution {
       const repository = isLocal ? call.repository : source;
       if (!(await may(repository, "pull"))) return refusal(call);
       const reply = await dispatch(context, route, { ...call, repository });
+      // A miss must look like a local repository that the caller may not read.
+      const local = withoutProject(source);
+      const mayBeMiss = reply.status >= 400 || route.handle === getReferrers;
+      const isHidden =
+        mayBeMiss && projectOf(local) === sharedProject && !(await may(local, "pull"));
+      if (isHidden && !(await exists(context, source))) return refusal(call);
       return (isList(route) && mergeLists(route, call, [reply])) || reply;
     },
   };
 }
 
-export function throughVirtual(project: Project): Resolution {
+export function throughVirtual(members: readonly Member[]): Resolution {
   return {
     isAlias: false,
     async serve(context, route, call) {
       if (isBeforePush(call)) return notFound(route, call);
       const may = await permissionsOf(context, call);
-      const path = call.repository.slice(project.name.length + 1);
+      const path = withoutProject(call.repository);
       const candidates = await withSnapshot(context.store, (reader) =>
-        findCandidates(reader, project, path),
+        findCandidates(reader, members, path),
       );
       const allowed = await filter(candidates, ({ repository }) => may(repository, "pull"));
       if (allowed.length === 0 && candidates.length > 0) return refusal(call);
@@ -60,7 +67,7 @@ export function throughVirtual(project: Project): Resolution {
             call,
             await Promise.all(calls.map((each) => dispatch(context, route, each))),
           )
-        : await firstFound(context, route, calls);
+        : await firstFound(context, route, calls, members);
       if (reply !== null) return reply;
       // The response does not show whether a member that the caller cannot read has the name.
       return allowed.length < candidates.length && needsLogin(call)
@@ -70,11 +77,12 @@ export function throughVirtual(project: Project): Resolution {
   };
 }
 
-/** Returns null if every source returns 404. A refusal is final. */
+/** Returns null if every source returns 404. A refusal by a pull policy is final. */
 async function firstFound(
   context: DistributionContext,
   route: RepositoryRoute,
   calls: readonly Call[],
+  members: readonly Member[],
 ): Promise<Reply | null> {
   const stored =
     calls.length > 1 ? await filter(calls, (call) => isStored(context, route, call)) : [];
@@ -85,8 +93,15 @@ async function firstFound(
     // An outage of one upstream must not let a later one introduce a tag.
     if (outage !== null && !isDigest && !stored.includes(call)) continue;
     const reply = await dispatch(context, route, call);
-    if (reply.isUpstreamFailure) outage ??= reply;
-    else if (reply.status !== 404 || reply.reason !== undefined) return reply;
+    if (reply.upstreamFailure === undefined) {
+      if (reply.status === 404 && reply.reason === undefined) continue;
+      return reply;
+    }
+    // A cached repository, or a filter that has matched, shows that the name belongs to this upstream.
+    const member = members.find(({ name }) => name === projectOf(call.repository));
+    if (!isDigest && (member?.hasFilter || (await exists(context, call.repository)))) return reply;
+    // Many registries refuse an unknown name, so only the health check reveals an expired login.
+    if (reply.upstreamFailure === "outage" || !member?.upstream?.isHealthy) outage ??= reply;
   }
   return outage;
 }
@@ -105,6 +120,14 @@ async function isStored(
       : statManifest(reader, repository, reference),
   );
   return found !== null;
+}
+
+async function exists({ store }: DistributionContext, name: RepositoryName): Promise<boolean> {
+  return (await withSnapshot(store, (reader) => findRepository(reader, name))) !== null;
+}
+
+function withoutProject(name: RepositoryName): RepositoryName {
+  return name.slice(name.indexOf("/") + 1) as RepositoryName;
 }
 
 async function permissionsOf({ auth }: DistributionContext, { identity }: Call) {

@@ -8,19 +8,34 @@ import type { Resolution, ResolveName } from "../../distribution/name-resolution
 import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
 import { type DistributionRequest, queryOf } from "../../distribution/request.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import type { Project } from "../projects/projects.store.ts";
 import { dockerHub, parseMirrorHost } from "./hosts.core.ts";
-import { hasMirrors } from "./names.store.ts";
-import { findMirrored, sharedProject } from "./sources.store.ts";
+import { listMirrors } from "./names.store.ts";
+import { findMirrored, readMembers, sharedProject } from "./sources.store.ts";
+
+interface SharedProject {
+  readonly mirrors: ReadonlyMap<string, string>;
+  /** The names that were found to be local. They are forgotten with the cached project. */
+  readonly localNames: Set<RepositoryName>;
+}
+
+const localNamesMax = 10_000;
 
 export function createResolveName(env: Env, deps: ProjectCacheDeps): ResolveName {
   let loaded: Promise<typeof import("./pulls.api.ts")> | undefined;
-  /** Returns the project if it is virtual, and null if a mirror may answer for names under it. */
-  const routingOf = createProjectCache<Project | "direct">(env, deps, async (project) => {
-    if (project.virtualOf !== undefined) return project;
-    const isShared = project.name === sharedProject && project.registryId === undefined;
-    return isShared && (await withSnapshot(deps.store, hasMirrors)) ? null : "direct";
-  });
+  const routingOf = createProjectCache<Resolution | SharedProject | "direct">(
+    env,
+    deps,
+    async (project) => {
+      if (project.virtualOf !== undefined) {
+        return (await load()).throughVirtual(
+          await withSnapshot(deps.store, (reader) => readMembers(reader, project)),
+        );
+      }
+      if (project.name !== sharedProject || project.registryId !== undefined) return "direct";
+      const mirrors = await withSnapshot(deps.store, listMirrors);
+      return mirrors.size === 0 ? "direct" : { mirrors, localNames: new Set() };
+    },
+  );
 
   function load() {
     loaded ??= import("./pulls.api.ts");
@@ -30,21 +45,25 @@ export function createResolveName(env: Env, deps: ProjectCacheDeps): ResolveName
   async function resolveMirror(
     name: RepositoryName,
     request: DistributionRequest,
+    shared: SharedProject | null,
   ): Promise<Resolution | null> {
+    if (shared?.localNames.has(name)) return null;
     // Docker mirrors only Docker Hub, and does not name it.
     const host = parseMirrorHost(queryOf(request).get("ns") ?? dockerHub);
-    if (host === null) return null;
+    if (host === null || shared?.mirrors.has(host) === false) return null;
     const source = await withSnapshot(deps.store, (reader) => findMirrored(reader, host, name));
-    return source === null ? null : (await load()).throughMirror(source);
+    if (source !== null) return (await load()).throughMirror(source);
+    if (shared !== null && shared.localNames.size < localNamesMax) shared.localNames.add(name);
+    return null;
   }
 
   return (name, request) => {
     const project = projectOf(name);
     const finding = project === null ? null : routingOf(project);
     if (finding === "direct") return null;
-    return Promise.resolve(finding).then(async (found) => {
+    return Promise.resolve(finding).then((found) => {
       if (found === "direct") return null;
-      return found === null ? resolveMirror(name, request) : (await load()).throughVirtual(found);
+      return found !== null && "serve" in found ? found : resolveMirror(name, request, found);
     });
   };
 }

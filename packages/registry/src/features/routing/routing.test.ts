@@ -133,6 +133,21 @@ test("a mirror answers for its host only, with the permissions of its project", 
     );
   }
 
+  for (const [project_name, status] of [
+    ["team", 403],
+    ["tea", 201],
+  ]) {
+    equal(
+      (
+        await send("POST", "/api/v2.0/projects", {
+          headers,
+          body: JSON.stringify({ project_name }),
+        })
+      ).status,
+      status,
+    );
+  }
+
   const second = { registry_id: 1, mirror_host: "docker.io" };
   await api(400, "PUT", "/projects/corp", { mirror: true });
   await create("second", second, 409);
@@ -140,7 +155,7 @@ test("a mirror answers for its host only, with the permissions of its project", 
   equal(await resolve("library/nginx"), 404);
   await create("second", second);
   await api(200, "DELETE", "/projects/second");
-  await create("third", second);
+  match((await create("third", second)).headers.warning ?? "", /project_creation_restriction/);
 });
 
 test("a mirror sends no local name upstream, even before its push or after its deletion", async (context) => {
@@ -189,6 +204,9 @@ test("a virtual project sends no name of a local member upstream, whatever the o
     equal(await resolve(name, "v1", adminLogin), insideDigest);
   equal(await resolve("all/app", "v2", adminLogin), 404);
   equal(await resolve("all/app"), 401);
+  await create("apart");
+  for (const name of ["all/corp/new", "all/apart/app"])
+    equal(await resolve(name, "v1", adminLogin), 404);
   equal(await resolve("all/mine", "v1", ann), insideDigest);
   for (const path of ["manifests/v1", "tags/list", `blobs/${inside.config.digest}`])
     equal((await get("all/app", path, ann)).status, 404);
@@ -242,6 +260,8 @@ test("a virtual project merges its members in order, stops at a refusal and take
   equal(await resolve("all/app", "v1", adminLogin), 412);
   await api(200, "PUT", "/projects/all", { virtual_members: ["library", "corp"] });
   equal(await resolve("all/app", "v1", adminLogin), otherDigest);
+  await push("library/corp/app", other);
+  equal(await resolve("all/corp/app", "v1", adminLogin), 412);
 
   for (const [method, path] of [
     ["POST", `blobs/uploads/?mount=${inside.config.digest}&from=corp/app`],
@@ -270,4 +290,40 @@ test("while an upstream is down, a later member serves only the tags that it has
   equal(await resolve("all/team/app"), outsideDigest);
   equal(await resolve("all/team/app", "v2"), 503);
   equal(upstream.requests.filter((request) => request.endsWith("/v2")).length, 1);
+});
+
+test("an upstream that refuses a name which its cache has is not replaced by a later one", async (context) => {
+  const { upstream, create, resolve, stored } = await open(context);
+  await create("later", { registry_id: 1 });
+  await create("all", { virtual_members: ["hub", "later"] });
+  upstream.add(outside, "v1");
+  await resolve("all/team/app");
+  await stored("v1");
+  upstream.intercept = (_, response) => Boolean(response.writeHead(403).end());
+  for (const [name, asked] of [
+    ["team/app", 1],
+    ["team/unknown", 2],
+  ] as const) {
+    equal(await resolve(`all/${name}`, "v2"), 404);
+    equal(
+      upstream.requests.filter((request) => request.endsWith(`${name}/manifests/v2`)).length,
+      asked,
+    );
+  }
+});
+
+test("a mirror does not reveal the repositories of a private library", async (context) => {
+  const { api, get, push } = await open(context);
+  await api(200, "PUT", "/projects/library", { public: false });
+  const paths = [
+    "manifests/v1",
+    "manifests/sha256-0.sig",
+    "tags/list",
+    `referrers/${insideDigest}`,
+  ];
+  const probe = () =>
+    Promise.all(paths.map(async (path) => String((await get("library/secret", path)).body)));
+  const before = await probe();
+  await push("library/secret", inside);
+  deepEqual(await probe(), before);
 });

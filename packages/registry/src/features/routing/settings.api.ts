@@ -1,5 +1,6 @@
 // Parses and renders the fields that make a project a mirror or a virtual project.
 
+import { withWarnings } from "../../management/unapplied.ts";
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
@@ -7,7 +8,7 @@ import type { Identity } from "../../auth/auth.ts";
 import { administersProjects, allowedRepositories } from "../../auth/permissions.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { failed } from "../../management/failure.ts";
-import type { ApiReply } from "../../management/route.ts";
+import type { ApiReply, Context } from "../../management/route.ts";
 import type { ApiProjectUpdate } from "../../schema/index.ts";
 import { findProject, type Project, type Routing } from "../projects/projects.store.ts";
 import { addressOf } from "../registries/registry-type.core.ts";
@@ -48,7 +49,7 @@ export async function readRouting(
     );
   }
   if (names === undefined) return ok({ mirrorHost: host.value });
-  const members = await readMembers(reader, names);
+  const members = await parseMembers(reader, names);
   return members.ok
     ? members
     : err(failed("bad-request", `invalid member of a virtual project: ${members.error}`));
@@ -96,7 +97,7 @@ async function readMirrorHost(
 }
 
 /** A project never becomes virtual later, so these checks need no transaction. */
-async function readMembers(
+async function parseMembers(
   reader: Reader,
   names: readonly string[],
 ): Promise<Result<Routing, string>> {
@@ -118,4 +119,16 @@ export function mirrorExists({ host, project }: MirrorExists): ApiReply {
     "conflict",
     `project ${project} is already the mirror of ${host}; turn that mirror off first`,
   );
+}
+
+export async function withMirrorWarning(
+  { auth }: Context,
+  { mirrorHost }: Routing,
+  answer: ApiReply,
+): Promise<ApiReply> {
+  if (mirrorHost === undefined) return answer;
+  const isOpen = (await auth.configuration()).project_creation_restriction === "everyone";
+  const text =
+    "any user can replace its images with a project; set project_creation_restriction to adminonly";
+  return withWarnings(answer, [isOpen && text], "mirror");
 }

@@ -1,15 +1,15 @@
 // Finds the repositories that may answer for a name. The result depends on neither the caller nor the
 // tag, so no request can take a local name to an upstream.
 
-import type { Reader } from "@sampan/kv/txn";
+import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import { findRepository } from "../../content/repositories/repositories.ts";
-import { projectOf } from "../../core/project-name.ts";
+import { findRepository, listRepositoryNames } from "../../content/repositories/repositories.ts";
+import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { findProject, findProjectById, type Project } from "../projects/projects.store.ts";
 import { proxyNamesOf } from "../proxy-cache/names.core.ts";
-import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
+import { findRemoteRegistry, type RemoteRegistry } from "../registries/remote-registries.store.ts";
 import { dockerHub } from "./hosts.core.ts";
-import { findMirror, isReserved } from "./names.store.ts";
+import { findMirror, isReserved, listMirrors } from "./names.store.ts";
 
 /**
  * Both a new installation and Docker Hub have this project, so it owns only its repositories. Any other
@@ -25,19 +25,57 @@ export async function findMirrored(
 ): Promise<RepositoryName | null> {
   const mirror = await findMirror(reader, host);
   const [name] = validNames(host === dockerHub ? withLibrary(asked) : asked);
-  if (mirror === null || name === undefined || (await isOwned(reader, name))) return null;
-  const project = projectOf(name);
-  if (project !== null && project !== sharedProject) {
-    if ((await findProject(reader, project)) !== null || (await isReserved(reader, project)))
-      return null;
-  }
+  if (mirror === null || name === undefined || (await isLocalName(reader, name))) return null;
   return validNames(`${mirror}/${name}`)[0] ?? null;
+}
+
+async function isLocalName(reader: Reader, name: RepositoryName): Promise<boolean> {
+  if (await isOwned(reader, name)) return true;
+  const prefix = projectOf(name);
+  if (prefix === null || prefix === sharedProject) return false;
+  const project = await findProject(reader, prefix);
+  return project === null ? isReserved(reader, prefix) : project.registryId === undefined;
+}
+
+/** Returns the host whose cached images a project of this name would replace, or null. */
+export async function findShadowedHost(
+  reader: Snapshot,
+  name: ProjectName,
+): Promise<string | null> {
+  for (const [host, mirror] of await listMirrors(reader)) {
+    const after = `${mirror}/${name}/`;
+    const { names } = await listRepositoryNames(reader, { project: null, after, limit: 1 });
+    if (names[0]?.startsWith(after)) return host;
+  }
+  return null;
 }
 
 /** Returns the members of a virtual project in order, without the deleted ones. */
 export async function findMembers(reader: Reader, { virtualOf = [] }: Project): Promise<Project[]> {
   const members = await Promise.all(virtualOf.map(({ id }) => findProjectById(reader, id)));
   return members.filter((member) => member !== null);
+}
+
+export interface Member {
+  readonly name: ProjectName;
+  readonly isDeleted: boolean;
+  /** Null for a local project. */
+  readonly upstream: RemoteRegistry | null;
+  readonly hasFilter: boolean;
+}
+
+export function readMembers(reader: Reader, { virtualOf = [] }: Project): Promise<Member[]> {
+  return Promise.all(
+    virtualOf.map(async ({ id, name }) => {
+      const project = await findProjectById(reader, id);
+      return {
+        name: project?.name ?? name,
+        isDeleted: project === null,
+        upstream: await findRemoteRegistry(reader, project?.registryId ?? 0),
+        hasFilter: Boolean(project?.metadata["proxy_cache_filter_pattern"]),
+      };
+    }),
+  );
 }
 
 export interface Candidate {
@@ -52,28 +90,31 @@ export interface Candidate {
  */
 export async function findCandidates(
   reader: Reader,
-  { virtualOf = [] }: Project,
+  members: readonly Member[],
   path: string,
 ): Promise<Candidate[]> {
-  const local: Candidate[] = [];
-  const cached: RepositoryName[] = [];
+  const locals = members.filter(({ upstream }) => upstream === null);
+  // No other member may answer for a name that starts with a member's own.
+  const named = locals.find(({ name }) => name !== sharedProject && path.startsWith(`${name}/`));
+  const candidates: Candidate[] = [];
   let isLocal = false;
-  for (const { id, name } of virtualOf) {
-    const member = await findProjectById(reader, id);
-    if (member?.registryId !== undefined) {
-      const registry = await findRemoteRegistry(reader, member.registryId);
-      const names = proxyNamesOf(`${member.name}/${path}`, registry?.type ?? null);
-      if (names !== null) cached.push(names.local);
-      continue;
-    }
-    for (const repository of localNames(member?.name ?? name, path)) {
+  for (const { name, isDeleted } of named ? [named] : locals) {
+    for (const repository of localNames(name, path)) {
       // A deleted member keeps its names, but a new project of the same name must not answer for them.
-      const isSource = await (member === null ? isReserved : isOwned)(reader, repository);
-      if (member !== null) local.push({ repository, isSource });
+      const isSource = await (isDeleted ? isReserved : isOwned)(reader, repository);
+      if (!isDeleted) candidates.push({ repository, isSource });
       isLocal ||= isSource;
     }
   }
-  return [...local, ...cached.map((repository) => ({ repository, isSource: !isLocal }))];
+  for (const { name, upstream } of members) {
+    const names = upstream && proxyNamesOf(`${name}/${path}`, upstream.type);
+    if (names === null) continue;
+    candidates.push({
+      repository: names.local,
+      isSource: !isLocal && !(await isLocalName(reader, names.remote)),
+    });
+  }
+  return candidates;
 }
 
 export async function findSources(
@@ -81,7 +122,7 @@ export async function findSources(
   project: Project,
   path: string,
 ): Promise<RepositoryName[]> {
-  const candidates = await findCandidates(reader, project, path);
+  const candidates = await findCandidates(reader, await readMembers(reader, project), path);
   return candidates.filter(({ isSource }) => isSource).map(({ repository }) => repository);
 }
 
