@@ -20,7 +20,7 @@ export const routingFlow: TabCheck = {
     await mirror.getByRole("checkbox").check();
     await textbox(mirror, "Host in image names").fill("images.example");
     await button(mirror, "Save").click();
-    await page.getByText("Mirror of images.example").waitFor();
+    await page.getByTitle("Mirror of images.example").waitFor();
 
     await page.goto("/projects");
     const dialog = await openDialog(page, "New project");

@@ -107,9 +107,13 @@ export function ProjectBadges({ project }: { project: ApiProject }): ReactNode {
   return (
     <>
       <Badge color={isPublic ? "green" : "gray"}>{t(isPublic ? "public" : "private")}</Badge>
-      {Boolean(project.registry_id) && <Badge color="blue">{t("proxyCache")}</Badge>}
+      {Boolean(project.registry_id) && !project.mirror && (
+        <Badge color="blue">{t("proxyCache")}</Badge>
+      )}
       {project.mirror_host && (
-        <Badge color="blue">{t("mirrorOf", { host: project.mirror_host })}</Badge>
+        <Badge color="blue" title={t("mirrorOf", { host: project.mirror_host })}>
+          {t("mirror")}
+        </Badge>
       )}
       {project.virtual_members && <Badge color="blue">{t("virtual")}</Badge>}
     </>

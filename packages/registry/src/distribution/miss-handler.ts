@@ -82,7 +82,7 @@ function handle(
 export const refuseChanges: MissHandler = (context, route, call) => {
   if (route.needs === "pull") return route.handle(context, call);
   const action = route.needs === "push" ? "push to" : "delete from";
-  const message = `cannot ${action} ${projectOf(call.repository)}: it is a virtual project; use one of its members`;
+  const message = `cannot ${action} ${projectOf(call.repository)}: it is a virtual project; use a member`;
   return failureReply("denied", { message });
 };
 

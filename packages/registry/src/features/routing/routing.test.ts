@@ -230,7 +230,7 @@ test("a virtual project sends no name of a local member upstream, whatever the o
   equal(await resolve("all/public"), 401);
 });
 
-test("a virtual project merges its members in order, stops at a refusal and takes no changes", async (context) => {
+test("a virtual project merges its members, stops at a refusal and takes no changes", async (context) => {
   const { api, create, resolve, push, get, send } = await open(context);
   await create("all", { virtual_members: ["corp", "library"] });
   const sbom = buildArtifact(
@@ -292,7 +292,7 @@ test("while an upstream is down, a later member serves only the tags that it has
   equal(upstream.requests.filter((request) => request.endsWith("/v2")).length, 1);
 });
 
-test("an upstream that refuses a name which its cache has is not replaced by a later one", async (context) => {
+test("an upstream that refuses a cached name is not replaced by a later one", async (context) => {
   const { upstream, create, resolve, stored } = await open(context);
   await create("later", { registry_id: 1 });
   await create("all", { virtual_members: ["hub", "later"] });
