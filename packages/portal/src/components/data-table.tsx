@@ -7,6 +7,8 @@ import { type Key, type ReactNode, useEffect } from "react";
 import type { Page } from "../api/queries.ts";
 import { useCommonText } from "../i18n/shared-messages.ts";
 import { type ListState, pageSize } from "./list-state.ts";
+import type { Selection } from "./selection.ts";
+import { SelectionBar, SelectionCell } from "./selection-controls.tsx";
 import { EmptyState, Loaded } from "./states.tsx";
 import { useFormats } from "./values.tsx";
 
@@ -33,13 +35,21 @@ export interface TableProps<Row> {
   readonly empty: ReactNode;
 }
 
+interface SelectionProps<Row> {
+  /** Gives each row a checkbox. */
+  readonly selection?: Selection<Row>;
+  /** The buttons that act on the selected rows. */
+  readonly actions?: ReactNode;
+}
+
 /** Shows a list that the API pages. */
 export function DataTable<Row>(
-  props: TableProps<Row> & { readonly query: UseQueryResult<Page<Row>> },
+  props: TableProps<Row> & SelectionProps<Row> & { readonly query: UseQueryResult<Page<Row>> },
 ): ReactNode {
   return (
     <Paper withBorder className="table-frame">
       <Loaded query={props.query}>{(page) => <Rows {...props} page={page} />}</Loaded>
+      {props.selection && <SelectionBar selection={props.selection}>{props.actions}</SelectionBar>}
     </Paper>
   );
 }
@@ -57,8 +67,10 @@ export function LocalTable<Row>(
   );
 }
 
-function Rows<Row>(props: TableProps<Row> & { readonly page: Page<Row> }): ReactNode {
-  const { label, rowKey, list, empty, page } = props;
+function Rows<Row>(
+  props: TableProps<Row> & SelectionProps<Row> & { readonly page: Page<Row> },
+): ReactNode {
+  const { label, rowKey, list, empty, page, selection } = props;
   const t = useCommonText();
   const columns = props.columns.filter((column) => column !== false);
   const hasActions = columns.at(-1)?.title === t("actions");
@@ -80,6 +92,7 @@ function Rows<Row>(props: TableProps<Row> & { readonly page: Page<Row> }): React
         <Table aria-label={label} className={hasActions ? "with-actions" : undefined}>
           <Table.Thead>
             <Table.Tr>
+              {selection && <SelectionCell selection={selection} />}
               {columns.map((column) => (
                 <Heading key={column.title} column={column} list={list} />
               ))}
@@ -88,6 +101,7 @@ function Rows<Row>(props: TableProps<Row> & { readonly page: Page<Row> }): React
           <Table.Tbody>
             {page.rows.map((row) => (
               <Table.Tr key={rowKey(row)}>
+                {selection && <SelectionCell selection={selection} row={row} />}
                 {columns.map(({ title, cell, align, visibleFrom }) => (
                   <Table.Td key={title} ta={align} visibleFrom={visibleFrom}>
                     {cell(row)}

@@ -9,6 +9,7 @@ import { Link } from "react-router";
 import { request } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
+import { batchOf } from "../../components/selection.ts";
 import { RowMenu } from "../../components/toolbar.tsx";
 import { tagHistoryLink } from "../../links.ts";
 import { shortDigest } from "./artifact-facts.ts";
@@ -33,7 +34,7 @@ export interface AllowedActions {
   readonly delete: boolean;
 }
 
-export function useAllowedActions(artifact: ApiArtifact): AllowedActions {
+export function useAllowedActions(artifact?: ApiArtifact): AllowedActions {
   const { user, isAdmin } = useSession();
   const { project, can } = useProject();
   return {
@@ -41,7 +42,7 @@ export function useAllowedActions(artifact: ApiArtifact): AllowedActions {
     removeTag: can("tag:delete"),
     labels: can("artifact-label:create"),
     copy: user !== null || isAdmin,
-    scan: can("scan:create") && artifact.type === "IMAGE",
+    scan: can("scan:create") && (artifact === undefined || artifact.type === "IMAGE"),
     delete: can("artifact:delete"),
   };
 }
@@ -55,7 +56,9 @@ export function ArtifactMenu({ repository, artifact, tag, onOpen }: ArtifactMenu
   const t = useText();
   const allowed = useAllowedActions(artifact);
   const target = artifactTarget(repository, artifact.digest);
-  const scan = useAction(() => request("POST", `${target}/scan`), { success: t("scanStarted") });
+  const scan = useAction(() => request("POST", `${target}/scan`), {
+    success: t("scanStarted", { count: 1 }),
+  });
   if (!tag && !Object.values(allowed).includes(true)) return null;
   return (
     <RowMenu name={tag?.name ?? shortDigest(artifact.digest)}>
@@ -141,11 +144,16 @@ export function ActionDialog(props: ActionDialogProps): ReactNode {
     case "addTag":
       return <AddTagDialog {...shared} />;
     case "removeTag":
-      return <RemoveTagDialog {...shared} tag={action.tag} />;
+      return (
+        <RemoveTagDialog
+          {...shared}
+          batch={batchOf({ name: action.tag, artifact: action.artifact })}
+        />
+      );
     case "labels":
-      return <LabelsDialog {...shared} />;
+      return <LabelsDialog {...shared} batch={batchOf(action.artifact)} />;
     case "copy":
-      return <CopyDialog {...shared} />;
+      return <CopyDialog {...shared} batch={batchOf(action.artifact)} />;
     case "delete":
       return <DeleteDialog {...shared} onDeleted={onDeleted} />;
   }

@@ -32,6 +32,7 @@ import {
   useAvailableLabels,
 } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
+import { useArtifactSelection } from "./selection-actions.tsx";
 
 interface Props {
   readonly repository: string;
@@ -51,6 +52,7 @@ export function TagList({ repository }: Props): ReactNode {
     query: { ...list.query, ...artifactDetails, q },
     pollWhile: ({ rows }) => rows.some(({ artifact }) => isBeingScanned(artifact)),
   });
+  const selected = useArtifactSelection(repository, query);
   const [action, setAction] = useState<OpenAction | null>(null);
   const columns = useColumns<ApiRepositoryTag>(repository, setAction, (tag) => ({
     artifact: tag.artifact,
@@ -81,6 +83,7 @@ export function TagList({ repository }: Props): ReactNode {
         <LabelFilter list={list} />
       </Toolbar>
       <DataTable
+        {...selected.table}
         label={t("tags")}
         query={query}
         list={list}
@@ -96,6 +99,7 @@ export function TagList({ repository }: Props): ReactNode {
           )
         }
       />
+      {selected.dialog}
       <ActionDialog repository={repository} action={action} onClose={() => setAction(null)} />
     </>
   );
@@ -115,6 +119,7 @@ export function DigestList({ repository }: Props): ReactNode {
     query: { ...list.query, ...artifactDetails, q },
     pollWhile: ({ rows }) => rows.some(isBeingScanned),
   });
+  const selected = useArtifactSelection(repository, query);
   const [action, setAction] = useState<OpenAction | null>(null);
   const columns = useColumns<ApiArtifact>(repository, setAction, (artifact) => ({ artifact }));
   const name = (artifact: ApiArtifact): ReactNode => (
@@ -146,6 +151,7 @@ export function DigestList({ repository }: Props): ReactNode {
         />
       </Toolbar>
       <DataTable
+        {...selected.table}
         label={t("digests")}
         query={query}
         list={list}
@@ -161,6 +167,7 @@ export function DigestList({ repository }: Props): ReactNode {
           )
         }
       />
+      {selected.dialog}
       <ActionDialog repository={repository} action={action} onClose={() => setAction(null)} />
     </>
   );

@@ -1,4 +1,4 @@
-// Copies an artifact to another repository of this registry.
+// Copies artifacts to another repository of this registry.
 
 import { Autocomplete, Text, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
@@ -6,20 +6,21 @@ import { useDebouncedValue } from "@mantine/hooks";
 import type { ApiProject } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { request } from "../../api/client.ts";
-import { usePage } from "../../api/queries.ts";
+import { notify, usePage } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { contains } from "../../components/list-state.ts";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { isRepositoryName, shortDigest } from "./artifact-facts.ts";
-import { type ArtifactDialogProps, nameInProject, repositoryTarget } from "./artifact-queries.ts";
+import { nameInProject, repositoryTarget } from "./artifact-queries.ts";
+import type { BatchDialogProps } from "./batches.ts";
 import { useText } from "./messages.ts";
 
 /** No role, guest and limited guest. The server decides for a custom role. */
 const readingRoles = [0, 3, 5];
 const typingPauseMs = 250;
 
-export function CopyDialog({ repository, artifact, onClose }: ArtifactDialogProps): ReactNode {
+export function CopyDialog({ repository, batch, onClose }: BatchDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { isAdmin } = useSession();
@@ -46,17 +47,33 @@ export function CopyDialog({ repository, artifact, onClose }: ArtifactDialogProp
       !upstream && !members && (isAdmin || !readingRoles.includes(role ?? 0)),
   );
   const target = targetOf(form.values);
-  const from = `${repository}@${artifact.digest}`;
+  const submit = async (): Promise<void> => {
+    const copied = await batch.run(
+      ({ digest }) =>
+        request("POST", `${repositoryTarget(target)}/artifacts`, {
+          query: { from: `${repository}@${digest}` },
+        }),
+      // Retention in the target depends on the order of the pushes.
+      ({ push_time }) => Date.parse(push_time),
+    );
+    notify(t("copiedTo", { name: target, count: copied.length }), "green");
+  };
+  const count = batch.rows.length;
   return (
     <FormDialog
       title={t("copyTo")}
       submitLabel={common("copy")}
-      success={t("copiedTo", { name: target })}
       validate={() => !form.validate().hasErrors}
-      submit={() => request("POST", `${repositoryTarget(target)}/artifacts`, { query: { from } })}
+      submit={submit}
+      onDone={onClose}
       onClose={onClose}
     >
-      <Text size="sm">{t("copyHint", { digest: shortDigest(artifact.digest) })}</Text>
+      <Text size="sm">
+        {t(count > 1 ? "copyManyHint" : "copyHint", {
+          count,
+          digest: shortDigest(batch.rows[0]?.digest ?? ""),
+        })}
+      </Text>
       <Autocomplete
         label={t("project")}
         maxLength={255}

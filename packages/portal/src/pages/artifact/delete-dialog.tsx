@@ -1,22 +1,41 @@
-// Asks before deleting an artifact, and lists what is deleted with it.
+// Asks before deleting artifacts, and lists what is deleted with them.
 
 import { Button, Group, List, Stack, Text } from "@mantine/core";
-import type { ApiTag } from "@sampan/registry/schema";
+import type { ApiArtifact, ApiTag } from "@sampan/registry/schema";
+import { useQueries } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { flushSync } from "react-dom";
+import { getJson } from "../../api/client.ts";
 import { queryClient, usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { Dialog } from "../../components/dialogs.tsx";
+import { batchOf } from "../../components/selection.ts";
 import { Loaded } from "../../components/states.tsx";
+import { ShortDigest } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { DeletionDialog } from "../undo/deletion-dialog.tsx";
-import { restoreEntry } from "../undo/outcomes.tsx";
+import { restoreEntry, type Undo } from "../undo/outcomes.tsx";
 import { TagBadges } from "./artifact-badges.tsx";
 import { shortDigest } from "./artifact-facts.ts";
 import { type ArtifactDialogProps, artifactTarget } from "./artifact-queries.ts";
+import type { BatchDialogProps } from "./batches.ts";
 import { useText } from "./messages.ts";
 
 const tagsShownMax = 20;
+const allTags = { page_size: 0, with_immutable_status: true };
+
+function useDeletion(repository: string) {
+  const t = useText();
+  const { project } = useProject();
+  return {
+    targetOf: ({ digest }: ApiArtifact) => artifactTarget(repository, digest),
+    success: (count: number) => t("artifactDeleted", { count }),
+    undoOf:
+      ({ digest }: ApiArtifact): Undo =>
+      (report) =>
+        restoreEntry(project.name, { repository, reference: digest }, report),
+  };
+}
 
 export interface DeleteDialogProps extends ArtifactDialogProps {
   readonly onDeleted?: (() => void) | undefined;
@@ -26,12 +45,12 @@ export function DeleteDialog(props: DeleteDialogProps): ReactNode {
   const { repository, artifact, onClose, onDeleted } = props;
   const t = useText();
   const common = useCommonText();
-  const { project } = useProject();
+  const deletion = useDeletion(repository);
   const target = artifactTarget(repository, artifact.digest);
   const [isDeleted, setDeleted] = useState(false);
   // A row of the tag list does not know the artifact's other tags.
   const tags = usePage<ApiTag>(`${target}/tags`, {
-    query: { page_size: 0, with_immutable_status: true },
+    query: allTags,
     enabled: !isDeleted,
   });
   const forget = (): void => {
@@ -64,10 +83,9 @@ export function DeleteDialog(props: DeleteDialogProps): ReactNode {
   return (
     <DeletionDialog
       title={t("deleteArtifact")}
-      target={target}
-      success={t("artifactDeleted")}
+      {...deletion}
+      batch={batchOf(artifact)}
       isDisabled={tags.isPending}
-      undo={() => restoreEntry(project.name, { repository, reference: artifact.digest })}
       onDeleted={forget}
       onClose={onClose}
     >
@@ -98,6 +116,44 @@ export function DeleteDialog(props: DeleteDialogProps): ReactNode {
           )
         }
       </Loaded>
+    </DeletionDialog>
+  );
+}
+
+export function DeleteManyDialog({ repository, batch, onClose }: BatchDialogProps): ReactNode {
+  const t = useText();
+  const deletion = useDeletion(repository);
+  // The artifacts may have tags that are not selected, or not on this page.
+  const tags = useQueries({
+    queries: batch.rows.map(deletion.targetOf).map((target) => ({
+      queryKey: [target, "tags"],
+      queryFn: async () =>
+        (await getJson<ApiTag[] | null>(`${target}/tags`, { query: allTags })) ?? [],
+      gcTime: 0,
+    })),
+  });
+  return (
+    <DeletionDialog
+      {...deletion}
+      title={t("deleteArtifacts", { count: batch.rows.length })}
+      batch={batch}
+      // A child cannot be deleted before its index.
+      rank={({ references }) => (references?.length ? 0 : 1)}
+      isDisabled={tags.some(({ isPending }) => isPending)}
+      onDeleted={() => flushSync(onClose)}
+      onClose={onClose}
+    >
+      {t("deleteManyWarning")}
+      {batch.rows.map(({ digest }, index) => (
+        <Group key={digest} gap={6} mt={6}>
+          <ShortDigest digest={digest} />
+          <TagBadges tags={tags[index]?.data ?? []} max={tagsShownMax} />
+          <Text size="xs" c="red">
+            {tags[index]?.error?.message}
+            {tags[index]?.data?.some((tag) => tag.immutable) && t("keptImmutable")}
+          </Text>
+        </Group>
+      ))}
     </DeletionDialog>
   );
 }

@@ -1,44 +1,45 @@
-// Chooses the labels of an artifact.
+// Chooses the labels of artifacts. A label that the user leaves alone stays as it is on each of them.
 
 import { Checkbox, Group, Stack, Text } from "@mantine/core";
-import { type ReactNode, useRef, useState } from "react";
-import { request } from "../../api/client.ts";
+import { type ReactNode, useState } from "react";
+import { ApiError, request } from "../../api/client.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { LabelBadge } from "../../components/label-badge.tsx";
 import { ErrorAlert, LoadingState } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import {
-  type ArtifactDialogProps,
-  artifactTarget,
-  useAvailableLabels,
-} from "./artifact-queries.ts";
+import { artifactTarget, useAvailableLabels } from "./artifact-queries.ts";
+import type { BatchDialogProps } from "./batches.ts";
 import { useText } from "./messages.ts";
 
-export function LabelsDialog({ repository, artifact, onClose }: ArtifactDialogProps): ReactNode {
+export function LabelsDialog({ repository, batch, onClose }: BatchDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { labels, isLoading, error } = useAvailableLabels();
-  const initial = artifact.labels?.map(({ id }) => String(id)) ?? [];
-  const [chosen, setChosen] = useState(initial);
-  // Follows each request, so that another attempt after a failure sends only what is left.
-  const stored = useRef(new Set(initial)).current;
-  const submit = async (): Promise<void> => {
-    const target = `${artifactTarget(repository, artifact.digest)}/labels`;
-    for (const id of [...stored].filter((each) => !chosen.includes(each))) {
-      await request("DELETE", `${target}/${id}`);
-      stored.delete(id);
-    }
-    for (const id of chosen.filter((each) => !stored.has(each))) {
-      await request("POST", target, { body: { id: Number(id) } });
-      stored.add(id);
-    }
-  };
+  const [changes, setChanges] = useState<ReadonlyMap<number, boolean>>(new Map());
+  const holders = (id: number): number =>
+    batch.rows.filter((row) => row.labels?.some((label) => label.id === id)).length;
+  const submit = () =>
+    batch.run(async ({ digest, labels: own }) => {
+      const target = `${artifactTarget(repository, digest)}/labels`;
+      // Removals come first, because an artifact has a limited number of labels.
+      for (const [id, isWanted] of [...changes].sort(([, a], [, b]) => Number(a) - Number(b))) {
+        if (isWanted === Boolean(own?.some((label) => label.id === id))) continue;
+        const sent = isWanted
+          ? request("POST", target, { body: { id } })
+          : request("DELETE", `${target}/${id}`);
+        // An earlier attempt or another user may have made the change.
+        await sent.catch((error: unknown) => {
+          if (!(error instanceof ApiError && error.status === (isWanted ? 409 : 404))) throw error;
+        });
+      }
+    });
   return (
     <FormDialog
       title={t("editLabels")}
       submitLabel={common("save")}
       success={common("saved")}
       submit={submit}
+      onDone={onClose}
       onClose={onClose}
     >
       <ErrorAlert error={error} />
@@ -46,24 +47,28 @@ export function LabelsDialog({ repository, artifact, onClose }: ArtifactDialogPr
       {!isLoading && error === null && labels.length === 0 && (
         <Text size="sm">{t("noLabelsHint")}</Text>
       )}
-      <Checkbox.Group aria-label={t("labels")} value={chosen} onChange={setChosen}>
-        <Stack gap="sm">
-          {labels.map((label) => (
-            <Checkbox
-              key={label.id}
-              value={String(label.id)}
-              label={
-                <Group gap="xs">
-                  <LabelBadge label={label} />
-                  <Text span size="xs" c="dimmed" className="wrap-anywhere">
-                    {label.description}
-                  </Text>
-                </Group>
-              }
-            />
-          ))}
-        </Stack>
-      </Checkbox.Group>
+      <Stack gap="sm" role="group" aria-label={t("labels")}>
+        {labels.map((label) => (
+          <Checkbox
+            key={label.id}
+            checked={changes.get(label.id) ?? holders(label.id) === batch.rows.length}
+            indeterminate={
+              !changes.has(label.id) && ![0, batch.rows.length].includes(holders(label.id))
+            }
+            onChange={(event) =>
+              setChanges(new Map(changes).set(label.id, event.currentTarget.checked))
+            }
+            label={
+              <Group gap="xs">
+                <LabelBadge label={label} />
+                <Text span size="xs" c="dimmed" className="wrap-anywhere">
+                  {label.description}
+                </Text>
+              </Group>
+            }
+          />
+        ))}
+      </Stack>
     </FormDialog>
   );
 }

@@ -13,6 +13,7 @@ import { TabLinks } from "../../components/tab-links.tsx";
 import { Time, useFormats } from "../../components/values.tsx";
 import { projectLink, repositoryLink } from "../../links.ts";
 import { NotFoundPage } from "../../shell/status-pages.tsx";
+import { RepositorySize } from "../browse/repository-size.tsx";
 import { RestoreToTimeButton } from "../undo/restore-plan.tsx";
 import { isRepositoryName } from "./artifact-facts.ts";
 import { DigestList, TagList } from "./artifact-lists.tsx";
@@ -63,6 +64,7 @@ function Repository({ repository }: { readonly repository: ApiRepository }): Rea
         description={
           <Group gap="md">
             <span>{t("artifactCount", { count: artifacts, number: number(artifacts) })}</span>
+            <RepositorySize name={name} />
             <span>{t("pullCount", { count: pulls, number: number(pulls) })}</span>
             <span>
               {t("updated")} <Time value={repository.update_time} />

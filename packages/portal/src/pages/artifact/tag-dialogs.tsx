@@ -1,4 +1,4 @@
-// Adds tags to an artifact, and removes one.
+// Adds tags to an artifact, and removes tags.
 
 import { TextInput } from "@mantine/core";
 import { type ReactNode, useRef, useState } from "react";
@@ -7,11 +7,12 @@ import { notify } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { restoreEntry, rollBack } from "../undo/outcomes.tsx";
+import { restoreEntry, rollBack, type Undo, undoAll } from "../undo/outcomes.tsx";
 import { usePeriod } from "../undo/period.tsx";
 import { offerUndo } from "../undo/undo-offer.tsx";
 import { parseTags, shortDigest } from "./artifact-facts.ts";
 import { type ArtifactDialogProps, artifactTarget } from "./artifact-queries.ts";
+import type { BatchDialogProps, TagRow } from "./batches.ts";
 import { useText } from "./messages.ts";
 
 export function AddTagDialog({ repository, artifact, onClose }: ArtifactDialogProps): ReactNode {
@@ -61,34 +62,46 @@ export function AddTagDialog({ repository, artifact, onClose }: ArtifactDialogPr
   );
 }
 
-export function RemoveTagDialog(props: ArtifactDialogProps & { readonly tag: string }): ReactNode {
-  const { repository, artifact, tag, onClose } = props;
+export function RemoveTagDialog({
+  repository,
+  batch,
+  onClose,
+}: BatchDialogProps<TagRow>): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const target = artifactTarget(repository, artifact.digest) + path`/tags/${tag}`;
   const { project } = useProject();
   const hasBin = Boolean(usePeriod().data?.retention_seconds);
   // A rollback needs no recycle bin, but would leave the tag's entry in it.
-  const undo = (): Promise<void> =>
-    hasBin
-      ? restoreEntry(project.name, { repository, reference: tag })
-      : rollBack(repository, tag, { digest: artifact.digest, expected_digest: "" });
+  const undoOf =
+    ({ name, artifact }: TagRow): Undo =>
+    (report) =>
+      hasBin
+        ? restoreEntry(project.name, { repository, reference: name }, report)
+        : rollBack(repository, name, { digest: artifact.digest, expected_digest: "" }, report);
+  const namesOf = (rows: readonly TagRow[]): string => rows.map(({ name }) => name).join(", ");
   const submit = async (): Promise<void> => {
-    await request("DELETE", target);
-    if (project.registry_id) notify(t("tagRemoved", { tag }), "green");
-    else offerUndo(t("tagRemoved", { tag }), undo);
+    const removed = await batch.run(({ name, artifact }) =>
+      request("DELETE", artifactTarget(repository, artifact.digest) + path`/tags/${name}`),
+    );
+    const message = t("tagRemoved", { tag: namesOf(removed), count: removed.length });
+    if (project.registry_id) notify(message, "green");
+    else offerUndo(message, undoAll(removed.map(undoOf)));
   };
+  const [first, second] = batch.rows;
   return (
     <ConfirmDialog
-      title={t("removeTag")}
+      title={t("removeTags", { count: batch.rows.length })}
       submitLabel={common("remove")}
       submit={submit}
+      onDone={onClose}
       onClose={onClose}
     >
-      {t("removeTagWarning", {
-        name: `${repository}:${tag}`,
-        digest: shortDigest(artifact.digest),
-      })}{" "}
+      {first && !second
+        ? t("removeTagWarning", {
+            name: `${repository}:${first.name}`,
+            digest: shortDigest(first.artifact.digest),
+          })
+        : t("removeTagsWarning", { tags: namesOf(batch.rows) })}{" "}
       {!project.registry_id && t("removeTagUndo")}
     </ConfirmDialog>
   );

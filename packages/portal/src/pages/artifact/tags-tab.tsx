@@ -10,6 +10,7 @@ import { useProject, useSession } from "../../api/session.ts";
 import { CopyButton } from "../../components/code.tsx";
 import { DataTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
+import { batchOf } from "../../components/selection.ts";
 import { EmptyState } from "../../components/states.tsx";
 import { Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -86,7 +87,11 @@ export function TagsTab(props: ArtifactProps): ReactNode {
         ]}
       />
       {removing !== null && (
-        <RemoveTagDialog {...props} tag={removing} onClose={() => setRemoving(null)} />
+        <RemoveTagDialog
+          repository={repository}
+          batch={batchOf({ name: removing, artifact })}
+          onClose={() => setRemoving(null)}
+        />
       )}
     </>
   );

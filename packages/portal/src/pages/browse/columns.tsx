@@ -79,6 +79,7 @@ export function useRepositoryColumns(): Column<ApiRepository>[] {
     {
       title: t("artifacts"),
       sort: "artifact_count",
+      visibleFrom: "sm",
       align: "right",
       cell: (repository) => number(repository.artifact_count),
     },

@@ -13,15 +13,23 @@ import { Section } from "../../components/page.tsx";
 import { EmptyState, LoadingState } from "../../components/states.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { ArtifactResults } from "./artifact-results.tsx";
 import { NameLink, useProjectColumns, useRepositoryColumns } from "./columns.tsx";
 import { useText } from "./search-messages.ts";
+import type { ArtifactQuery } from "./search-query.ts";
 
 interface Matches<Row> {
   readonly list: ListState;
   readonly query: UseQueryResult<Page<Row>>;
 }
 
-export function NameResults({ text }: { readonly text: string }): ReactNode {
+export function NameResults({
+  text,
+  artifacts,
+}: {
+  text: string;
+  artifacts?: ArtifactQuery;
+}): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { isAdmin } = useSession();
@@ -47,9 +55,9 @@ export function NameResults({ text }: { readonly text: string }): ReactNode {
 
   const queries = [projects.query, repositories.query, users.query];
   if (queries.some((query) => query.isLoading)) return <LoadingState />;
-  if (!queries.some(hasContent)) {
-    return <EmptyState icon={SearchX} title={t("nothing")} hint={t("startHint")} />;
-  }
+  const empty = !queries.some(hasContent) && (
+    <EmptyState icon={SearchX} title={t("nothing")} hint={t("startHint")} />
+  );
   return (
     <>
       <Group
@@ -64,6 +72,7 @@ export function NameResults({ text }: { readonly text: string }): ReactNode {
         columns={repositoryColumns}
         rowKey={(it) => it.name}
       />
+      {artifacts ? <ArtifactResults query={artifacts} empty={empty} /> : empty}
       <Group title={t("users")} {...users} columns={userColumns} rowKey={(it) => it.username} />
     </>
   );

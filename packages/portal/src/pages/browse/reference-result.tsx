@@ -49,6 +49,12 @@ async function resolve({ repositories, tag, digest }: ReferenceQuery): Promise<R
   for (const name of repositories) {
     const found = await getJson<ApiRepository[]>("/repositories", { query: { q: `name=${name}` } });
     if (found.length === 0) continue;
+    if (digest !== null && !/:(.{64}){1,2}$/.test(digest)) {
+      return {
+        type: "found",
+        link: `/search?${new URLSearchParams({ q: `${digest} in:${name}` })}`,
+      };
+    }
     if (digest !== null) return { type: "found", link: artifactLink(name, digest) };
     if (tag === null) return { type: "found", link: repositoryLink(name) };
     const [project = "", ...rest] = name.split("/");

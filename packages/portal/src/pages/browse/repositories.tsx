@@ -2,25 +2,28 @@
 
 import "./key-figures.css";
 import { Badge, Box, Button, Menu, Progress, Text } from "@mantine/core";
+import { selects } from "@sampan/registry/doublestar";
 import type { ApiProjectSummary, ApiRepository } from "@sampan/registry/schema";
 import { Package, Terminal, Trash2 } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, repositoryPath } from "../../api/client.ts";
+import { path } from "../../api/client.ts";
 import { useJson, usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { DataTable } from "../../components/data-table.tsx";
 import { Dialog } from "../../components/dialogs.tsx";
 import { contains, useListState } from "../../components/list-state.ts";
 import { Stat } from "../../components/page.tsx";
+import { batchOf, useSelection } from "../../components/selection.ts";
 import { EmptyState } from "../../components/states.tsx";
 import { RowMenu, Toolbar } from "../../components/toolbar.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { DeletionDialog } from "../undo/deletion-dialog.tsx";
-import { restoreRepository } from "../undo/outcomes.tsx";
+import { nameInProject } from "../artifact/artifact-queries.ts";
 import { useRepositoryColumns } from "./columns.tsx";
+import { DeleteRepositoriesDialog } from "./delete-repositories.tsx";
 import { Instructions } from "./instructions.tsx";
 import { useText } from "./messages.ts";
+import { RepositorySize } from "./repository-size.tsx";
 import { VirtualProject } from "./virtual-project.tsx";
 
 export function RepositoriesPage(): ReactNode {
@@ -39,7 +42,14 @@ function Repositories(): ReactNode {
     pollWhile: ({ total }) => total === 0 && list.search === "",
   });
   const columns = useRepositoryColumns();
-  const [deleted, setDeleted] = useState<ApiRepository | null>(null);
+  const limit = useProject().limitOf("repository:delete");
+  const selection = useSelection(repositories, {
+    nameOf: ({ name }) => name,
+    canSelect: ({ name }) =>
+      limit?.some((pattern) => selects({ pattern, excludes: false })(nameInProject(name))) ?? true,
+  });
+  const [deleted, setDeleted] = useState<ApiRepository | "selected" | null>(null);
+  if (deleted === "selected" && selection.rows.length === 0) setDeleted(null);
   const [isHelpOpen, setHelpOpen] = useState(false);
   const isProxy = Boolean(project.registry_id);
   const hasInstructions = isProxy || can("repository:push");
@@ -95,16 +105,35 @@ function Repositories(): ReactNode {
         query={repositories}
         list={list}
         columns={[
-          ...columns,
+          ...columns.slice(0, 2),
+          can("artifact:list") && {
+            title: common("size"),
+            align: "right",
+            cell: ({ name }) => <RepositorySize name={name} />,
+          },
+          can("repository:delete") &&
+            !limit && {
+              title: t("reclaimable"),
+              align: "right",
+              visibleFrom: "sm",
+              cell: ({ name }) => <RepositorySize name={name} field="reclaimable_size" />,
+            },
+          ...columns.slice(2),
           can("repository:delete") && {
             title: common("actions"),
             align: "right",
-            width: 90,
+            width: 1,
             cell: actionsCell,
           },
         ]}
         rowKey={({ name }) => name}
         empty={empty}
+        selection={can("repository:delete") ? selection : undefined}
+        actions={
+          <Button variant="default" size="xs" c="red" onClick={() => setDeleted("selected")}>
+            {t("deleteRepository", { count: selection.rows.length })}
+          </Button>
+        }
       />
       {isHelpOpen && (
         <Dialog title={helpTitle} size="lg" onClose={() => setHelpOpen(false)}>
@@ -112,15 +141,10 @@ function Repositories(): ReactNode {
         </Dialog>
       )}
       {deleted && (
-        <DeletionDialog
-          title={t("deleteRepository")}
-          target={repositoryPath(project.name, deleted.name.slice(project.name.length + 1))}
-          undo={deleted.artifact_count > 0 ? () => restoreRepository(deleted.name) : null}
-          success={t("repositoryDeleted")}
+        <DeleteRepositoriesDialog
+          batch={deleted === "selected" ? selection : batchOf(deleted)}
           onClose={() => setDeleted(null)}
-        >
-          {t("deleteWarning", { name: deleted.name, count: deleted.artifact_count })}
-        </DeletionDialog>
+        />
       )}
     </>
   );

@@ -15,7 +15,7 @@ import { packageSearchLink, parseSearch, searchCharsMax } from "./search-query.t
 const typingPauseMs = 150;
 const submitLabels = {
   name: "searchFor",
-  digest: "searchFor",
+  artifact: "searchFor",
   reference: "open",
   package: "containing",
   vulnerability: "affectedBy",

@@ -6,7 +6,7 @@ export const { useText } = defineMessages(
   "search",
   {
     search: "Search",
-    placeholder: "Search projects, images, packages or CVEs",
+    placeholder: "Search names, tags, digests, labels, packages or CVEs",
     suggestions: "Suggestions",
     project: "Project",
     repository: "Repository",
@@ -16,7 +16,7 @@ export const { useText } = defineMessages(
     resultsFor: "Results for “{{text}}”",
     start: "Search the registry",
     startHint:
-      "Type part of a name, paste an image reference or a pull command, " +
+      "Type part of a name, tag or label, paste a digest, an image reference or a pull command, " +
       "or enter a CVE id or a package such as log4j-core <2.17.1.",
     nothing: "Nothing found",
     projects: "Projects",
@@ -26,8 +26,16 @@ export const { useText } = defineMessages(
     fullName: "Full name",
     noRepository: "The repository {{name}} does not exist, or you cannot see it.",
     noTag: "The repository {{name}} has no tag {{tag}}.",
-    digestHint:
-      "To open an artifact by digest, include its repository: project/repository@sha256:…",
+    artifacts: "Artifacts",
+    pushed: "Pushed",
+    match: "Found by",
+    "match-tag": "Tag",
+    "match-digest": "Digest",
+    "match-blob": "Layer or image ID",
+    "match-label": "Label {{value}}",
+    searchIncomplete:
+      "The search stopped early, so more artifacts may match. " +
+      "Type a longer text, or add in:PROJECT or in:PROJECT/REPOSITORY.",
     image: "Image",
     severity: "Severity",
     package: "Package",
@@ -53,7 +61,7 @@ export const { useText } = defineMessages(
   },
   {
     search: "搜索",
-    placeholder: "搜索项目、镜像、组件或 CVE",
+    placeholder: "搜索名称、Tag、摘要、标签、组件或 CVE",
     suggestions: "搜索建议",
     project: "项目",
     repository: "镜像仓库",
@@ -63,7 +71,7 @@ export const { useText } = defineMessages(
     resultsFor: "“{{text}}”的搜索结果",
     start: "搜索仓库",
     startHint:
-      "输入名称的一部分、粘贴镜像引用或拉取命令，或输入 CVE 编号或组件（例如 log4j-core <2.17.1）。",
+      "输入名称、Tag 或标签的一部分，粘贴摘要、镜像引用或拉取命令，或输入 CVE 编号或组件（例如 log4j-core <2.17.1）。",
     nothing: "未找到结果",
     projects: "项目",
     repositories: "镜像仓库",
@@ -72,7 +80,15 @@ export const { useText } = defineMessages(
     fullName: "全名",
     noRepository: "镜像仓库 {{name}} 不存在，或您无权查看。",
     noTag: "镜像仓库 {{name}} 中没有 Tag {{tag}}。",
-    digestHint: "如需按摘要打开制品，请同时提供镜像仓库：project/repository@sha256:…",
+    artifacts: "制品",
+    pushed: "推送时间",
+    match: "匹配项",
+    "match-tag": "Tag",
+    "match-digest": "摘要",
+    "match-blob": "层或镜像 ID",
+    "match-label": "标签 {{value}}",
+    searchIncomplete:
+      "搜索提前结束，可能还有更多匹配的制品。请输入更长的文本，或添加 in:项目 或 in:项目/镜像仓库。",
     image: "镜像",
     severity: "严重程度",
     package: "组件",

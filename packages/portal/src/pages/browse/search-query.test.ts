@@ -40,7 +40,7 @@ test("other text is a vulnerability id, a package, a digest or part of a name", 
     "pkg:npm/lodash": "package pkg:npm/lodash",
     "package: golang.org/x/net": "package golang.org/x/net",
     "go-2024": "name go-2024",
-    [digest]: `digest ${digest}`,
+    [digest]: `artifact ${digest}`,
     "shop/ap": "name shop/ap",
     "docker pull nginx:1.27": "name nginx",
     "ann@example.com": "name ann@example.com",
@@ -48,4 +48,17 @@ test("other text is a vulnerability id, a package, a digest or part of a name", 
     ["a".repeat(5_000)]: `name ${"a".repeat(255)}`,
   };
   for (const [text, meaning] of Object.entries(expected)) assert.equal(describe(text), meaning);
+});
+
+test("a text can name the kind of match and the place to search", () => {
+  const expected = {
+    "1.27": { q: "1.27" },
+    "docker pull nginx:1.27": { q: "1.27", repository: "nginx" },
+    "Label: release 2": { q: "release 2", by: "label" },
+    "in:Shop tag:RC-2024": { q: "RC-2024", by: "tag", project: "shop" },
+    "4f4f4f4 in:shop/api": { q: "4f4f4f4", project: "shop", repository: "shop/api" },
+  };
+  for (const [text, query] of Object.entries(expected)) {
+    assert.deepEqual(JSON.parse(JSON.stringify(parseSearch(text))).artifacts, query);
+  }
 });

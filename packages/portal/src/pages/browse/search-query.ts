@@ -1,5 +1,5 @@
 // Decides what the text in the search box is: a vulnerability id, a package, an image reference, or
-// part of a name.
+// part of a name, tag, digest or label.
 
 export interface ReferenceQuery {
   readonly type: "reference";
@@ -11,8 +11,17 @@ export interface ReferenceQuery {
   readonly digest: string | null;
 }
 
+/** The parameters of the API's search for artifacts. */
+export interface ArtifactQuery {
+  readonly q: string;
+  readonly by?: string;
+  readonly project?: string;
+  readonly repository?: string;
+}
+
 export type SearchQuery =
-  | { readonly type: "name" | "package" | "vulnerability" | "digest"; readonly text: string }
+  | { readonly type: "package" | "vulnerability"; readonly text: string }
+  | { readonly type: "name" | "artifact"; readonly text: string; readonly artifacts: ArtifactQuery }
   | ReferenceQuery;
 
 export const searchCharsMax = 1_000;
@@ -39,6 +48,8 @@ export function parseSearch(input: string): SearchQuery {
   const text = input.slice(0, searchCharsMax).trim();
   const explicit = /^package[:：]\s*(.+)/is.exec(text)?.[1];
   if (explicit !== undefined) return { type: "package", text: explicit };
+  const artifacts = parseArtifactQuery(text);
+  if (artifacts !== null) return { type: "artifact", text, artifacts };
   const id = vulnerabilityId.exec(text)?.[1];
   if (id !== undefined) {
     return {
@@ -47,7 +58,6 @@ export function parseSearch(input: string): SearchQuery {
     };
   }
   if (advisoryId.test(text)) return { type: "vulnerability", text };
-  if (/^@?sha(?:256|512):[a-f0-9]+$/i.test(text)) return { type: "digest", text };
   if (packageForm.test(text)) return { type: "package", text };
 
   const words = text
@@ -64,7 +74,24 @@ export function parseSearch(input: string): SearchQuery {
   const name = text
     .replace(/^\w+ pull\s+/, "")
     .replace(/[:@]\S*$/, (end) => (isEmail(text) ? end : ""));
-  return { type: "name", text: (name || text).slice(0, nameCharsMax) };
+  const part = (name || text).slice(0, nameCharsMax);
+  const [, , , tag, digest] = referenceForm.exec(text) ?? [];
+  const q = (digest ?? tag)?.slice(0, nameCharsMax);
+  return { type: "name", text: part, artifacts: q ? { q, repository: part } : { q: part } };
+}
+
+/** Recognizes a digest, and a text with `tag:`, `label:`, `digest:` or `in:PROJECT[/REPOSITORY]`. */
+function parseArtifactQuery(text: string): ArtifactQuery | null {
+  const [term = "", repository, project] = /(?:^|\s)in[:：]\s*(([^\s/]+)\S*)/i.exec(text) ?? [];
+  const [, by, q = ""] =
+    /^(?:(tag|label|digest)[:：]\s*)?(.*)$/is.exec(text.replace(term, "").trim()) ?? [];
+  if (q === "" || !(by || project || /^@?sha(?:256|512):/i.test(q))) return null;
+  return {
+    q: q.slice(0, nameCharsMax),
+    by: by?.toLowerCase(),
+    project: project?.toLowerCase(),
+    repository: repository === project ? undefined : repository,
+  };
 }
 
 function isEmail(text: string): boolean {

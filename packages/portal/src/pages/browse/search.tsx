@@ -9,6 +9,7 @@ import { PageHeader } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
 import { signInLink } from "../../links.ts";
 import { AffectedImages } from "./affected-images.tsx";
+import { ArtifactResults } from "./artifact-results.tsx";
 import { NameResults } from "./name-results.tsx";
 import { PackageImages } from "./package-images.tsx";
 import { ReferenceResult } from "./reference-result.tsx";
@@ -48,6 +49,10 @@ export function SearchPage(): ReactNode {
         }
       />
       <Stack gap="lg" key={query.text}>
+        {/* A tag or label such as JIRA-1234 or "release 2" also reads as an advisory or a package. */}
+        {query.type in summaries && query.text === typed.trim() && (
+          <ArtifactResults query={{ q: query.text.slice(0, 255) }} empty={null} />
+        )}
         <Results query={query} />
       </Stack>
     </>
@@ -62,11 +67,16 @@ function Results({ query }: { readonly query: SearchQuery }): ReactNode {
     return <EmptyState icon={Search} title={t("start")} hint={t("startHint")} />;
   switch (query.type) {
     case "name":
-      return <NameResults text={query.text} />;
+      return <NameResults text={query.text} artifacts={query.artifacts} />;
     case "reference":
       return <ReferenceResult reference={query} />;
-    case "digest":
-      return <EmptyState icon={SearchX} title={t("nothing")} hint={t("digestHint")} />;
+    case "artifact":
+      return (
+        <ArtifactResults
+          query={query.artifacts}
+          empty={<EmptyState icon={SearchX} title={t("nothing")} />}
+        />
+      );
     case "package":
     case "vulnerability":
       if (user !== null || isAdmin) {

@@ -107,13 +107,15 @@ export const { useText } = defineMessages(
     keepDeleted: "Keep serving tags that the upstream has deleted",
     referrers: "List the upstream's referrers, such as signatures and SBOMs",
     deleteProject: "Delete project",
-    deleteHint: "This project has no repositories, so you can delete it.",
-    deleteBlocked_one: "This project still has {{count}} repository. Delete it first.",
-    deleteBlocked_other: "This project still has {{count}} repositories. Delete them first.",
-    showRepositories: "Show repositories",
     deleteProjectWarning:
       "This deletes {{name}} with its memberships, robots, labels, immutability rules, " +
       "security policies and settings.",
+    deleteHint: "Deletes the project with all its repositories.",
+    deleteBlocked: "The project cannot be deleted: {{reason}}.",
+    deleteContents_one: "It also deletes {{count}} repository with all its artifacts.",
+    deleteContents_other: "It also deletes {{count}} repositories with all their artifacts.",
+    contentsSize: "They use {{size}}.",
+    typeName: "Type {{name}} to confirm",
     projectDeleted: "Project deleted",
   },
   {
@@ -205,11 +207,13 @@ export const { useText } = defineMessages(
     keepDeleted: "上游删除 Tag 后继续提供缓存",
     referrers: "列出上游的关联制品，例如签名和 SBOM",
     deleteProject: "删除项目",
-    deleteHint: "此项目没有仓库，可以删除。",
-    deleteBlocked: "此项目还有 {{count}} 个仓库，请先删除。",
-    showRepositories: "查看仓库",
     deleteProjectWarning:
       "将删除 {{name}} 及其成员身份、机器人账户、标签、不可变规则、安全策略和配置。",
+    deleteHint: "删除项目及其所有镜像仓库。",
+    deleteBlocked: "无法删除项目：{{reason}}。",
+    deleteContents: "同时将删除 {{count}} 个镜像仓库及其所有制品。",
+    contentsSize: "共占用 {{size}}。",
+    typeName: "输入 {{name}} 以确认",
     projectDeleted: "项目已删除",
   },
 );

@@ -1,22 +1,17 @@
 // A project's settings: visibility, quota, proxy cache and deletion.
 
-import { Anchor, Button, Stack, Text } from "@mantine/core";
+import { Button, Stack, Text } from "@mantine/core";
 import type { ApiProjectSummary } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { Link } from "react-router";
 import { path, request } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
-import { useProject, useSession } from "../../api/session.ts";
+import { useProject } from "../../api/session.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { Section } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { projectLink } from "../../links.ts";
-import { DeletionDialog } from "../undo/deletion-dialog.tsx";
-import { useText as useUndoText } from "../undo/messages.ts";
-import { restoreProject } from "../undo/outcomes.tsx";
 import { PeriodSection } from "../undo/period.tsx";
-import { useLeaveProject } from "./leave-project.ts";
+import { DeleteSection } from "./delete-section.tsx";
 import { useText } from "./messages.ts";
 import { ProxySection } from "./proxy-section.tsx";
 import { QuotaSection } from "./quota-section.tsx";
@@ -28,7 +23,7 @@ export function ProjectSettingsPage(): ReactNode {
   return (
     <Stack maw={860}>
       <Loaded query={summary}>
-        {({ quota, registry, repo_count: repositories }) => (
+        {({ quota, registry }) => (
           <>
             <VisibilitySection />
             {isVirtual && <VirtualSection />}
@@ -38,7 +33,7 @@ export function ProjectSettingsPage(): ReactNode {
             {registry && <ProxySection upstream={registry} />}
             {registry && <MirrorSection />}
             {!registry && !isVirtual && <PeriodSection />}
-            <DeleteSection repositories={repositories} />
+            <DeleteSection />
           </>
         )}
       </Loaded>
@@ -75,51 +70,6 @@ function VisibilitySection(): ReactNode {
         >
           {t(`${change}Warning`, { name })}
         </ConfirmDialog>
-      )}
-    </Section>
-  );
-}
-
-function DeleteSection({ repositories }: { repositories: number }): ReactNode {
-  const t = useText();
-  const undoText = useUndoText();
-  const { isAdmin } = useSession();
-  const { name, project_id: id } = useProject().project;
-  const leave = useLeaveProject();
-  const [isAsking, setAsking] = useState(false);
-  return (
-    <Section
-      title={t("deleteProject")}
-      actions={
-        <Button color="red.9" disabled={repositories > 0} onClick={() => setAsking(true)}>
-          {t("deleteProject")}
-        </Button>
-      }
-    >
-      <Text size="sm">
-        {repositories === 0 ? (
-          t("deleteHint")
-        ) : (
-          <>
-            {t("deleteBlocked", { count: repositories })}{" "}
-            <Anchor component={Link} to={projectLink(name)} underline="always">
-              {t("showRepositories")}
-            </Anchor>
-          </>
-        )}
-      </Text>
-      {isAsking && (
-        <DeletionDialog
-          title={t("deleteProject")}
-          target={path`/projects/${name}`}
-          success={t("projectDeleted")}
-          undo={isAdmin ? () => restoreProject(id) : null}
-          undoNote={undoText("projectRestoreHint")}
-          onDeleted={leave}
-          onClose={() => setAsking(false)}
-        >
-          {t("deleteProjectWarning", { name })}
-        </DeletionDialog>
       )}
     </Section>
   );

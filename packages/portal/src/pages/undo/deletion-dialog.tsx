@@ -1,32 +1,40 @@
-// Asks before deleting an artifact, a repository or a project, and states whether that can be undone.
+// Asks before deleting artifacts, repositories or a project, and states whether that can be undone.
 
 import { Checkbox, Stack, Text } from "@mantine/core";
+import type { ApiHeldBlob, ApiPurged } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
+import { type Query, request } from "../../api/client.ts";
 import { notify } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { ConfirmDialog, type DialogProps } from "../../components/dialogs.tsx";
+import type { Batch } from "../../components/selection.ts";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { artifactTarget } from "../artifact/artifact-queries.ts";
 import { useText } from "./messages.ts";
-import { purge } from "./outcomes.tsx";
+import { reportPurges, sendPurge, type Undo, undoAll } from "./outcomes.tsx";
 import { PeriodNote, usePeriod } from "./period.tsx";
 import { offerUndo } from "./undo-offer.tsx";
 
-export interface DeletionDialogProps extends DialogProps {
-  /** The API path of what is deleted. */
-  readonly target: string;
-  readonly success: string;
+export interface DeletionDialogProps<Row> extends DialogProps {
+  readonly batch: Batch<Row>;
+  /** Rows of a lower rank are deleted first. */
+  readonly rank?: (row: Row) => number;
+  /** Returns the API path of what is deleted. */
+  readonly targetOf: (row: Row) => string;
+  readonly query?: Query;
+  readonly success: (count: number) => string;
   readonly isDisabled?: boolean;
-  /** Null if the user may not undo the deletion. */
-  readonly undo: (() => Promise<void>) | null;
+  /** Returns null if the user may not undo the deletion. */
+  readonly undoOf: (row: Row) => Undo | null;
   /** The limits of an undo. */
   readonly undoNote?: string;
   /** Runs before the page's data is reloaded. */
-  readonly onDeleted?: () => void | Promise<void>;
+  readonly onDeleted?: (rows: readonly Row[]) => void | Promise<void>;
 }
 
-export function DeletionDialog(props: DeletionDialogProps): ReactNode {
-  const { title, target, success, undo, undoNote, onDeleted, onClose } = props;
+export function DeletionDialog<Row>(props: DeletionDialogProps<Row>): ReactNode {
+  const { title, batch, rank, targetOf, query, success, undoOf, undoNote, onDeleted, onClose } =
+    props;
   const t = useText();
   const common = useCommonText();
   const { can } = useProject();
@@ -34,10 +42,25 @@ export function DeletionDialog(props: DeletionDialogProps): ReactNode {
   const [isPermanent, setPermanent] = useState(false);
   const isKept = Boolean(period.data?.retention_seconds) && !isPermanent;
   const submit = async (): Promise<void> => {
-    await (isPermanent ? purge(target, { permanent: true }) : request("DELETE", target));
-    await onDeleted?.();
-    if (isKept && undo !== null) offerUndo(success, undo);
-    else if (!isPermanent) notify(success, "green");
+    const purges: ApiPurged[] = [];
+    const remove = async (row: Row): Promise<void> => {
+      if (isPermanent) purges.push(await sendPurge(targetOf(row), { ...query, permanent: true }));
+      else await request("DELETE", targetOf(row), { query });
+    };
+    const deleted = await batch.run(remove, rank);
+    await onDeleted?.(deleted);
+    const count = deleted.length;
+    const undos = deleted.flatMap((row) => undoOf(row) ?? []);
+    const isGone = ({ repository, manifest }: ApiHeldBlob): boolean =>
+      repository !== null &&
+      deleted
+        .slice(1)
+        .some((row) =>
+          `${artifactTarget(repository, manifest ?? "")}/`.startsWith(`${targetOf(row)}/`),
+        );
+    if (isPermanent) reportPurges(purges, isGone);
+    else if (isKept && undos.length > 0) offerUndo(success(count), undoAll(undos));
+    else notify(success(count), "green");
   };
   return (
     <ConfirmDialog
@@ -46,6 +69,8 @@ export function DeletionDialog(props: DeletionDialogProps): ReactNode {
       // A cached period could promise an undo after the bin was turned off.
       isDisabled={props.isDisabled || !period.isFetchedAfterMount}
       submit={submit}
+      // Cancel is disabled meanwhile, because it would not stop the deletion.
+      onDone={onClose}
       onClose={onClose}
     >
       <Stack gap="sm">

@@ -3,6 +3,7 @@
 import { List, Text } from "@mantine/core";
 import type {
   ApiEntryRestore,
+  ApiHeldBlob,
   ApiPurged,
   ApiRestored,
   ApiRestoredProject,
@@ -18,7 +19,7 @@ import {
   type Query,
   request,
 } from "../../api/client.ts";
-import { notify } from "../../api/queries.ts";
+import { describeError, notify } from "../../api/queries.ts";
 import { isUnfinished } from "../../components/values.tsx";
 import { shortDigest } from "../artifact/artifact-facts.ts";
 import { repositoryTarget } from "../artifact/artifact-queries.ts";
@@ -27,8 +28,11 @@ import { text } from "./messages.ts";
 const notesShownMax = 5;
 const jobPollMs = 500;
 
+/** `report` gets the outcome, which is otherwise shown in a notification. */
+export type Undo = (report?: typeof showOutcome) => Promise<void>;
+
 /** A notification with notes stays until the user closes it. */
-function report(message: string, notes: readonly string[]): void {
+function showOutcome(message: string, notes: readonly string[]): void {
   const distinct = [...new Set(notes)];
   const more = distinct.length - notesShownMax;
   const details = (
@@ -48,11 +52,35 @@ function report(message: string, notes: readonly string[]): void {
   else notify(details, "yellow");
 }
 
+/** Undoes deletions, the last one first, with one notification. Another call retries those that failed. */
+export function undoAll(undos: readonly Undo[]): () => Promise<void> {
+  const left = new Set([...undos].reverse());
+  return async () => {
+    if (undos.length === 1) return undos[0]?.();
+    const notes: string[] = [];
+    const errors = new Set<string>();
+    for (const undo of left) {
+      await undo((message, own) => notes.push(...own.map((note) => `${message}: ${note}`))).then(
+        () => left.delete(undo),
+        (error) => errors.add(describeError(error)),
+      );
+    }
+    const summary = text("restoredMany", { done: undos.length - left.size, total: undos.length });
+    if (notes.length > 0) showOutcome(text("undoneWithNotes"), notes);
+    if (left.size > 0) throw new Error(`${summary}: ${[...errors].join("; ")}`);
+    if (notes.length === 0) notify(summary, "green");
+  };
+}
+
 export function conflictText({ tag, digest }: ApiRestored["conflicts"][number]): string {
   return text("conflict", { tag, digest: shortDigest(digest) });
 }
 
-export async function restoreEntry(project: string, entry: ApiEntryRestore): Promise<void> {
+export async function restoreEntry(
+  project: string,
+  entry: ApiEntryRestore,
+  report = showOutcome,
+): Promise<void> {
   const { repository, digest, tags, conflicts, warnings } = await postJson<ApiRestored>(
     path`/projects/${project}/trash/restore`,
     entry,
@@ -65,14 +93,15 @@ export async function rollBack(
   repository: string,
   tag: string,
   to: TagRollbackRequest,
+  report = showOutcome,
 ): Promise<void> {
   const target = repositoryTarget(repository) + path`/tags/${tag}/rollback`;
   const { digest, warnings = [] } = await postJson<TagRollback>(target, to);
   report(text("rolledBack", { tag, digest: shortDigest(digest) }), warnings);
 }
 
-export async function restoreRepository(repository: string): Promise<void> {
-  await reportJob(repository, await postJson("/restores", { repository }), []);
+export async function restoreRepository(repository: string, report = showOutcome): Promise<void> {
+  await reportJob(repository, await postJson("/restores", { repository }), [], report);
 }
 
 export async function restoreProject(id: number): Promise<void> {
@@ -87,6 +116,7 @@ async function reportJob(
   name: string,
   started: ApiRestoreJob,
   warnings: readonly string[],
+  report = showOutcome,
 ): Promise<void> {
   let job = started;
   while (isUnfinished(job.status)) {
@@ -99,17 +129,35 @@ async function reportJob(
   else report(text("partlyRestored", { name }), [text("seeJob", { id: job.id }), ...notes]);
 }
 
-/** A leaked secret may be in a layer that stays, so the notification names what uses it. */
+export async function sendPurge(target: string, query?: Query): Promise<ApiPurged> {
+  return (await request("DELETE", target, { query })).json();
+}
+
 export async function purge(target: string, query?: Query): Promise<void> {
-  const purged: ApiPurged = await (await request("DELETE", target, { query })).json();
-  const holders = purged.held.map(({ holder, repository, manifest }) =>
+  reportPurges([await sendPurge(target, query)]);
+}
+
+/**
+ * A leaked secret may be in a layer that stays, so the notification names what uses it. `isGone` recognizes
+ * the holders that a later one of these purges has deleted.
+ */
+export function reportPurges(
+  purges: readonly ApiPurged[],
+  isGone = (_: ApiHeldBlob) => false,
+): void {
+  const held = purges.flatMap((each) => each.held).filter((blob) => !isGone(blob));
+  const unlisted = Math.max(...purges.map((each) => each.held_count - each.held.length));
+  const count = new Set(held.map(({ digest }) => digest)).size + unlisted;
+  const holders = held.map(({ holder, repository, manifest }) =>
     repository === null
       ? text("heldElsewhere")
       : text(`held-${holder}`, {
           name: repository + (manifest ? `@${shortDigest(manifest)}` : ""),
         }),
   );
-  const message =
-    holders.length === 0 ? text("purged") : text("purgedButHeld", { count: purged.held_count });
-  report(message, purged.complete ? holders : [text("notAllChecked"), ...holders]);
+  const message = count === 0 ? text("purged") : text("purgedButHeld", { count });
+  showOutcome(
+    message,
+    purges.every(({ complete }) => complete) ? holders : [text("notAllChecked"), ...holders],
+  );
 }

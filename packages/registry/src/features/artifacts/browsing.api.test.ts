@@ -15,7 +15,7 @@ import {
   uploadBlobs,
   value,
 } from "../../meta/testing/meta-world.ts";
-import { type ApiArtifactSearch, sumRepositorySize } from "../../schema/index.ts";
+import { type ApiArtifactSearch, type ApiPurged, sumRepositorySize } from "../../schema/index.ts";
 import { condemnRepository } from "../projects/project-removal.store.ts";
 import { library } from "../retention/testing/retention-world.ts";
 import { checkApi, digestAt, presence, pushSigned } from "../trash/testing/restore-world.ts";
@@ -197,7 +197,8 @@ checkApi(
     deepEqual(await presence(store, all, app), [true]);
     ok(await digestAt(store, "v1", web));
 
-    equal((await must(`${deletion}&permanent=true`)).held_count, 2);
+    const { held }: ApiPurged = await must(`${deletion}&permanent=true`);
+    equal(held.filter(({ holder }) => holder === "artifact").length, 2);
     deepEqual(await must("GET /trash/projects"), []);
   },
 );

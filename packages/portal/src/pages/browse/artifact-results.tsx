@@ -1,0 +1,93 @@
+// The artifacts that a search finds by tag, digest or label.
+
+import { Alert, Badge, Text } from "@mantine/core";
+import type { ApiArtifactSearch, ApiFoundArtifact } from "@sampan/registry/schema";
+import { Tag } from "lucide-react";
+import type { ReactNode } from "react";
+import { useJson } from "../../api/queries.ts";
+import { LocalTable } from "../../components/data-table.tsx";
+import { useListState } from "../../components/list-state.ts";
+import { Section } from "../../components/page.tsx";
+import { Loaded } from "../../components/states.tsx";
+import { ShortDigest, Time, useFormats } from "../../components/values.tsx";
+import { useCommonText } from "../../i18n/shared-messages.ts";
+import { artifactLink } from "../../links.ts";
+import { NameLink } from "./columns.tsx";
+import { useText } from "./search-messages.ts";
+import type { ArtifactQuery } from "./search-query.ts";
+
+export function ArtifactResults({
+  query,
+  empty,
+}: {
+  query: ArtifactQuery;
+  empty: ReactNode;
+}): ReactNode {
+  const t = useText();
+  const common = useCommonText();
+  const { bytes, number } = useFormats();
+  const list = useListState({ prefix: "artifacts-" });
+  const found = useJson<ApiArtifactSearch>("/search/artifacts", {
+    query: { ...query, limit: 200 },
+  });
+  const name = ({
+    repository_name: repository,
+    digest,
+    tags: [tag, ...others],
+  }: ApiFoundArtifact): ReactNode => (
+    <>
+      <NameLink
+        icon={Tag}
+        name={tag ? `${repository}:${tag}` : repository}
+        to={artifactLink(repository, digest) + (tag ? `?tag=${tag}` : "")}
+      />
+      <Text size="xs" c="dimmed" pl={26} className="wrap-anywhere">
+        <ShortDigest digest={digest} /> {others.join(", ")}
+      </Text>
+    </>
+  );
+  return (
+    <Loaded query={found}>
+      {({ artifacts, complete }) =>
+        complete && artifacts.length === 0 ? (
+          empty
+        ) : (
+          <Section
+            bare
+            title={t("artifacts")}
+            actions={<Badge color="gray">{number(artifacts.length) + (complete ? "" : "+")}</Badge>}
+          >
+            {!complete && (
+              <Alert color="yellow" mb="sm">
+                {t("searchIncomplete")}
+              </Alert>
+            )}
+            <LocalTable
+              label={t("artifacts")}
+              rows={artifacts}
+              list={list}
+              rowKey={(row) => artifacts.indexOf(row)}
+              empty={null}
+              columns={[
+                { title: common("name"), cell: name },
+                { title: t("match"), cell: ({ match, value }) => t(`match-${match}`, { value }) },
+                {
+                  title: common("size"),
+                  align: "right",
+                  visibleFrom: "sm",
+                  cell: ({ size }) => bytes(size),
+                },
+                {
+                  title: t("pushed"),
+                  align: "right",
+                  visibleFrom: "sm",
+                  cell: (row) => <Time value={row.push_time} />,
+                },
+              ]}
+            />
+          </Section>
+        )
+      }
+    </Loaded>
+  );
+}

@@ -1,0 +1,55 @@
+// Asks before deleting repositories, and states what that frees.
+
+import { List } from "@mantine/core";
+import type { ApiRepository } from "@sampan/registry/schema";
+import type { ReactNode } from "react";
+import { flushSync } from "react-dom";
+import { path } from "../../api/client.ts";
+import { queryClient } from "../../api/queries.ts";
+import { useProject } from "../../api/session.ts";
+import type { Batch } from "../../components/selection.ts";
+import { repositoryTarget } from "../artifact/artifact-queries.ts";
+import { DeletionDialog } from "../undo/deletion-dialog.tsx";
+import { restoreRepository } from "../undo/outcomes.tsx";
+import { useText } from "./messages.ts";
+import { FreedNote } from "./repository-size.tsx";
+
+export function DeleteRepositoriesDialog({
+  batch,
+  onClose,
+}: {
+  batch: Batch<ApiRepository>;
+  onClose: () => void;
+}): ReactNode {
+  const t = useText();
+  const list = path`/projects/${useProject().project.name}/repositories`;
+  const count = batch.rows.length;
+  // The rows must be gone before the sizes are reloaded, which would fail with 404.
+  const forget = async (deleted: readonly ApiRepository[]): Promise<void> => {
+    await queryClient.refetchQueries({ queryKey: [list], type: "active" });
+    flushSync(onClose);
+    for (const { name } of deleted)
+      queryClient.removeQueries({ queryKey: [`${repositoryTarget(name)}/size`] });
+  };
+  return (
+    <DeletionDialog
+      title={t("deleteRepository", { count })}
+      batch={batch}
+      targetOf={({ name }) => repositoryTarget(name)}
+      undoOf={({ name, artifact_count }) =>
+        artifact_count > 0 ? (report) => restoreRepository(name, report) : null
+      }
+      success={(count) => t("repositoryDeleted", { count })}
+      onDeleted={forget}
+      onClose={onClose}
+    >
+      {t("deleteWarning")}
+      <List size="sm" mt={6}>
+        {batch.rows.map(({ name, artifact_count: count }) => (
+          <List.Item key={name}>{t("withArtifacts", { name, count })}</List.Item>
+        ))}
+      </List>
+      <FreedNote names={batch.rows.map(({ name }) => name)} />
+    </DeletionDialog>
+  );
+}

@@ -1,0 +1,68 @@
+// The size of a repository, and what deleting it would free. Sizes load after the list that shows them.
+
+import { Skeleton, Text } from "@mantine/core";
+import { type ApiRepositorySize, sumRepositorySize } from "@sampan/registry/schema";
+import { queryOptions, useQueries, useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { getJson } from "../../api/client.ts";
+import { describeError } from "../../api/queries.ts";
+import { useFormats } from "../../components/values.tsx";
+import { repositoryTarget } from "../artifact/artifact-queries.ts";
+import { useText } from "./messages.ts";
+
+/** Except before a deletion, a larger repository is shown with a lower bound. */
+const listedPartsMax = 25;
+/** The requests take turns, which leaves the browser's other connections free. */
+let lastRequest: Promise<unknown> = Promise.resolve();
+
+function sizeQuery(repository: string, partsMax?: number) {
+  const target = `${repositoryTarget(repository)}/size`;
+  return queryOptions({
+    queryKey: [target, partsMax],
+    queryFn: ({ signal }) =>
+      sumRepositorySize((cursor) => {
+        const part = lastRequest.then(() =>
+          getJson<ApiRepositorySize>(target, { query: { cursor }, signal }),
+        );
+        lastRequest = part.catch(() => null);
+        return part;
+      }, partsMax),
+    refetchOnWindowFocus: false,
+  });
+}
+
+export function RepositorySize({
+  name,
+  field = "size",
+}: {
+  name: string;
+  field?: "size" | "reclaimable_size";
+}): ReactNode {
+  const { bytes } = useFormats();
+  const { data, error, isPending } = useQuery(sizeQuery(name, listedPartsMax));
+  if (isPending)
+    return <Skeleton component="span" display="inline-block" h={12} w={48} aria-busy />;
+  const size = data?.[field];
+  if (size === undefined) return <span title={error ? describeError(error) : undefined}>—</span>;
+  return <span className="nowrap">{(data?.next ? "≥ " : "") + bytes(size)}</span>;
+}
+
+/** For several repositories it is a lower bound, because a layer that only they share counts as shared. */
+export function FreedNote({ names }: { names: readonly string[] }): ReactNode {
+  const t = useText();
+  const { bytes } = useFormats();
+  const sizes = useQueries({ queries: names.map((name) => ({ ...sizeQuery(name), gcTime: 0 })) });
+  if (sizes.some(({ isPending }) => isPending)) return <Skeleton h={40} mt="sm" aria-busy />;
+  if (sizes.some(({ data }) => data?.reclaimable_size === undefined)) return null;
+  const sum = (field: `${"reclaimable" | "shared" | "trash"}_size`): number =>
+    sizes.reduce((total, { data }) => total + (data?.[field] ?? 0), 0);
+  const [shared, trash] = [sum("shared_size"), sum("trash_size")];
+  const isExact = names.length === 1 || shared === 0;
+  return (
+    <Text inherit mt="sm">
+      {t(isExact ? "frees" : "freesAtLeast", { size: bytes(sum("reclaimable_size")) })}{" "}
+      {isExact && shared > 0 && t("sharedStays", { size: bytes(shared) })}{" "}
+      {trash > 0 && t("binKeeps", { size: bytes(trash) })}
+    </Text>
+  );
+}

@@ -1,0 +1,92 @@
+// Deletes a project. If it has repositories, the user must type its name.
+
+import { Alert, Button, Stack, Text, TextInput } from "@mantine/core";
+import type { ApiProjectDeletable, ApiProjectSummary } from "@sampan/registry/schema";
+import { type ReactNode, useState } from "react";
+import { path } from "../../api/client.ts";
+import { useJson } from "../../api/queries.ts";
+import { useProject, useSession } from "../../api/session.ts";
+import { Section } from "../../components/page.tsx";
+import { batchOf } from "../../components/selection.ts";
+import { useFormats } from "../../components/values.tsx";
+import { DeletionDialog } from "../undo/deletion-dialog.tsx";
+import { useText as useUndoText } from "../undo/messages.ts";
+import { restoreProject } from "../undo/outcomes.tsx";
+import { useLeaveProject } from "./leave-project.ts";
+import { useText } from "./messages.ts";
+
+export function DeleteSection(): ReactNode {
+  const t = useText();
+  const [isAsking, setAsking] = useState(false);
+  if (!useProject().can("project:delete")) return null;
+  return (
+    <Section
+      title={t("deleteProject")}
+      actions={
+        <Button color="red.9" onClick={() => setAsking(true)}>
+          {t("deleteProject")}
+        </Button>
+      }
+    >
+      <Text size="sm">{t("deleteHint")}</Text>
+      {isAsking && <DeleteDialog onClose={() => setAsking(false)} />}
+    </Section>
+  );
+}
+
+function DeleteDialog({ onClose }: { onClose: () => void }): ReactNode {
+  const t = useText();
+  const undoText = useUndoText();
+  const { bytes } = useFormats();
+  const { isAdmin } = useSession();
+  const { name, project_id: id } = useProject().project;
+  const leave = useLeaveProject();
+  const target = path`/projects/${name}`;
+  const summary = useJson<ApiProjectSummary>(`${target}/summary`).data;
+  const obstacle = useJson<ApiProjectDeletable>(`${target}/_deletable`, {
+    query: { recursive: true },
+  }).data?.message;
+  const count = summary?.repo_count ?? 0;
+  const [typed, setTyped] = useState("");
+  const isConfirmed = typed.trim() === name;
+  return (
+    <DeletionDialog
+      title={t("deleteProject")}
+      batch={batchOf(target)}
+      targetOf={() => target}
+      // Without the typed name, the registry refuses if a repository has appeared meanwhile.
+      query={{ recursive: isConfirmed }}
+      isDisabled={obstacle !== undefined || (count > 0 && !isConfirmed)}
+      success={() => t("projectDeleted")}
+      undoOf={() => (isAdmin ? () => restoreProject(id) : null)}
+      undoNote={undoText("projectRestoreHint")}
+      onDeleted={leave}
+      onClose={onClose}
+    >
+      <Stack gap="sm">
+        {t("deleteProjectWarning", { name })}
+        {count > 0 && (
+          <b>
+            {t("deleteContents", { count })}{" "}
+            {summary?.quota && t("contentsSize", { size: bytes(summary.quota.used.storage) })}
+          </b>
+        )}
+        {obstacle !== undefined && (
+          <Alert color="red">{t("deleteBlocked", { reason: obstacle })}</Alert>
+        )}
+        {count > 0 && (
+          <TextInput
+            data-autofocus
+            label={t("typeName", { name })}
+            maxLength={300}
+            autoCapitalize="none"
+            autoComplete="off"
+            spellCheck={false}
+            value={typed}
+            onChange={(event) => setTyped(event.currentTarget.value)}
+          />
+        )}
+      </Stack>
+    </DeletionDialog>
+  );
+}
