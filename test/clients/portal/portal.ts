@@ -2,6 +2,7 @@
 // also fails on a console error and on a request to another host.
 
 import type { Bench, Check, Client } from "../client.ts";
+import { browseFlows } from "./browse-flows.ts";
 import { browserNeeds, launchBrowser } from "./browser.ts";
 import { startDemo } from "./demo/demo.ts";
 import { inNewTab } from "./fixture.ts";
@@ -40,6 +41,7 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
     routingFlow,
     selectorFlow,
     ...undoFlows,
+    ...browseFlows,
     webhookFlow,
     limitFlow,
     roleFlow,
