@@ -3,12 +3,13 @@
 
 import type { UseQueryResult } from "@tanstack/react-query";
 import { useEffect, useRef, useState } from "react";
+import { useLocation } from "react-router";
 import { describeError, notify, type Page } from "../api/queries.ts";
 
 /** The rows that a dialog acts on. */
 export interface Batch<Row> {
   readonly rows: readonly Row[];
-  /** Acts on one row at a time, the lowest `rank` first. Returns the rows that succeeded, and throws if none did. */
+  /** Acts on each row in turn, by rising `rank`. Returns the rows that succeeded, and throws if none did. */
   run(act: (row: Row) => Promise<unknown>, rank?: (row: Row) => number): Promise<Row[]>;
 }
 
@@ -39,6 +40,9 @@ export function useSelection<Row>(
 ): Selection<Row> {
   const [keys, setKeys] = useState<readonly string[]>([]);
   const [failures, setFailures] = useState<readonly string[]>([]);
+  const view = useLocation().search;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: failures belong to one page and filter.
+  useEffect(() => setFailures([]), [view]);
   const anchor = useRef("");
   const isMounted = useRef(false);
   useEffect(() => {

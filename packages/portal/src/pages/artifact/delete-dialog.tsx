@@ -5,8 +5,8 @@ import type { ApiArtifact, ApiTag } from "@sampan/registry/schema";
 import { useQueries } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { flushSync } from "react-dom";
-import { getJson } from "../../api/client.ts";
-import { queryClient, usePage } from "../../api/queries.ts";
+import { ApiError, getJson } from "../../api/client.ts";
+import { describeError, queryClient, usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { Dialog } from "../../components/dialogs.tsx";
 import { batchOf } from "../../components/selection.ts";
@@ -139,7 +139,12 @@ export function DeleteManyDialog({ repository, batch, onClose }: BatchDialogProp
       batch={batch}
       // A child cannot be deleted before its index.
       rank={({ references }) => (references?.length ? 0 : 1)}
-      isDisabled={tags.some(({ isPending }) => isPending)}
+      isDisabled={
+        !tags.every(
+          ({ isSuccess, error }) =>
+            isSuccess || (error instanceof ApiError && error.status === 404),
+        )
+      }
       onDeleted={() => flushSync(onClose)}
       onClose={onClose}
     >
@@ -149,7 +154,7 @@ export function DeleteManyDialog({ repository, batch, onClose }: BatchDialogProp
           <ShortDigest digest={digest} />
           <TagBadges tags={tags[index]?.data ?? []} max={tagsShownMax} />
           <Text size="xs" c="red">
-            {tags[index]?.error?.message}
+            {tags[index]?.error && describeError(tags[index].error)}
             {tags[index]?.data?.some((tag) => tag.immutable) && t("keptImmutable")}
           </Text>
         </Group>

@@ -11,7 +11,8 @@ import { repositoryTarget } from "../artifact/artifact-queries.ts";
 import { useText } from "./messages.ts";
 
 /** Except before a deletion, a larger repository is shown with a lower bound. */
-const listedPartsMax = 25;
+const listedPartsMax = 5;
+const freshMs = 60_000;
 /** The requests take turns, which leaves the browser's other connections free. */
 let lastRequest: Promise<unknown> = Promise.resolve();
 
@@ -39,7 +40,10 @@ export function RepositorySize({
   field?: "size" | "reclaimable_size";
 }): ReactNode {
   const { bytes } = useFormats();
-  const { data, error, isPending } = useQuery(sizeQuery(name, listedPartsMax));
+  const { data, error, isPending } = useQuery({
+    ...sizeQuery(name, listedPartsMax),
+    staleTime: freshMs,
+  });
   if (isPending)
     return <Skeleton component="span" display="inline-block" h={12} w={48} aria-busy />;
   const size = data?.[field];
@@ -61,8 +65,8 @@ export function FreedNote({ names }: { names: readonly string[] }): ReactNode {
   return (
     <Text inherit mt="sm">
       {t(isExact ? "frees" : "freesAtLeast", { size: bytes(sum("reclaimable_size")) })}{" "}
-      {isExact && shared > 0 && t("sharedStays", { size: bytes(shared) })}{" "}
-      {trash > 0 && t("binKeeps", { size: bytes(trash) })}
+      {trash > 0 && t("binKeeps", { size: bytes(trash) })}{" "}
+      {isExact && shared > 0 && t("sharedStays", { size: bytes(shared) })}
     </Text>
   );
 }

@@ -6,7 +6,7 @@ export const { useText } = defineMessages(
   "search",
   {
     search: "Search",
-    placeholder: "Search names, tags, digests, labels, packages or CVEs",
+    placeholder: "Search names, tags, digests, packages or CVEs",
     suggestions: "Suggestions",
     project: "Project",
     repository: "Repository",

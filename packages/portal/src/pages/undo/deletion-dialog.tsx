@@ -3,7 +3,7 @@
 import { Checkbox, Stack, Text } from "@mantine/core";
 import type { ApiHeldBlob, ApiPurged } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { type Query, request } from "../../api/client.ts";
+import { ApiError, type Query, request } from "../../api/client.ts";
 import { notify } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { ConfirmDialog, type DialogProps } from "../../components/dialogs.tsx";
@@ -47,7 +47,11 @@ export function DeletionDialog<Row>(props: DeletionDialogProps<Row>): ReactNode 
       if (isPermanent) purges.push(await sendPurge(targetOf(row), { ...query, permanent: true }));
       else await request("DELETE", targetOf(row), { query });
     };
-    const deleted = await batch.run(remove, rank);
+    const explain = (error: unknown): never => {
+      const isUnanswered = error instanceof ApiError && [0, 502, 504].includes(error.status);
+      throw isUnanswered ? new Error(t("mayBeDeleting")) : error;
+    };
+    const deleted = await batch.run((row) => remove(row).catch(explain), rank);
     await onDeleted?.(deleted);
     const count = deleted.length;
     const undos = deleted.flatMap((row) => undoOf(row) ?? []);

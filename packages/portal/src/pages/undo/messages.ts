@@ -70,6 +70,9 @@ export const { useText, text } = defineMessages(
 
     purge: "Delete permanently",
     permanentHint: "Skips the recycle bin, for example to remove a leaked secret.",
+    mayBeDeleting:
+      "The registry did not respond, but may still be deleting. " +
+      "Reload the page later, and check the recycle bin.",
     cannotUndo: "This cannot be undone.",
     purgePresentWarning:
       "This deletes only the entry, and cannot be undone. The artifact stays in its repository.",
@@ -233,6 +236,7 @@ export const { useText, text } = defineMessages(
     undo: "撤销",
     restore: "恢复",
     restored: "已恢复 {{name}}",
+    mayBeDeleting: "仓库未响应，但删除可能仍在进行。请稍后刷新页面并查看回收站。",
     restoredMany: "已恢复 {{done}} 项，共 {{total}} 项",
     undoneWithNotes: "撤销已结束，请注意以下事项",
     partlyRestored: "{{name}} 未完全恢复",
