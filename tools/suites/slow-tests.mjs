@@ -57,6 +57,7 @@ export const slowTests = [
   "packages/registry/src/features/account-import/account-import.api.test.ts",
   "packages/registry/src/features/advisories/advisories.job.test.ts",
   "packages/registry/src/features/artifacts/additions/additions.api.test.ts",
+  "packages/registry/src/features/artifacts/browsing.api.test.ts",
   "packages/registry/src/features/artifacts/artifact-listing.api.test.ts",
   "packages/registry/src/features/artifacts/artifact.api.test.ts",
   "packages/registry/src/features/artifacts/copy/artifact-copy.api.test.ts",

@@ -6,13 +6,13 @@ export const repositorySizeSchema = {
   type: "object",
   required: ["size"],
   properties: {
-    /** Bytes of the manifests and blobs, each once. The next three add up to it, if the caller gets them. */
+    /** Bytes of the manifests and blobs, each once. The next two add up to it, if the caller gets them. */
     size: { type: "integer" },
-    /** What nothing else uses, and a deletion therefore frees. */
+    /** What no other repository uses, and a deletion therefore frees. */
     reclaimable_size: { type: "integer" },
     /** What other repositories also use. */
     shared_size: { type: "integer" },
-    /** What no other repository uses, but an entry of the recycle bin does. */
+    /** The part of `reclaimable_size` that earlier entries of a recycle bin keep until they expire. */
     trash_size: { type: "integer" },
     /** Present if there is another part. Pass it as `cursor`, and add the sizes. */
     next: { type: "string" },

@@ -220,11 +220,12 @@ const remove = verb<DeleteOptions>({
       );
     } else if (count > 0)
       await confirm(call, `${name} has ${what}, whose images will be deleted.${undo.notice}`);
-    if (count > 0) {
-      await refuseImmutable(server, name);
-      await deleteRepositories(call, name);
-    }
-    const { body } = await server.demand("DELETE", deletionPath(call, api`/projects/${name}`));
+    if (count > 0) await refuseImmutable(server, name);
+    // The servers that report a period also delete the contents themselves.
+    const recursive = count > 0 && period !== undefined;
+    if (count > 0 && !recursive) await deleteRepositories(call, name);
+    const path = withQuery(api`/projects/${name}`, { recursive: recursive || undefined });
+    const { body } = await server.demand("DELETE", deletionPath(call, path));
     printDone(call, { text: `deleted project ${name}`, json: { name, repositories: count } });
     warnOfHeld(call, body);
     undo.print(name);
@@ -232,8 +233,8 @@ const remove = verb<DeleteOptions>({
 });
 
 /**
- * Throws if the project has an immutable tag. Otherwise the deletion would fail halfway, after
- * other repositories were already deleted.
+ * Throws if the project has an immutable tag. The message names the rules, and on Harbor the
+ * deletion would otherwise fail halfway.
  */
 async function refuseImmutable(server: ServerClient, project: string): Promise<void> {
   const answer = await server.ask("GET", api`/projects/${project}/immutabletagrules?page_size=100`);

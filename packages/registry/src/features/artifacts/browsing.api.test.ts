@@ -60,7 +60,7 @@ checkApi(
     const size = images.reduce((sum, { bytes }) => sum + bytes.length + blobBytes, 4 * blobBytes);
     deepEqual(await must(`GET ${appPath}/size`), {
       size,
-      reclaimable_size: size - 3 * blobBytes,
+      reclaimable_size: size - 2 * blobBytes,
       shared_size: 2 * blobBytes,
       trash_size: blobBytes,
     });
@@ -200,5 +200,17 @@ checkApi(
     const { held }: ApiPurged = await must(`${deletion}&permanent=true`);
     equal(held.filter(({ holder }) => holder === "artifact").length, 2);
     deepEqual(await must("GET /trash/projects"), []);
+  },
+);
+
+checkApi(
+  "a push during the deletion of a project is kept, and the error states what is gone",
+  async ({ store, ask }) => {
+    await pushImage(store, app, testImage("early"));
+    // The deletion calls this after it has emptied the repositories.
+    store.outlive = () => pushImage(store, web, testImage("late"), ["late"]);
+    const { text } = await ask("DELETE /projects/team?recursive=true");
+    match(text, /received new content meanwhile; repositories already deleted: 1\..*recycle bin/);
+    ok(await digestAt(store, "late", web));
   },
 );

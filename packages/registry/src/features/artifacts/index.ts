@@ -16,7 +16,7 @@ import { copyRoutes } from "./copy/copy.api.ts";
 import { iconRoutes } from "./icons/icons.api.ts";
 import { repositoryRoutes } from "./repositories/repositories.api.ts";
 import { sizeRoute } from "./repositories/size.api.ts";
-import { searchRoute } from "./search/search.api.ts";
+import { createSearchRoute } from "./search/search.api.ts";
 import { repositoryTagRoutes } from "./tags/repository-tags.api.ts";
 import { ruleMatchesRoutes } from "./tags/rule-matches.api.ts";
 import { tagRoutes } from "./tags/tags.api.ts";
@@ -32,7 +32,7 @@ export function createArtifactsFeature(
     routes: [
       ...repositoryRoutes,
       sizeRoute,
-      searchRoute,
+      createSearchRoute(),
       ...withDeps({ details: createArtifactDetails(artifactContent), verdicts: deps.verdicts }, [
         ...artifactRoutes,
         ...repositoryTagRoutes,

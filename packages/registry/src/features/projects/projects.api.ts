@@ -1,6 +1,7 @@
 // Projects: /api/v2.0/projects.
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
+import type { Digest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../auth/auth.ts";
 import { administersProjects, isAdmin, subjectsIn } from "../../auth/permissions.ts";
@@ -42,7 +43,7 @@ import { purgeEntries } from "../trash/entries/purge.store.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
 import { apiProjects, hasRepositories } from "./project.api.ts";
-import { type DeletionRequest, deleteContents, deletionQuery } from "./project-contents.api.ts";
+import { type DeletionRequest, deleteWithContents, deletionQuery } from "./project-contents.api.ts";
 import { deleteProject } from "./project-removal.store.ts";
 import { readSettings } from "./project-settings.api.ts";
 import type { Project } from "./projects.store.ts";
@@ -350,19 +351,21 @@ function projectGone(name: string): ApiReply {
   return failed("not-found", `project ${name} not found`);
 }
 
-async function remove(context: Context, request: DeletionRequest): Promise<ApiReply> {
+function remove(context: Context, request: DeletionRequest): Promise<ApiReply> {
+  const finish = (blobs: Iterable<Digest>) => removeEmpty(context, request, blobs);
+  return request.query.recursive ? deleteWithContents(context, request, finish) : finish([]);
+}
+
+async function removeEmpty(
+  context: Context,
+  request: DeletionRequest,
+  blobs: Iterable<Digest>,
+): Promise<ApiReply> {
   const { id, name } = projectIn(request);
   const actor = actorOf(request.identity);
-  const contents = request.query.recursive ? await deleteContents(context, request) : null;
-  if (contents?.ok === false) return contents.error;
   let report: object | null = null;
   const onEmptied = async () => {
-    const purge = {
-      project: name,
-      actor,
-      nowMs: context.env.clock.now(),
-      blobs: contents?.value ?? [],
-    };
+    const purge = { project: name, actor, nowMs: context.env.clock.now(), blobs };
     const purged = await purgeEntries(context.store, { projectId: id }, purge);
     if (purged.ok) report = purged.value;
     return purged;
@@ -379,11 +382,7 @@ async function remove(context: Context, request: DeletionRequest): Promise<ApiRe
     case "project-unknown":
       return projectGone(name);
     case "project-not-empty":
-      if (contents === null) return failed("precondition", hasRepositories({ name }));
-      return failed(
-        "precondition",
-        `deleted the repositories of ${name}, but kept the project, because it received a push meanwhile`,
-      );
+      return failed("precondition", hasRepositories({ name }));
     case "read-only":
       return failed("denied", `cannot delete project ${name}: the registry is in read-only mode`);
     default:

@@ -65,7 +65,7 @@ function measure(
       size: sizes.sole + sizes.trash + sizes.shared,
       ...(all &&
         request.repositories.all && {
-          reclaimable_size: sizes.sole,
+          reclaimable_size: sizes.sole + sizes.trash,
           shared_size: sizes.shared,
           trash_size: sizes.trash,
         }),

@@ -1,5 +1,6 @@
 // Searches the artifacts that the caller may list, across projects.
 
+import { Semaphore } from "@sampan/env/async";
 import type { XStatic } from "typebox/schema";
 import { isAdmin } from "../../../auth/permissions.ts";
 import { reachableProjects } from "../../../auth/visible-projects.ts";
@@ -25,6 +26,8 @@ import {
 
 const limitDefault = 100;
 const keysPerPass = 500_000;
+const runningMax = 2;
+const waitingMax = 32;
 const tagsShownMax = 5;
 
 const words = { type: "string", maxLength: 255 } as const;
@@ -41,19 +44,26 @@ const searchQuery = {
   },
 } as const;
 
-export const searchRoute: Route = {
-  operation: "sampanSearchArtifacts",
-  method: "GET",
-  path: "/api/v2.0/search/artifacts",
-  access: "anyone",
-  schema: { query: searchQuery, reply: artifactSearchSchema },
-  handle: search,
-};
+type SearchRequest = ApiRequest<unknown, XStatic<typeof searchQuery>>;
 
-async function search(
-  context: Context,
-  { identity, query }: ApiRequest<unknown, XStatic<typeof searchQuery>>,
-): Promise<ApiReply> {
+export function createSearchRoute(): Route {
+  const slots = new Semaphore(runningMax);
+  return {
+    operation: "sampanSearchArtifacts",
+    method: "GET",
+    path: "/api/v2.0/search/artifacts",
+    access: "anyone",
+    schema: { query: searchQuery, reply: artifactSearchSchema },
+    async handle(context, request: SearchRequest) {
+      if (slots.waiting < waitingMax) return slots.run(1, () => search(context, request));
+      return failed("too-many-requests", "too many searches are in progress; try again later", {
+        "Retry-After": "5",
+      });
+    },
+  };
+}
+
+async function search(context: Context, { identity, query }: SearchRequest): Promise<ApiReply> {
   const { digestStartsOf, findArtifacts } = await import("./search.store.ts");
   const { by, project, repository = "", limit = limitDefault } = query;
   const text = query.q.trim();

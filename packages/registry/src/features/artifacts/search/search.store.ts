@@ -46,6 +46,7 @@ const readCost = 100;
 export async function findArtifacts(env: Env, reader: Snapshot, search: Search) {
   const matches: Match[] = [];
   let isComplete = true;
+  if (search.projects.length === 0) return { matches, isComplete };
   const passes = [
     ["digest", byDigest],
     ["tag", byWholeTag],
