@@ -104,6 +104,7 @@ export const slowTests = [
   "packages/registry/src/features/replication/transfer/transfer.test.ts",
   "packages/registry/src/features/retention/retention.api.test.ts",
   "packages/registry/src/features/robots/robots.api.test.ts",
+  "packages/registry/src/features/routing/routing.test.ts",
   "packages/registry/src/features/sbom/sbom.api.test.ts",
   "packages/registry/src/features/scanners/external-scanner.test.ts",
   "packages/registry/src/features/scanners/scanners.api.test.ts",
