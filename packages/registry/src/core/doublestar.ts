@@ -186,7 +186,7 @@ export interface Selector {
   readonly excludes: boolean;
 }
 
-/** Returns a predicate for the names that the selector takes. An invalid pattern takes none. */
+/** Reads only wildcards; rules use `selects` of selector.ts. An invalid pattern takes no name. */
 export function selects({ pattern, excludes }: Selector): (name: string) => boolean {
   const parsed = parsePattern(pattern);
   return (name) => parsed.ok && matchesPattern(parsed.value, name) !== excludes;

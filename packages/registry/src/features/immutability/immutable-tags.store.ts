@@ -11,6 +11,7 @@ import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { subjectOfTag } from "../../content/tags/accessory-tags.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
+import { isMarked } from "../../core/selector.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { keyAfter, manifestTagsRange, readKey, tagsRange } from "../../meta/keys.ts";
 import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
@@ -24,7 +25,8 @@ import type { ImmutableRule } from "./immutability.core.ts";
 import { immutableRulesMax, rulesFor } from "./immutability.core.ts";
 import { immutableTagsKey } from "./immutable-keys.store.ts";
 
-const rulesVersion = 1;
+/** Only rules with a marked pattern have version 2. 0.2.0 then refuses them, and moves no tag. */
+const rulesVersion = 2;
 
 interface Rules {
   readonly rules: readonly (ImmutableRule & {
@@ -212,8 +214,9 @@ async function removeRule(
 
 function putRules(transaction: Transaction, project: ProjectName, record: Rules): void {
   const key = immutableTagsKey(project);
+  const hasMark = record.rules.some((rule) => isMarked(rule.tags) || isMarked(rule.repositories));
   if (record.rules.length === 0) transaction.delete(key);
-  else transaction.put(key, encodeJson(rulesVersion, record));
+  else transaction.put(key, encodeJson(hasMark ? rulesVersion : 1, record));
 }
 
 /** Called in the transaction that deletes the project. */

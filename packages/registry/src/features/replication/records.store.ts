@@ -4,7 +4,8 @@ import type { Key, Range, Reader, Transaction } from "@sampan/kv/txn";
 import { keyAfter } from "../../meta/keys.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 
-const recordVersion = 1;
+/** Only a policy that 0.2.0 would misread has version 2, so that 0.2.0 refuses to run it. */
+const recordVersion = 2;
 const pageRecords = 1_000;
 
 export async function findRecord<Value extends object>(
@@ -15,8 +16,13 @@ export async function findRecord<Value extends object>(
   return value === null ? null : decodeJson<Value>(value, recordVersion);
 }
 
-export function putRecord(transaction: Transaction, key: Key, record: object): void {
-  transaction.put(key, encodeJson(recordVersion, record));
+export function putRecord(
+  transaction: Transaction,
+  key: Key,
+  record: object,
+  version: 1 | 2 = 1,
+): void {
+  transaction.put(key, encodeJson(version, record));
 }
 
 /** Yields the records in key order, reading one page at a time. */

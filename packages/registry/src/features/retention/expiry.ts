@@ -54,10 +54,14 @@ export async function readExpiry(
     if (!blob?.ok) return unreadableExpiry;
     const json = parseJson((await buffer(blob.value.stream)).toString());
     if (!json.ok) return unreadableExpiry;
-    return expiryIn(
-      (json.value as { config?: { Labels?: Record<string, unknown> } } | null)?.config?.Labels ??
-        {},
-    );
+    const image = json.value as {
+      created?: unknown;
+      config?: { Labels?: Record<string, unknown> };
+    } | null;
+    const time = expiryIn(image?.config?.Labels ?? {});
+    const builtMs = typeof image?.created === "string" ? Date.parse(image.created) : 0;
+    // A date before the build was inherited from a base image.
+    return time !== null && time < builtMs ? unreadableExpiry : time;
   }
 
   async function ofManifest(digest: Digest, depth: number): Promise<number | null> {

@@ -4,6 +4,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
+import { isMarked } from "../../core/selector.ts";
 import type { EventConsumer } from "../../events/consumer.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import type { Actor } from "../../jobs/actor.ts";
@@ -14,7 +15,7 @@ import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { lineUpForNumber, nextNumber } from "../../meta/settings.ts";
 import { findProjectById, type Project, putProjectMetadata } from "../projects/projects.store.ts";
 import { putRecord } from "../replication/records.store.ts";
-import type { Policy, PolicyFields } from "./policy.core.ts";
+import { hasOwnFields, type Policy, type PolicyFields, type Rule } from "./policy.core.ts";
 import {
   findPolicy,
   policyKey,
@@ -88,7 +89,7 @@ export async function writePolicy(
     revision: (before?.revision ?? 0) + (isSame ? 0 : 1),
     changeTs: String(transaction.startTs),
   };
-  putRecord(transaction, policyKey(policy.id), policy);
+  putRecord(transaction, policyKey(policy.id), policy, rules.some(needsVersion2) ? 2 : 1);
   if (before === null) {
     await putProjectMetadata(transaction, project.name, { retention_id: String(policy.id) });
   }
@@ -101,6 +102,11 @@ export async function writePolicy(
   }
   audit(transaction, policy, by, before === null ? "create" : "update");
   return policy.id;
+}
+
+function needsVersion2(rule: Rule): boolean {
+  const hasMark = [...rule.repositories, ...rule.tags].some(isMarked);
+  return hasMark || hasOwnFields(rule) || rule.template === "latestVersionK";
 }
 
 /** A run of the policy ends before its next deletion. */

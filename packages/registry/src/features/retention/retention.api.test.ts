@@ -4,10 +4,12 @@ import { setTimeout } from "node:timers/promises";
 import { decodeEvent } from "../../events/outbox.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
 import { featurePrefix, outboxRange, under } from "../../meta/keys.ts";
+import { decodeJson } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { repository, testImage } from "../../meta/testing/meta-world.ts";
 import { disablePolicies, listEnabledPolicies } from "../backup/restore-policies.ts";
 import { openSite, until } from "../replication/testing/sites.ts";
+import { policyKey } from "./records.store.ts";
 import { dayMs, exists, pushAt, ruleOf } from "./testing/retention-world.ts";
 
 const all = "/api/v2.0/retentions";
@@ -218,6 +220,11 @@ test("rules rank versions and honour expiry, and the log gives the reasons", asy
   const quay = (name: string) =>
     push(name, name, {}, { config: { Labels: { "quay.expires-after": "1ms" } } });
   await quay("library/app:quay");
+  const inherited = {
+    created: "2021-01-01T00:00:00Z",
+    config: { Labels: { "sampan.expires": values.past } },
+  };
+  await push("library/app:inherited", "inherited", {}, inherited);
   await pushIndex("library/app:index", [await quay("library/app")]);
   await pushIndex("library/app:mixed", [
     await quay("library/app"),
@@ -235,7 +242,7 @@ test("rules rank versions and honour expiry, and the log gives the reasons", asy
 });
 
 test("a rule's labels survive Harbor's clients, and a changed label stops the run", async (t) => {
-  const { api, push, save, preview, rules } = await openPolicySite(t);
+  const { api, store, push, save, preview, rules } = await openPolicySite(t);
   for (const tag of ["a", "b", "c"]) await push(`library/app:${tag}`, tag);
   const plain = ruleOf("latestPushedK", 1);
   const byTag = ruleOf("always", 0, { tags: "regex:c|d" });
@@ -245,6 +252,19 @@ test("a rule's labels survive Harbor's clients, and a changed label stops the ru
   const id = await api("POST", "/labels", label);
   await api("POST", "/projects/library/repositories/app/artifacts/a/labels", { id });
   const labels = async () => (await rules()).map((rule: { labels?: string[] }) => rule.labels);
+
+  const readAsVersion1 = () =>
+    withSnapshot(store, async (at) => decodeJson((await at.get(policyKey(1))) ?? assert.fail(), 1));
+  const last = (amount: number, id: number) => ({ ...ruleOf("latestPushedK", amount), id });
+  await save([{ ...last(50, 1), labels: ["prod"] }, last(5, 2)]);
+  await assert.rejects(readAsVersion1, /start a newer sampan/);
+  await assert.rejects(save([last(100, 1), last(50, 2)]), /may replace/);
+  await assert.rejects(
+    save([{ ...ruleOf("latestPushedK", 50, { tags: "v*" }), id: 1 }]),
+    /may replace/,
+  );
+  await save([]);
+  await readAsVersion1();
 
   await save([labelled, plain]);
   await save([plain, plain]);

@@ -55,7 +55,7 @@ export function parseRules(given: readonly ApiRetentionRule[]): Result<Rule[], R
 
 /**
  * Gives the rules of an update the labels and expiry that they omit, from their stored versions.
- * Clients choose the ids, or send none, so a rule is recognised by its content first.
+ * Clients choose the ids, or send none, so a rule is recognised by its template and patterns.
  */
 export function withStoredFields(
   given: readonly ApiRetentionRule[],
@@ -76,19 +76,21 @@ export function withStoredFields(
     );
   const selection = ({ template, repositories, tags }: Rule) =>
     JSON.stringify([template, repositories, tags], ["pattern", "excludes"]);
-  const identities: ((rule: Rule) => string)[] = [
-    (rule) => `${selection(rule)} ${rule.amount} ${rule.id}`,
-    (rule) => `${selection(rule)} ${rule.amount}`,
-    selection,
-    (rule) => `${rule.template} ${rule.id}`,
-  ];
-  for (const identityOf of identities) {
+  const within = (some: Rule[], all: Rule[]) =>
+    some.every((a) => all.some((b) => a.amount === b.amount));
+  for (const by of ["id", "amount", "patterns"] as const) {
     for (const [index, rule] of open) {
-      const isSame = (other: Rule) => identityOf(other) === identityOf(rule);
-      const [before, ...twins] = [...unclaimed].filter(isSame);
+      const isAlike = (other: Rule) => selection(other) === selection(rule);
+      const [olds, news] = [[...unclaimed].filter(isAlike), [...open.values()].filter(isAlike)];
+      // A changed amount may be the former amount of another rule.
+      if (by === "amount" && !within(olds, news) && !within(news, olds)) continue;
+      if (by === "patterns" && news.length > 1) continue;
+      const isSame = (other: Rule) =>
+        by === "patterns" ||
+        (other.amount === rule.amount && (by === "amount" || other.id === rule.id));
+      const [before, ...twins] = olds.filter(isSame);
       // Equal rules are paired in order, unless one of them was removed.
-      if (before === undefined || twins.length >= [...open.values()].filter(isSame).length)
-        continue;
+      if (before === undefined || twins.length >= news.filter(isSame).length) continue;
       rules[index] = { ...ownFieldsOf(before), ...given[index] };
       unclaimed.delete(before);
       open.delete(index);

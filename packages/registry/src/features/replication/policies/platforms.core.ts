@@ -15,6 +15,13 @@ const originsMax = 8;
 /** BuildKit lists an attestation in the index, with the digest of its image. */
 const attestedAnnotation = "vnd.docker.reference.digest";
 
+/** The image specification takes these from Go. With a misspelt one, a policy would copy no image. */
+const systems =
+  "aix android darwin dragonfly freebsd illumos ios js linux netbsd openbsd plan9 solaris " +
+  "wasi wasip1 wasip2 windows zos";
+const architectures =
+  "386 amd64 arm arm64 loong64 mips mips64 mips64le mipsle ppc64 ppc64le riscv64 s390x wasm wasm32";
+
 const aliases = new Map([
   ["x86_64", "amd64"],
   ["x86-64", "amd64"],
@@ -34,11 +41,12 @@ export function parsePlatforms(given: readonly string[]): Result<string[], strin
   for (const text of given) {
     const [, os, architecture = "", variant = ""] =
       /^([a-z\d]+)\/([\w-]+)(\/[\w.]+)?$/.exec(text.trim().toLowerCase()) ?? [];
-    if (os === undefined || defaultVariants.has(os)) {
+    const usual = aliases.get(architecture) ?? architecture;
+    if (!systems.split(" ").includes(os ?? "") || !architectures.split(" ").includes(usual)) {
       const expected = "OS/ARCHITECTURE[/VARIANT], such as linux/amd64 or linux/arm/v7";
       return { ok: false, error: `invalid platform ${JSON.stringify(text)}: expected ${expected}` };
     }
-    platforms.add(`${os}/${aliases.get(architecture) ?? architecture}${variant}`);
+    platforms.add(`${os}/${usual}${variant}`);
   }
   return { ok: true, value: [...platforms].sort() };
 }

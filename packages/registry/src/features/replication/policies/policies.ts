@@ -3,6 +3,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
+import { markOf } from "../../../core/selector.ts";
 import { createCursor, deleteCursor } from "../../../events/cursors.ts";
 import { createOutbox } from "../../../events/outbox.ts";
 import type { Actor } from "../../../jobs/actor.ts";
@@ -118,7 +119,10 @@ async function check(
 
 async function save(transaction: Transaction, policy: Policy): Promise<void> {
   const { id, trigger, updatedMs: nowMs } = policy;
-  putRecord(transaction, policyKey(id), policy);
+  const hasMark = policy.filters.some(
+    ({ value }) => typeof value === "string" && markOf(value) !== null,
+  );
+  putRecord(transaction, policyKey(id), policy, hasMark || policy.platforms?.length ? 2 : 1);
   if (followsEvents(policy)) {
     await createCursor(transaction, cursorName(id));
     await queueComparison(transaction, id, { nowMs, withDeletions: false });

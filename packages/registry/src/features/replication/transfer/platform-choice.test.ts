@@ -90,7 +90,7 @@ test("a policy pushes only its platforms, copies nothing again and deletes its r
   };
   assert.deepEqual(await save({}), platforms);
   assert.deepEqual(await save({ platforms: ["Linux/x86_64"] }), ["linux/amd64"]);
-  await assert.rejects(save({ platforms: ["arm64"] }), /invalid platform/);
+  await assert.rejects(save({ platforms: ["linux/armv7"] }), /invalid platform/);
   assert.deepEqual(await save({ platforms: [] }), []);
 });
 
