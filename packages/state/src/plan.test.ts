@@ -216,3 +216,16 @@ test("a plan says what choosing platforms does to digests", async () => {
   const { changes } = await plan(policy(""), policy("platforms: linux/arm64"));
   match(changes[0]?.notice ?? "", /new digest/);
 });
+
+test("a document that omits a robot's limit does not widen it", async () => {
+  const robot = (name: string, limits = "") =>
+    `${shop()}\nrobots:\n- name: a\n  projects: {${name}: repository:pull}\n  ${limits}`;
+  const limited = robot("shop", "project_repositories: {shop: web}");
+  deepEqual((await plan(limited, robot("shop"))).titles, []);
+  match((await plan(limited, robot('"*"'))).problems[0]?.message ?? "", /must list \*/);
+  for (const name of ["shop", '"*"']) {
+    const cleared = robot(name, `project_repositories: {${name}: []}`);
+    deepEqual((await plan(limited, cleared)).titles, ["update robot a"]);
+    deepEqual((await plan(robot(name), cleared)).titles, []);
+  }
+});

@@ -4,7 +4,7 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { ProjectPermission } from "../core/permission.ts";
 import type { ProjectName } from "../core/project-name.ts";
-import { repositoriesFor, type Subject } from "../core/rbac.ts";
+import { ofPublic, repositoriesFor, type Subject } from "../core/rbac.ts";
 import { anyOf, type RepositoryFilter } from "../core/repository-limit.ts";
 import { listRoles } from "../features/members/roles.store.ts";
 import {
@@ -33,17 +33,6 @@ export function seenRepositories(subject: Subject, project: Project): Repository
   return listed.none && subject.type === "robot" ? having("project:read") : listed;
 }
 
-/** Like `reachableProjects`, without the projects in which the caller is limited. */
-export async function visibleProjects(
-  reader: Reader,
-  identity: Identity,
-  permissions: readonly ProjectPermission[],
-): Promise<Project[]> {
-  return (await reachableProjects(reader, identity, permissions)).filter(
-    (each) => each.repositories.all,
-  );
-}
-
 /**
  * Returns the projects in which the caller has any of the permissions, sorted by name. Whatever is shown
  * of a project's content must pass its `repositories`.
@@ -61,7 +50,10 @@ export async function reachableProjects(
   };
   const own = await ownProjects(reader, identity);
   if (own !== null) {
-    const names = [...new Set([...own, ...(await listPublicProjects(reader))])].sort();
+    const open = permissions.some((each) => ofPublic.has(each))
+      ? await listPublicProjects(reader)
+      : [];
+    const names = [...new Set([...own, ...open])].sort();
     return (await findProjects(reader, names.slice(0, visibleMax))).flatMap(reached);
   }
   const visible: ReachableProject[] = [];

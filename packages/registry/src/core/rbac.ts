@@ -107,7 +107,7 @@ const ofRole: Readonly<Record<Role, ReadonlySet<ProjectPermission>>> = {
 };
 
 /** The permissions of every client in a public project, including anonymous ones. */
-const ofPublic: ReadonlySet<ProjectPermission> = permissionsOf<ProjectResource>({
+export const ofPublic: ReadonlySet<ProjectPermission> = permissionsOf<ProjectResource>({
   project: "read",
   label: "read list",
   repository: "list pull",

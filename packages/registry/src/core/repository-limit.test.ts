@@ -36,5 +36,6 @@ test("a pattern that cannot do what was meant is refused", () => {
     assert.ok(!parseRepositoryLimit([pattern], "team").ok, pattern);
   }
   assert.ok(!parseRepositoryLimit([..."abcde"].map((letter) => letter.repeat(201))).ok);
+  assert.ok(!parseRepositoryLimit(["{a,b}".repeat(6), "c"]).ok);
   assert.deepEqual(parseRepositoryLimit(["a", "a", "b/**"]), { ok: true, value: ["a", "b/**"] });
 });

@@ -65,20 +65,27 @@ export function coversLimit(
 ): boolean {
   if (filter.all || limit === undefined) return filter.all;
   const held = unionOf(filter.patterns);
-  return unionOf(limit).alternatives.every((terms) =>
-    terms.every((term) => term.type === "character")
-      ? matchesPattern(held, terms.map(({ character }) => character).join(""))
-      : held.alternatives.some((wider) => narrows(terms, wider)),
+  return unionOf(limit.filter((pattern) => !filter.patterns.includes(pattern))).alternatives.every(
+    (terms) =>
+      terms.every((term) => term.type === "character")
+        ? matchesPattern(held, terms.map(({ character }) => character).join(""))
+        : held.alternatives.some((wider) => narrows(terms, wider)),
   );
 }
 
 function narrows(terms: readonly Term[], wider: readonly Term[]): boolean {
   const end = wider.length - 1;
-  const isSame = (term: Term, at: number) => JSON.stringify(term) === JSON.stringify(terms[at]);
+  const isSame = (term: Term, at: number) =>
+    terms[at] !== undefined && keyOf(term) === keyOf(terms[at]);
   const last = wider[end];
   if (last === undefined || !wider.slice(0, end).every(isSame)) return false;
   if (last.type === "star") return terms.slice(end).every(staysInComponent);
   return last.type === "rest" || (terms.length === wider.length && isSame(last, end));
+}
+
+function keyOf(term: Term): string {
+  if (term.type === "character") return term.character;
+  return term.type === "class" ? JSON.stringify(term) : term.type;
 }
 
 function staysInComponent(term: Term): boolean {
@@ -89,6 +96,8 @@ function staysInComponent(term: Term): boolean {
 
 /** The limits of all members must fit in the transaction that deletes their project. */
 const limitCharsMax = 1_000;
+/** Every name is matched against each alternative, and `coversLimit` compares all pairs. */
+const alternativesMax = 64;
 
 const err = (error: string) => ({ ok: false, error }) as const;
 
@@ -100,6 +109,11 @@ export function parseRepositoryLimit(
   const distinct = [...new Set(patterns)];
   if (distinct.join("").length > limitCharsMax) {
     return err(`the repository patterns must have at most ${limitCharsMax} characters in all`);
+  }
+  const { alternatives } = unionOf(distinct);
+  if (alternatives.length > alternativesMax || alternatives.flat().length > limitCharsMax) {
+    const most = `${alternativesMax} patterns and ${limitCharsMax} characters`;
+    return err(`the braces of the repository patterns must expand to at most ${most}`);
   }
   for (const pattern of distinct) {
     if (/^(regex|semver):/.test(pattern)) {

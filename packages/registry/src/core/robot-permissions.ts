@@ -10,7 +10,9 @@ import {
 } from "./permission.ts";
 import {
   type AskedProject,
+  isLimited,
   limitablePermissions,
+  mayInProject,
   mayInSystem,
   type RobotGrant,
   type RoleGrant,
@@ -90,7 +92,22 @@ export function missingFor(subject: Subject, grant: WantedGrant): string | null 
   if (project === null && isToken) return grant.permissions[0] ?? null;
   const has = (permission: ProjectPermission) =>
     coversLimit(repositoriesFor(subject, project, permission), grant.repositories);
-  return grant.permissions.find((permission) => !has(permission)) ?? null;
+  const missing = grant.permissions.find((permission) => !has(permission));
+  const publishes = grant.permissions.some((permission) => publishing.includes(permission));
+  return missing ?? (publishes && !mayPublish(subject, project) ? "repository:pull" : null);
+}
+
+const publishing: readonly ProjectPermission[] = [
+  "project:update",
+  "metadata:create",
+  "metadata:update",
+];
+
+/** Returns false if making the project public would lift a restriction on the subject's own pulls. */
+export function mayPublish(subject: Subject, project: AskedProject | null): boolean {
+  // As in Harbor, a robot that provisions projects needs no access to their content.
+  if (subject.type === "robot" && !subject.grants.some(isLimited)) return true;
+  return mayInProject(subject, project, "repository:pull");
 }
 
 /** For each permission that only users can have, the one that a robot needs in order to give it. */

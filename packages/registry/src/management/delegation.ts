@@ -7,8 +7,8 @@ import type { Reader } from "@sampan/kv/txn";
 import { actorOf, type Identity } from "../auth/auth.ts";
 import { usesOidcToken } from "../auth/identity.ts";
 import { isAdmin, subjectIn } from "../auth/permissions.ts";
-import { type AskedProject, isLimited, mayInProject, type RoleGrant } from "../core/rbac.ts";
-import { missingForRole } from "../core/robot-permissions.ts";
+import type { AskedProject, RoleGrant } from "../core/rbac.ts";
+import { mayPublish, missingForRole } from "../core/robot-permissions.ts";
 import type { Assignment } from "../features/members/members.store.ts";
 import { findPermissions, listRoles, withPermissions } from "../features/members/roles.store.ts";
 import { findProjects } from "../features/projects/projects.store.ts";
@@ -174,9 +174,7 @@ export async function denyPublishing(
   project: AskedProject,
 ): Promise<ApiReply | null> {
   const subject = await subjectIn(reader, identity, project.name);
-  if (mayInProject(subject, project, "repository:pull")) return null;
-  // As in Harbor, a robot that provisions projects needs no access to their content.
-  if (subject.type === "robot" && !subject.grants.some(isLimited)) return null;
+  if (mayPublish(subject, project)) return null;
   const cause = `${actorOf(identity)} cannot pull from all of its repositories`;
   return failed("forbidden", `cannot make project ${project.name} public: ${cause}`);
 }

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { revalidateMs } from "../auth/revalidation.ts";
 import { basic } from "../auth/testing/auth-world.ts";
+import { finishProjectDeletions } from "../content/repositories/repository-removal.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { projectCatalogue } from "../core/robot-permissions.ts";
 import { routes as distributionRoutes } from "../distribution/routes.ts";
@@ -305,6 +306,8 @@ check(
       duration: 1,
       permissions: [grant("repository", "pull", [limit])],
     });
+    const publisher = { ...child(""), permissions: [grant("project", "update")] };
+    assert.equal(await status(`POST ${v2}/robots`, publisher), 403);
     assert.equal(await status(`POST ${v2}/robots`, child("db")), 403);
     assert.equal(await status(`POST ${v2}/robots`, child("app")), 201);
   },
@@ -327,8 +330,8 @@ check(
 check("the recycle bin and the event stream have only the caller's repositories", async (api) => {
   const { ask, authorization } = await addLead(api);
   await api.call(`PUT ${team}`, { body: withBin });
-  for (const name of ["db", "web%2Fa"])
-    await api.call(`DELETE ${team}/repositories/${name}/artifacts/v1`);
+  for (const name of ["db", "web%2Fa"]) await api.call(`DELETE ${team}/repositories/${name}`);
+  value(await finishProjectDeletions(api.store, inTeam.project));
   const { id } = (await api.call(`GET ${team}/trash?repository=db`)).json[0];
   assert.equal((await ask(`GET ${team}/trash/entries/${id}`)).status, 404);
   assert.equal((await ask(`POST ${team}/trash/restore`, { id })).status, 404);

@@ -125,11 +125,11 @@ function startAgent(
   });
 }
 
-async function push({ registry }: World, content: Uint8Array): Promise<string> {
+async function push({ registry }: World, content: Uint8Array, to = "library/app"): Promise<string> {
   const credentials = { username: "admin", password: adminPassword };
   const options = { registry, stallMs: 5_000, connectionsMax: 2 };
   const remote = createRemote(env, { credentials }, options);
-  const name = parseRepositoryName("library/app");
+  const name = parseRepositoryName(to);
   const digest = parseDigest(`sha256:${createHash("sha256").update(content).digest("hex")}`);
   if (!name.ok || !digest.ok) throw new Error("a name that we made");
   const put = await remote.repository(name.value).putBlob(digest.value, bytesSource(content));
@@ -227,6 +227,41 @@ test("an agent stops serving a cached image when a pull policy denies it", async
     const body = await (await request("GET", reference)).text();
     match(body, new RegExp(`"PROJECTPOLICYVIOLATION","message":"${reason}`));
   }
+});
+
+test("an agent serves no cached blob from outside a robot's repository limit", async (context) => {
+  const world = await createWorld(context);
+  const { ready } = await startAgent(context, world, "one");
+  const create = (path: string, body: object) =>
+    fetch(new URL(`/api/v2.0/${path}`, world.registry), {
+      method: "POST",
+      headers: { authorization, "content-type": "application/json" },
+      body: JSON.stringify(body),
+    });
+  await create("projects", { project_name: "team" });
+  const access = [{ resource: "repository", action: "pull" }];
+  const permissions = [{ kind: "project", namespace: "team", access, repositories: ["app"] }];
+  const created = await create("robots", { name: "ci", level: "project", permissions });
+  const { name, secret } = (await created.json()) as { name: string; secret: string };
+  const status = async (
+    path: string,
+    digest: string,
+    login = `Basic ${btoa(`${name}:${secret}`)}`,
+  ) => {
+    const url = `http://127.0.0.1:${ready.listen.port}/v2/team/${path}/blobs/${digest}`;
+    const response = await fetch(`${url}?ns=${world.registry.host}`, {
+      headers: { authorization: login },
+    });
+    await response.arrayBuffer();
+    return response.status;
+  };
+  const foreign = await push(world, env.random.bytes(3_000_000), "team/db");
+  equal(await status("db", foreign, authorization), 200);
+  equal(await status("app", await push(world, env.random.bytes(100), "team/app")), 200);
+  deepEqual(
+    await Promise.all(["db", "missing", "app"].map((path) => status(path, foreign))),
+    [401, 401, 404],
+  );
 });
 
 test("two agents on one machine pull through each other, and go on after a start", async (context) => {

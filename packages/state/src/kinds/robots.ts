@@ -73,18 +73,17 @@ function decode(stored: ApiRobot, name: string, scope: Scope): Robot {
   };
 }
 
+const hasProject = (value: Robot | undefined, name: string) =>
+  Object.hasOwn(value?.projects ?? {}, name);
+
 /** A limit that the document omits stays as it is, so that an older document widens nothing. */
 function withLimits(wanted: Robot, before: Robot | undefined): Robot {
   const { repositories = before?.repositories ?? [], project_repositories: _, ...rest } = wanted;
-  const limits = new Map([...limitsOf(before), ...limitsOf(wanted)]);
-  const kept = Object.keys(wanted.projects ?? {})
-    .map((name) => [name, limits.get(name) ?? []] as const)
-    .filter(([, patterns]) => patterns.length > 0);
-  // A limit for a project without permissions is left for `check` to report.
-  const stray = [...limitsOf(wanted)].filter(
-    ([name]) => !Object.hasOwn(wanted.projects ?? {}, name),
-  );
-  const all = [...kept, ...stray];
+  const kept = [...limitsOf(before)].filter(([name]) => hasProject(wanted, name));
+  // The empty limit of a new project remains, so that `check` can tell it from an omitted one.
+  const all = [...new Map([...kept, ...limitsOf(wanted)])]
+    .filter(([name, patterns]) => patterns.length > 0 || !hasProject(before, name))
+    .sort(([a], [b]) => (a < b ? -1 : 1));
   return {
     ...rest,
     ...(repositories.length > 0 && { repositories }),
@@ -103,10 +102,15 @@ export const robot: Kind<Robot> = {
     Object.keys(projects)
       .filter((key) => key !== "*")
       .map((key) => ({ kind: project, key, at: ["projects", key] })),
-  check({ permissions, projects = {}, duration, secret, repositories = [], ...value }) {
+  check({ permissions, projects = {}, duration, secret, repositories = [], ...value }, { before }) {
     const lists = [...(permissions ? [permissions] : []), ...Object.values(projects)];
     if (lists.length === 0 || lists.some((each) => each.length === 0))
       return "needs permissions, such as repository:pull";
+    const added = Object.keys(projects).find(
+      (name) => !hasProject(before, name) && !limitsOf(value).has(name),
+    );
+    if (added !== undefined && limitsOf(before).size > 0)
+      return `it has a repository limit, so project_repositories must list ${added}; [] means all`;
     for (const [name, patterns] of [[undefined, repositories] as const, ...limitsOf(value)]) {
       if (name !== undefined && !Object.hasOwn(projects, name))
         return `project_repositories has ${name}, which is not in projects`;

@@ -38,7 +38,7 @@ export async function readGrants(
   for (const permission of permissions) {
     const grant = await readGrant(reader, identity, permission, before);
     if (!grant.ok) return grant;
-    grants.push(grant.value);
+    if (grants.push(grant.value) > 1 && project !== null) break;
   }
   const isOwn = (grant: RobotGrant) => grant.kind === "project" && grant.project === project?.id;
   if (project === null || (grants.length === 1 && grants.every(isOwn))) return ok(grants);

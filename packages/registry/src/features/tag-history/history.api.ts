@@ -143,10 +143,11 @@ async function list(
 }
 
 /** A public project does not reveal the names of its users. */
-async function maySeeUsers(context: Context, request: ApiRequest): Promise<boolean> {
+async function maySeeUsers(context: Context, request: ApiRequest<HistoryParams>): Promise<boolean> {
+  const repository = repositoryIn(projectIn(request), request.params.repository) ?? undefined;
   const asked = { identity: request.identity, project: projectIn(request).id, isName: false };
   for (const project of ["member:list", "repository:push"] as const) {
-    if ((await authorize(context, { project, filtered: true }, asked)).ok) return true;
+    if ((await authorize(context, { project }, { ...asked, repository })).ok) return true;
   }
   return false;
 }
