@@ -11,7 +11,7 @@ export const backupStatusVerb: Verb = verb({
   name: "status",
   description:
     "Show the last and next backups of a registry. The exit code is 1 if the last scheduled backup " +
-    "failed or, without a schedule, the last manual one.",
+    "failed or none has succeeded. Without a schedule, manual backups count.",
   examples: ["sampan backup status"],
   async run(call) {
     const status = (await call.server.demand("GET", api`/system/backups`)).body as ApiBackupStatus;
@@ -31,11 +31,12 @@ export const backupStatusVerb: Verb = verb({
       ? schedule.failures > 0
       : (manual.last_failure?.time ?? "") > (manual.last_success?.time ?? "");
     if (isFailing) throw new CommandFailure("the last backup failed");
+    if (!(schedule ?? manual).last_success) throw new CommandFailure("no backup has succeeded yet");
   },
 });
 
 function describe(outcome: ApiBackupOutcome | undefined): string | undefined {
-  return (
-    outcome && `${wholeSeconds(outcome.time)}, ${outcome.error ?? `to ${outcome.destination}`}`
-  );
+  if (outcome === undefined) return undefined;
+  const { time, destination, error, warning } = outcome;
+  return `${wholeSeconds(time)}, ${error ?? `to ${destination}`}${warning ? `; ${warning}` : ""}`;
 }

@@ -35,9 +35,10 @@ export async function create(
   if (refusal !== null) throw new CommandFailure(refusal, 2);
   const server = await connect(terminal, options);
   // The report is for the registry's status page, so its failure does not fail the backup.
-  const report = (error?: string) => {
+  const report = ({ error, warning }: { error?: string; warning?: string }) => {
     const result = {
       destination: access.name.slice(0, backupTextCharsMax),
+      warning: warning?.slice(0, backupTextCharsMax),
       error: error?.slice(0, backupTextCharsMax),
     };
     return server
@@ -65,12 +66,14 @@ export async function create(
       signal,
     );
   }).catch(async (error: unknown) => {
-    await report(errorMessage(error));
+    if (errorMessage(error) !== interrupted) await report({ error: errorMessage(error) });
     throw error;
   });
-  await report();
 
   const { backup, copiedBlobs, copiedBytes, deleted, warnings } = created;
+  const lost = backup.missingBlobs.length;
+  const lacks = lost > 0 ? [`the backup lacks ${plural(lost, "lost blob")}`] : [];
+  await report({ warning: [...lacks, ...warnings].join("; ") });
   for (const warning of warnings) terminal.err(`sampan: ${warning}\n`);
   if (!backup.encrypted) {
     terminal.err(

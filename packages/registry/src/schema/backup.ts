@@ -44,6 +44,8 @@ export const backupResultSchema = {
     destination: text,
     /** Absent after a success. */
     error: text,
+    /** What a successful backup lacks, or could not do. */
+    warning: text,
   },
 } as const;
 export type ApiBackupResult = XStatic<typeof backupResultSchema>;
@@ -51,7 +53,12 @@ export type ApiBackupResult = XStatic<typeof backupResultSchema>;
 const outcomeSchema = {
   type: "object",
   required: ["time", "destination"],
-  properties: { time, destination: { type: "string" }, error: { type: "string" } },
+  properties: {
+    time,
+    destination: { type: "string" },
+    error: { type: "string" },
+    warning: { type: "string" },
+  },
 } as const;
 export type ApiBackupOutcome = XStatic<typeof outcomeSchema>;
 const outcomes = { last_success: outcomeSchema, last_failure: outcomeSchema } as const;

@@ -95,6 +95,7 @@ function Outcomes(
           {failure?.error}
         </Alert>
       )}
+      {success?.warning && <Alert color="yellow">{success.warning}</Alert>}
       <SimpleGrid cols={{ base: 1, sm: 3 }}>
         <Moment label={t("lastSuccess")} time={success?.time} detail={success?.destination} />
         <Moment

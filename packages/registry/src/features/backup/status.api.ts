@@ -43,11 +43,12 @@ export const backupStatusRoutes: readonly Route<BackupDeps>[] = [
     evenReadOnly: true,
     schema: { body: backupResultSchema },
     async handle({ env, store }, { body }: ApiRequest<unknown, unknown, ApiBackupResult>) {
-      const { destination, error } = body;
+      const { destination, error, warning } = body;
       const outcome = {
         time: isoTime(env.clock.now()),
         destination,
         ...(error !== undefined && { error }),
+        ...(warning && { warning }),
       };
       const stored = await recordManualBackup(store, outcome);
       return stored.ok ? reply(200, null) : commitFailed(stored.error);
