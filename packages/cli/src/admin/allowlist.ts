@@ -220,12 +220,14 @@ async function writeAllowlist(
   });
   if (changed.status === 404 || changed.status === 405) {
     // Harbor and Sampan 0.2.0 can only replace the list.
-    const body = apiAllowlist(list);
-    if (body.expiring_items ?? body.reasons) {
+    const { reasons, ...body } = apiAllowlist(list);
+    if (body.expiring_items) {
       throw new CommandFailure(
-        `${server.url} needs Sampan 0.3.0 for an entry's expiry or reason; nothing was changed`,
+        `${server.url} needs Sampan 0.3.0 for an entry's expiry; nothing was changed`,
       );
     }
+    if (reasons)
+      call.terminal.err(`${server.url} cannot store the reasons; they need Sampan 0.3.0\n`);
     if (options.project === undefined) await server.demand("PUT", `${owner}/CVEAllowlist`, body);
     else await server.demand("PUT", owner, { cve_allowlist: body });
   } else if (changed.status >= 300) throw server.refused(changed);

@@ -75,7 +75,11 @@ async function open(context: TestContext, tokenFile = `\ufeff${token}\r\n`) {
       return true;
     },
   };
-  await openJobPorts(env, { config: resolved.value.config, dataDirectory, report: () => ({}), preheater }, closers);
+  await openJobPorts(
+    env,
+    { config: resolved.value.config, dataDirectory, preheater, report: () => ({}) },
+    closers,
+  );
   const call = async (method: string, path: string, body?: unknown, bearer = token) => {
     const response = await fetch(`http://${address}${path}`, {
       method,

@@ -36,6 +36,14 @@ export const systemAllowlist: Kind<Allowlist> = {
   name: "CVE allowlist",
   at: ["cve_allowlist"],
   implied: () => ({}),
+  merge({ reasons: given, ...wanted }, { before, prune }) {
+    const isListed = (id: string) => wanted.cves?.includes(id) || wanted.until?.[id] !== undefined;
+    const kept = prune ? [] : Object.entries(before?.reasons ?? {}).filter(([id]) => isListed(id));
+    const reasons = Object.entries({ ...Object.fromEntries(kept), ...given }).filter(
+      ([, text]) => text,
+    );
+    return { ...wanted, ...(reasons.length > 0 && { reasons: Object.fromEntries(reasons) }) };
+  },
   check({ cves = [], until = {}, reasons = {} }) {
     const ids = [...cves, ...Object.keys(until)];
     const unlisted = Object.keys(reasons).find((id) => !ids.includes(id));

@@ -107,6 +107,9 @@ export async function showReports(
   }
 
   const name = nameOf(ref);
+  // With --platform, the state of the other images does not matter.
+  const whole = options.platform === undefined ? scanOf(artifact) : undefined;
+  const isPartial = options.platform === undefined && whole?.summary === undefined;
   if (options.json === true) {
     const images = reports.map((image) => ({
       platform: image.platform,
@@ -120,15 +123,24 @@ export async function showReports(
     }));
     printJson(terminal, { artifact: name, digest: artifact.digest, images });
   } else if (options.csv === true) {
+    const repository = `${ref.project}/${ref.repository}`;
     const images = reports.map((image) => ({
-      repository: `${ref.project}/${ref.repository}`,
+      repository,
       digest: image.digest,
       report: {
-        ...image.report,
+        ...(image.report ?? {
+          coverage: { covered: false, reasons: [`no report: ${scanText(image.scan)}`] },
+        }),
         vulnerabilities: select(image, options.severity, options.fixable),
       },
     }));
-    terminal.out(reportCsv(images));
+    const coverage = { covered: false, reasons: ["an image of this index has no report"] };
+    const index = {
+      repository,
+      digest: artifact.digest,
+      report: { coverage, vulnerabilities: [] },
+    };
+    terminal.out(reportCsv(isPartial && artifact.references?.length ? [index, ...images] : images));
   } else {
     for (const [index, image] of reports.entries()) {
       if (index > 0) terminal.out("\n");
@@ -136,8 +148,6 @@ export async function showReports(
     }
   }
 
-  // With --platform, the state of the other images does not matter.
-  const whole = options.platform === undefined ? scanOf(artifact) : undefined;
   const scans = [...reports.map(({ scan }) => scan), ...(whole === undefined ? [] : [whole])];
   const failed = scans.find(({ scan_status }) => /^(error|stopped)$/i.test(scan_status));
   if (failed !== undefined) {
@@ -147,7 +157,6 @@ export async function showReports(
       `the scan of ${name} ${outcome}${cause}; see: sampan scan log ${name}`,
     );
   }
-  const isPartial = options.platform === undefined && whole?.summary === undefined;
   if (isPartial || reports.some(({ report }) => report === undefined)) {
     throw new CommandFailure(`an image of ${name} has no report; run: sampan scan run ${name}`);
   }

@@ -123,7 +123,9 @@ export function OperationDialog({
               </Button>
             )}
             <Text size="sm" role="status">
-              {isLogin ? t("loginRoute") : isConfirming && t("changes")}
+              {isLogin
+                ? t("loginRoute")
+                : isConfirming && t(method === "PUT" ? "replaces" : "changes")}
             </Text>
           </Group>
           <ErrorAlert error={action.error} />

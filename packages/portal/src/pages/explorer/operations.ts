@@ -135,7 +135,7 @@ export function curlOf(
   return words.map(quoted).join(" ");
 }
 
-/** Has only the required fields, because an empty value in another could clear a setting. */
+/** Returns a value with only the required fields. */
 export function sampleOf(schema: Schema): unknown {
   const [type = "object"] = [schema.type].flat();
   const fields = (schema.required ?? []).map((name) => [

@@ -6,6 +6,7 @@ import {
   type ApiCveAllowlist,
   allowlistChangeOf,
   allowlistReasonCharsMax,
+  isEnforced,
 } from "@sampan/registry/schema";
 import { type ReactNode, useRef } from "react";
 import { request } from "../../api/client.ts";
@@ -38,12 +39,16 @@ export function AllowFindingDialog({
   const { isAdmin } = useSession();
   const { project } = useProject();
   const usesSystem = usesSystemAllowlist(project);
-  const system = useJson<ApiCveAllowlist>(systemTarget, { enabled: usesSystem });
+  const { minimums } = project;
+  const needsSystem =
+    isEnforced(minimums, "prevent_vul") &&
+    minimums?.metadata?.["reuse_sys_cve_allowlist"] !== "false";
+  const system = useJson<ApiCveAllowlist>(systemTarget, { enabled: usesSystem || isAdmin });
   const dateInput = useRef<HTMLInputElement>(null);
   const form = useForm({
     initialValues: {
-      scope: "project",
-      copies: true,
+      scope: needsSystem && isAdmin ? "system" : "project",
+      copies: false,
       reason: "",
       day: dayOf(Date.now() / 1000 + defaultLifeS),
     },
@@ -96,9 +101,12 @@ export function AllowFindingDialog({
       <Radio.Group label={t("scope")} {...form.getInputProps("scope")}>
         <Stack gap="xs" mt={6}>
           <Radio value="project" label={t("scopeProject", { project: project.name })} />
-          {isAdmin && usesSystem && <Radio value="system" label={t("scopeSystem")} />}
+          {isAdmin && (usesSystem || needsSystem) && (
+            <Radio value="system" label={t("scopeSystem")} />
+          )}
         </Stack>
       </Radio.Group>
+      {needsSystem && scope === "project" && <Alert color="yellow">{t("needsSystem")}</Alert>}
       {switches && (
         <Alert role="note" color="yellow">
           {t("switches")}

@@ -27,9 +27,15 @@ export const { useText: useAllowlistText } = defineMessages(
     scope: "Applies to",
     scopeProject: "Every image in {{project}}",
     scopeSystem: "Every project that uses the system's allowlist",
-    switches: "This project uses the system's allowlist, and will use its own instead.",
+    switches:
+      "This project uses the system's allowlist, and will use its own instead. " +
+      "The system's entries will no longer exempt its images.",
     revives: "These entries of its own list will apply too: {{ids}}",
-    copySystem: "Copy the system's current entries ({{number}}) to the project's list",
+    copySystem:
+      "Copy the system's current entries ({{number}}) to the project's list. " +
+      "The copies stay if the system's list drops them.",
+    needsSystem:
+      "Only the system's allowlist exempts a finding from the minimum policy for all projects.",
     listEnds: "The whole allowlist expires on {{time}}, and this entry with it.",
     listEnded: "The whole allowlist expired on {{time}}. Renew it first, on the Security page.",
     allow: "Add to allowlist",
@@ -54,9 +60,12 @@ export const { useText: useAllowlistText } = defineMessages(
     scope: "适用范围",
     scopeProject: "{{project}} 中的所有镜像",
     scopeSystem: "使用系统特赦名单的所有项目",
-    switches: "此项目当前使用系统特赦名单，之后将改用自己的名单。",
+    switches:
+      "此项目当前使用系统特赦名单，之后将改用自己的名单。系统名单的条目将不再对其镜像生效。",
     revives: "其自有名单中的以下条目也将生效：{{ids}}",
-    copySystem: "将系统名单当前的条目（{{number}} 个）复制到项目名单",
+    copySystem:
+      "将系统名单当前的条目（{{number}} 个）复制到项目名单。系统名单删除这些条目后，副本仍会保留。",
+    needsSystem: "只有系统特赦名单才能使漏洞不受全局最低策略的约束。",
     listEnds: "整个名单将于 {{time}} 过期，此条目届时一并失效。",
     listEnded: "整个名单已于 {{time}} 过期。请先在安全页面续期。",
     allow: "加入特赦名单",

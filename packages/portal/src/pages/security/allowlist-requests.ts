@@ -16,6 +16,7 @@ export async function changeProjectAllowlist(
 ): Promise<void> {
   const target = path`/projects/${project.name}`;
   if (change !== null) await request("PATCH", `${target}/CVEAllowlist`, { body: change });
+  if (usesSystemAllowlist(project) === (change === null)) return;
   const metadata = { reuse_sys_cve_allowlist: String(change === null) };
   await request("PUT", target, { body: { metadata } });
 }

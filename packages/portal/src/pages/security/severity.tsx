@@ -59,8 +59,8 @@ export function SeverityBadges({ counts, isCompact = false }: SeverityBadgesProp
             pos="relative"
             title={t("severityCount", { severity: name, number })}
           >
-            {number} {isShort ? name.charAt(0) : name}
-            {isShort && <VisuallyHidden>{name.slice(1)}</VisuallyHidden>}
+            {number} {isShort ? <span aria-hidden>{name.charAt(0)}</span> : name}
+            {isShort && <VisuallyHidden>{name}</VisuallyHidden>}
           </Badge>
         );
       })}
