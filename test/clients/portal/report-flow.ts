@@ -5,7 +5,6 @@ import { type ApiProject, type ApiReport, allowlistEntriesOf } from "@sampan/reg
 import { buildDemoImage } from "./demo/images.ts";
 import { artifactPath, waitUntil } from "./demo/site.ts";
 import {
-  artifactPage,
   button,
   downloaded,
   openDialog,
@@ -31,32 +30,30 @@ export const reportFlow: TabCheck = {
     await api.send("PATCH", "/system/CVEAllowlist", {
       add: [{ cve_id: "CVE-2020-1", reason: "shared" }],
     });
-    await registry.push(
-      name,
-      buildDemoImage({ name, version: "1", runtime: "base", isOutdated: true }),
-      "1",
-    );
+    const image = buildDemoImage({ name, version: "1", runtime: "base", isOutdated: true });
+    await registry.push(name, image, "1");
     await api.send("POST", `${artifactPath(name, "1")}/scan`, {});
     await site.waitForScan(name, "1");
     const isServed = async () => (await registry.request("HEAD", `/v2/${name}/manifests/1`)).ok;
     equal(await isServed(), false);
 
     await page.goto("/projects/triage/repositories/app");
-    // The rest of the name is in an element that only screen readers get.
     for (const severity of ["High", "Medium", "Low"]) {
-      match(
-        await page.getByTitle(`${severity}: 2`).first().innerHTML(),
-        new RegExp(`>2 ${severity[0]}<`),
-      );
+      await page
+        .getByTitle(`${severity}: 2`)
+        .getByText(severity.charAt(0), { exact: true })
+        .first()
+        .waitFor();
     }
 
-    await page.goto(`${await artifactPage(site, name, "1")}?tab=vulnerabilities`);
+    await page.goto(`/projects/triage/artifacts/app@${image.manifest.digest}?tab=vulnerabilities`);
     const dialog = await openDialog(page, "Allowlist SAMPLE-1001");
     await button(dialog, "Add to allowlist").click();
     await dialog.getByText("This field is required").waitFor();
     const reason = '=1+1 "<b>unused</b>"';
     await textbox(dialog, "Reason").fill(reason);
     await dialog.getByLabel("Expires").fill("2099-01-31");
+    await dialog.getByRole("checkbox", { name: "Copy" }).check();
     await submit(dialog, "Add to allowlist");
     await tableRow(page, "SAMPLE-1001").getByText("Allowlisted").waitFor();
     await waitUntil("the pull to be allowed", isServed);

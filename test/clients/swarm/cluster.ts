@@ -145,8 +145,12 @@ export async function startSupernode(
   const start = () => startNode(["serve", "supernode"], nodeOptions);
   let daemon = await start();
   return {
-    invitation: await invite(join(folder, "data"), listen, variables).catch(async (error: unknown) => {
-await end(daemon); throw error; }),
+    invitation: await invite(join(folder, "data"), listen, variables).catch(
+      async (error: unknown) => {
+        await end(daemon);
+        throw error;
+      },
+    ),
     get daemon() {
       return daemon;
     },
@@ -166,7 +170,11 @@ export async function end(daemon: Daemon): Promise<void> {
 /**
  * Creates a join token for the supernode that has the directory `data` and listens at `address`.
  */
-export async function invite(data: string, address: string, environment: Readonly<Record<string, string>> = {}): Promise<Invitation> {
+export async function invite(
+  data: string,
+  address: string,
+  environment: Readonly<Record<string, string>> = {},
+): Promise<Invitation> {
   const args = ["supernode", "token", "--json", "--data", data, "--supernode-address", address];
   return JSON.parse(await sampan(args, environment)) as Invitation;
 }

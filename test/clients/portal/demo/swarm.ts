@@ -1,8 +1,10 @@
 // The demo's P2P network: the registry's supernode, one that runs apart, and agents that pull images.
 
-import { randomUUID } from "node:crypto";
+import { randomBytes, randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { buildImage } from "@sampan/oci/testing";
+import { filesLayer } from "@sampan/scanner/testing";
 import { createRegistryClient, type RegistryClient } from "../../replication/registry-client.ts";
 import {
   type AgentNode,
@@ -23,7 +25,10 @@ export interface DemoSwarm {
 }
 
 const zones = ["east", "east", "west"];
+/** Peers matter most for large layers, and the other images have only small ones. */
+const weightsBytes = 16 * 1024 * 1024;
 const images = [
+  ["library/weights", "1.0"],
   ["library/base", "12.4"],
   ["library/base", "12.8"],
   ["analytics/models/recommender", "0.9.2"],
@@ -58,6 +63,13 @@ export async function startDemoSwarm(
       SAMPAN_CLUSTER_KEYS: join(folder, "supernode", "data", "cluster"),
     },
     async pullImages() {
+      const weights = filesLayer({ weights: randomBytes(weightsBytes) });
+      const model = buildImage([weights]);
+      await createRegistryClient(`http://${host}`, administrator).push(
+        "library/weights",
+        model,
+        "1.0",
+      );
       for (const [index, zone] of zones.entries()) {
         const environment = {
           SAMPAN_ZONE: zone,
