@@ -80,7 +80,7 @@ test("an image is scanned, judged by --fail-on, found by its CVE and exported", 
   match((await sampan("scan show library/app --fail-on CRITICAL", 4)).err, /1 vulnerability of/);
   await sampan("scan show library/app --fail-on high --fixable");
   const rows = (await sampan("scan show library/app --csv --severity critical")).out;
-  match(rows, /^"Repository",.*\r\n"library\/app","sha256:.*,"Critical",.*\r\n$/);
+  match(rows, /^"Repository",.*\n"library\/app","sha256:.*,"Critical",.*\n$/);
   const hidden = await sampan(
     "scan show library/app --fail-on Moderate --fixable --severity high",
     4,
