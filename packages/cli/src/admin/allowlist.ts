@@ -79,7 +79,7 @@ const add = verb<AddOptions & { until?: number | "never"; reason?: string }>({
   ],
   examples: [
     "sampan allowlist add CVE-2024-3094 GHSA-jfh8-c2jp-5v3q",
-    "sampan allowlist add CVE-2023-45853 --project team-a --until 30d --reason unused",
+    "sampan allowlist add CVE-2023-45853 --project shop --until 30d --reason unused",
   ],
   run(call, ...words) {
     const { until, reason } = call.options;
