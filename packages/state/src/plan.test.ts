@@ -136,6 +136,21 @@ ${shop("proxy_cache: hub", "immutability: [{tags: v*}]", "members: [{user: gone,
   );
 });
 
+test("a member keeps an omitted limit, and no limit is sent to a server that would ignore it", async () => {
+  const shop = (fields: string) => `{users: [{name: ann}], projects: [{name: shop, ${fields}}]}`;
+  const member = shop("members: [{user: ann, role: guest, repositories: web}]");
+  const robot = shop("robots: [{name: ci, permissions: [repository:pull], repositories: web}]");
+  const { changes } = await plan(member, shop("members: [{user: ann, role: admin}]"));
+  deepEqual(changes[0]?.after, { user: "ann", role: "admin", repositories: ["web"] });
+  const facts = { caller: null, projectsWithImages: [], ignoresLimits: true };
+  for (const desired of [member, robot]) {
+    match(
+      (await plan(shop(""), desired, { facts })).problems[0]?.message ?? "",
+      /cannot limit access/,
+    );
+  }
+});
+
 test("pruning keeps a label by which a replication policy skips artifacts", async () => {
   const labels = "labels: [{name: a}, {name: b}, {name: c}]";
   const current = `${labels}\n${shop(labels)}

@@ -8,6 +8,7 @@ import type { Note } from "./entries.ts";
 import { createInventory, type Inventory } from "./inventory.ts";
 import { childKinds } from "./kinds/index.ts";
 import type { Facts, Kind } from "./kinds/kind.ts";
+import { customRole, hasRolesAndLimits } from "./kinds/roles.ts";
 
 export interface Reading {
   /** Values that only Harbor accepts are passed through, and a plan reports them. */
@@ -26,10 +27,11 @@ export async function readDocument(api: Api): Promise<Reading> {
   const document = documentField.parse(read, [], { problems: [], omitsDefaults: true });
   const projects = await list<ApiProject>(api, "/projects");
   const projectsWithImages = projects.filter((each) => each.repo_count).map(({ name }) => name);
+  const ignoresLimits = !(await hasRolesAndLimits(await inventory.scopeOf(customRole, [])));
   return {
     document,
     notes: inventory.notes,
-    facts: { caller: await readCaller(api), projectsWithImages },
+    facts: { caller: await readCaller(api), ignoresLimits, projectsWithImages },
   };
 }
 

@@ -1,5 +1,6 @@
 // An administrator defines a role and gives it to a member, who then finds the project's Helm command.
 
+import type { ApiRole } from "@sampan/registry/schema";
 import { password } from "./demo/site.ts";
 import { openDialog, submit, type TabCheck, tableRow, textbox } from "./fixture.ts";
 
@@ -59,5 +60,13 @@ export const roleFlow: TabCheck = {
     await dialog
       .getByText(`helm repo add shop ${site.url}/chartrepo/shop --username ${username}`)
       .waitFor();
+    await settle();
+
+    const roles = await site.api.read<ApiRole[]>("/roles");
+    const id = roles.find(({ name }) => name === "auditor")?.id;
+    await site.api.send("PUT", `/roles/${id}`, { permissions: ["repository:pull"] });
+    await page.reload();
+    await page.getByText("Your role cannot list").waitFor();
+    await page.getByText("docker pull").waitFor();
   },
 };

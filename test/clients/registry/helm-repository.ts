@@ -13,6 +13,7 @@ export const helmRepository: Client = {
   ...helm,
   name: "helm-repository",
   onlyWay: "http",
+  notInShortRun: true,
   prepare,
 };
 

@@ -4,6 +4,7 @@ import {
   type ApiRole,
   builtInRoleNamed,
   builtInRoles,
+  impliedBy,
   withImpliedPermissions,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
@@ -190,7 +191,9 @@ async function permissionsAfter(
       throw refusal("no such permission; see sampan role show admin");
     if (withImpliedPermissions(kept).includes(permission)) {
       throw refusal(
-        permission === "project:read" ? "every role has it" : "repository:push needs it",
+        permission === "project:read"
+          ? "every role has it"
+          : `${impliedBy[permission]} includes it`,
       );
     }
   }

@@ -21,7 +21,7 @@ const MinimumsNote = lazy(async () => ({
 }));
 
 const tabs = [
-  { path: "", label: "repositories", needs: "repository:list" },
+  { path: "", label: "repositories", needs: "project:read" },
   { path: "members", label: "members", needs: "member:list" },
   { path: "robots", label: "robots", needs: "robot:list" },
   { path: "security", label: "security", needs: "configuration:read" },

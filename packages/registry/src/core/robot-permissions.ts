@@ -14,6 +14,7 @@ import {
   limitablePermissions,
   mayInProject,
   mayInSystem,
+  permissionsOfRole,
   type RobotGrant,
   type RoleGrant,
   repositoriesFor,
@@ -108,6 +109,18 @@ export function mayPublish(subject: Subject, project: AskedProject | null): bool
   // As in Harbor, a robot that provisions projects needs no access to their content.
   if (subject.type === "robot" && !subject.grants.some(isLimited)) return true;
   return mayInProject(subject, project, "repository:pull");
+}
+
+/** A robot can remove any member, so a user needs the permissions of any member to let it do that. */
+export function missingForRobot(subject: Subject, grant: WantedGrant): string | null {
+  const missing = missingFor(subject, grant);
+  if (missing !== null || subject.type !== "user" || grant.kind === "system") return missing;
+  if (!grant.permissions.includes("member:delete")) return null;
+  const lacksAny = missingFor(subject, {
+    ...grant,
+    permissions: [...permissionsOfRole("projectAdmin")],
+  });
+  return lacksAny && "member:delete over administrators";
 }
 
 /** For each permission that only users can have, the one that a robot needs in order to give it. */

@@ -117,13 +117,15 @@ export type EventBody =
       readonly reason: LoginFailureReason;
       readonly attempts: number;
     }
-  /** A change through the management API that needs no further details. */
+  /** A change through the management API. */
   | {
       readonly type: "managed";
       readonly resource: ManagedResource;
       readonly operation: "create" | "update" | "delete" | "disable" | "enable" | "purge";
       /** The resource's name; for a member, the user name. */
       readonly name: string;
+      /** What changed, for the audit log. */
+      readonly details?: string;
       /** Null for a system-level resource. */
       readonly project: ProjectName | null;
     };

@@ -28,10 +28,21 @@ export function builtInRoleOf(id: number | undefined): BuiltInRole | undefined {
   return builtInRoles.find((name) => builtInRoleIds[name] === id);
 }
 
-/** Every member can see its project, and a push checks which content exists. */
+/** A push checks which content exists. No route checks the others, so no role can withhold them. */
+export const impliedBy: Readonly<Record<string, string>> = {
+  "repository:pull": "repository:push",
+  "repository:create": "repository:push",
+  "configuration:update": "project:update",
+  "export-cve:list": "export-cve:read",
+  "tag-retention:operate": "tag-retention:update",
+};
+
+/** Also adds `project:read`, because every member can see its project. */
 export function withImpliedPermissions(permissions: readonly string[]): string[] {
-  const ofPush = permissions.includes("repository:push") ? ["repository:pull"] : [];
-  return [...new Set([...permissions, "project:read", ...ofPush])].sort();
+  const implied = Object.entries(impliedBy).flatMap(([each, by]) =>
+    permissions.includes(by) ? each : [],
+  );
+  return [...new Set([...permissions, "project:read", ...implied])].sort();
 }
 
 /** An omitted field stays unchanged. */

@@ -10,6 +10,8 @@ export interface Facts {
   /** The user who is logged in, if any. */
   readonly caller: string | null;
   readonly projectsWithImages: readonly string[];
+  /** The server would ignore a repository limit, and so give the whole project. */
+  readonly ignoresLimits?: boolean;
 }
 
 /** An object on a server. */
@@ -118,6 +120,8 @@ export interface Kind<T = unknown> {
 export class Refusal extends Error {
   override readonly name = "Refusal";
 }
+
+export const limitsIgnored = "this server cannot limit access to repositories";
 
 export const byName = ({ name }: { readonly name: string }) => name;
 

@@ -11,7 +11,7 @@ import {
 import { call, list } from "../api.ts";
 import type { Member } from "../document/document.ts";
 import { suggest } from "../document/field.ts";
-import { collection, errorOf, type Kind, projectPath, type Scope } from "./kind.ts";
+import { collection, errorOf, type Kind, limitsIgnored, projectPath, type Scope } from "./kind.ts";
 import { project } from "./projects.ts";
 import { customRole } from "./roles.ts";
 import { group, groupKey, user } from "./users.ts";
@@ -44,10 +44,12 @@ export const member: Kind<Member> = {
     const { repositories = stored } = wanted;
     return { ...rest, ...(repositories.length > 0 && { repositories }) };
   },
-  check: (value, planning) =>
-    (value.user === undefined) === (value.group === undefined)
-      ? "needs either user or group"
-      : errorOf(parseRepositoryLimit(value.repositories ?? [], planning.project?.name)),
+  check(value, planning) {
+    if ((value.user === undefined) === (value.group === undefined))
+      return "needs either user or group";
+    if (value.repositories && planning.facts.ignoresLimits) return limitsIgnored;
+    return errorOf(parseRepositoryLimit(value.repositories ?? [], planning.project?.name));
+  },
   references(value, { key, settings }) {
     const roles = builtInRoleNamed(value.role)
       ? []

@@ -9,7 +9,7 @@ import type { ApiRobot, ApiWorkloadRule } from "@sampan/registry/schema";
 import { call, get, list, listIfSupported } from "../api.ts";
 import type { Robot, WorkloadIdentity } from "../document/document.ts";
 import { daysOf } from "../document/scalars.ts";
-import { byName, errorOf, type Kind, type Scope } from "./kind.ts";
+import { byName, errorOf, type Kind, limitsIgnored, type Scope } from "./kind.ts";
 import { project } from "./projects.ts";
 import { readSetting } from "./settings.ts";
 
@@ -102,7 +102,7 @@ export const robot: Kind<Robot> = {
     Object.keys(projects)
       .filter((key) => key !== "*")
       .map((key) => ({ kind: project, key, at: ["projects", key] })),
-  check({ permissions, projects = {}, duration, secret, repositories = [], ...value }, { before }) {
+  check({ permissions, projects = {}, duration, secret, repositories = [], ...value }, { before, facts }) {
     const lists = [...(permissions ? [permissions] : []), ...Object.values(projects)];
     if (lists.length === 0 || lists.some((each) => each.length === 0))
       return "needs permissions, such as repository:pull";
@@ -114,6 +114,7 @@ export const robot: Kind<Robot> = {
     for (const [name, patterns] of [[undefined, repositories] as const, ...limitsOf(value)]) {
       if (name !== undefined && !Object.hasOwn(projects, name))
         return `project_repositories has ${name}, which is not in projects`;
+      if (patterns.length > 0 && facts.ignoresLimits) return limitsIgnored;
       const problem = errorOf(parseRepositoryLimit(patterns, name));
       if (problem !== null) return problem;
     }

@@ -4,8 +4,13 @@ import { permissionsProblem } from "@sampan/registry/checks";
 import { type ApiRole, withImpliedPermissions } from "@sampan/registry/schema";
 import { listIfSupported } from "../api.ts";
 import type { CustomRole } from "../document/document.ts";
-import { byName, collection, type Kind } from "./kind.ts";
+import { byName, collection, type Kind, type Scope } from "./kind.ts";
 import { readSetting } from "./settings.ts";
+
+/** Returns false for Harbor and for earlier releases, which also lack this setting. */
+export async function hasRolesAndLimits(scope: Scope): Promise<boolean> {
+  return (await readSetting(scope, "trash_retention")) !== undefined;
+}
 
 export const customRole: Kind<CustomRole> = {
   name: "role",
@@ -17,8 +22,7 @@ export const customRole: Kind<CustomRole> = {
       : wanted,
   check: ({ permissions = [] }) => permissionsProblem(permissions),
   async read(scope) {
-    // Harbor and the releases without custom roles lack this setting.
-    if ((await readSetting(scope, "trash_retention")) === undefined) return [];
+    if (!(await hasRolesAndLimits(scope))) return [];
     const roles = await listIfSupported<ApiRole>(scope.api, "/roles");
     return roles.flatMap(({ id, built_in, ...value }) => (built_in ? [] : { id, value }));
   },

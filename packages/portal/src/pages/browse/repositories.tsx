@@ -27,8 +27,15 @@ import { RepositorySize } from "./repository-size.tsx";
 import { VirtualProject } from "./virtual-project.tsx";
 
 export function RepositoriesPage(): ReactNode {
-  const members = useProject().project.virtual_members;
-  return members ? <VirtualProject members={members} /> : <Repositories />;
+  const t = useText();
+  const { project, can } = useProject();
+  if (project.virtual_members) return <VirtualProject members={project.virtual_members} />;
+  if (can("repository:list")) return <Repositories />;
+  return (
+    <EmptyState icon={Package} title={t("cannotList")}>
+      {can("repository:pull") && <Instructions />}
+    </EmptyState>
+  );
 }
 
 function Repositories(): ReactNode {

@@ -30,6 +30,7 @@ const reasonTexts: Readonly<Record<LoginFailureReason, string>> = {
 function detailsOf(event: LogEvent): string {
   if (event.type === "artifact.pushed" && event.restored) return " (restored)";
   if (event.type === "robot.expiring") return ` (expires at ${isoTime(event.expiresS * 1_000)})`;
+  if (event.type === "managed" && event.details) return ` (${event.details})`;
   if (event.type !== "user.login-failed") return "";
   const attempts = `${event.attempts} failed attempt${event.attempts === 1 ? "" : "s"}`;
   const source = event.client === "" ? "" : ` from ${event.client}`;

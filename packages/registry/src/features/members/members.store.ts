@@ -19,7 +19,7 @@ import { isSequenceNumber } from "../../meta/settings.ts";
 import { groupKey } from "../groups/group-keys.store.ts";
 import { findGroupById } from "../groups/group-records.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
-import { findCustomRole, roleKey } from "../roles/role-records.store.ts";
+import { findCustomRole, findRoleName, roleKey } from "../roles/role-records.store.ts";
 import { userIdKey, userKey } from "../users/user-keys.store.ts";
 import { findUserById } from "../users/users.store.ts";
 import {
@@ -289,7 +289,7 @@ export function setMemberRole<Refusal = never>(
     if (isSame) return ok(null);
     if (!(await lockRole(transaction, what))) return err({ code: "role-unknown" });
     putMember(transaction, { ...what, repositories }, createdMs);
-    await addEvent(transaction, what, "update");
+    await addEvent(transaction, { ...what, repositories }, "update");
     return ok(null);
   });
 }
@@ -373,11 +373,21 @@ export async function removeProjectMembers(
 
 async function addEvent(
   transaction: Transaction,
-  what: Removal,
+  what: Removal & Partial<Assignment>,
   operation: "create" | "update" | "delete",
 ): Promise<void> {
   const entityName = (await findEntity(transaction, what))?.name ?? String(idOf(what));
   const name = "userId" in what ? entityName : `group:${entityName}`;
   const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: what.nowMs });
-  outbox.add({ type: "managed", resource: "member", project: what.project, operation, name });
+  const limit = what.repositories?.join(" ") || "all repositories";
+  const details =
+    what.role === undefined ? "" : `${await findRoleName(transaction, what.role)} in ${limit}`;
+  outbox.add({
+    type: "managed",
+    resource: "member",
+    project: what.project,
+    operation,
+    name,
+    details,
+  });
 }

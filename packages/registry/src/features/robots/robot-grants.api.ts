@@ -11,7 +11,7 @@ import { isLimited, limitablePermissions } from "../../core/rbac.ts";
 import { parseRepositoryLimit } from "../../core/repository-limit.ts";
 import {
   inheritedLimit,
-  missingFor,
+  missingForRobot,
   projectCatalogue,
   systemCatalogue,
 } from "../../core/robot-permissions.ts";
@@ -64,7 +64,7 @@ async function readGrant(
       return err(failed("bad-request", "a system permission cannot be limited to repositories"));
     if (namespace !== "/")
       return err(failed("bad-request", "the namespace of a system permission must be /"));
-    const missing = missingFor(await subjectIn(reader, identity, null), grant);
+    const missing = missingForRobot(await subjectIn(reader, identity, null), grant);
     return missing === null ? ok(grant) : err(notOwn(identity, missing, namespace));
   }
   const project = await findNamespace(reader, namespace);
@@ -84,7 +84,7 @@ async function readGrant(
     );
   }
   const grant = limit.length === 0 ? whole : { ...whole, repositories: limit };
-  const missing = missingFor(await subjectIn(reader, identity, project?.name ?? null), {
+  const missing = missingForRobot(await subjectIn(reader, identity, project?.name ?? null), {
     ...grant,
     project,
   });
@@ -105,7 +105,10 @@ export async function denyRobotTakeover(
   const project = { ...robot.project, public: false };
   const subject = await subjectIn(reader, identity, project.name);
   for (const grant of robot.grants) {
-    const missing = missingFor(subject, grant.kind === "system" ? grant : { ...grant, project });
+    const missing = missingForRobot(
+      subject,
+      grant.kind === "system" ? grant : { ...grant, project },
+    );
     if (missing === null) continue;
     const cause = `it has the permission ${missing} where ${actorOf(identity)} does not`;
     return failed("forbidden", `cannot change robot ${robot.name}: ${cause}`);

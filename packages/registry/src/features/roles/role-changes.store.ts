@@ -69,7 +69,7 @@ export function updateRole(
     const role = { ...before, ...fields };
     if (roles.some((each) => each.name === role.name && each.id !== id))
       return err({ code: "role-exists", name: role.name });
-    if (!hasFields(before, fields)) write(transaction, "update", role, by);
+    if (!hasFields(before, fields)) write(transaction, "update", role, by, before);
     return ok(role);
   });
 }
@@ -89,14 +89,32 @@ function hasFields(role: CustomRole, fields: Partial<RoleFields>): boolean {
   return JSON.stringify({ ...role, ...fields }) === JSON.stringify(role);
 }
 
+function differenceOf(before: CustomRole | undefined, after: CustomRole): string {
+  const had = before?.permissions ?? [];
+  return [
+    ...(before && before.name !== after.name ? [`was ${before.name}`] : []),
+    ...after.permissions.filter((each) => !had.includes(each)).map((each) => `+${each}`),
+    ...had.filter((each) => !after.permissions.includes(each)).map((each) => `-${each}`),
+  ].join(", ");
+}
+
 function write(
   transaction: Transaction,
   operation: "create" | "update" | "delete",
   role: CustomRole,
   by: By,
+  before?: CustomRole,
 ): void {
   if (operation === "delete") transaction.delete(roleKey(role.id));
   else transaction.put(roleKey(role.id), encodeJson(roleVersion, role));
   const outbox = createOutbox(transaction, { actor: by.actor, occurredMs: by.nowMs });
-  outbox.add({ type: "managed", resource: "role", project: null, operation, name: role.name });
+  const details = operation === "delete" ? "" : differenceOf(before, role);
+  outbox.add({
+    type: "managed",
+    resource: "role",
+    project: null,
+    operation,
+    name: role.name,
+    details,
+  });
 }

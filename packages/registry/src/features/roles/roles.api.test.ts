@@ -38,7 +38,12 @@ check(
       member_group: { group_name: "qa" },
     });
     const { permissions } = await ask(200, `PUT /roles/${id}`, { name: "shipper" });
-    deepEqual(permissions, ["project:read", "repository:pull", "repository:push"]);
+    deepEqual(permissions, [
+      "project:read",
+      "repository:create",
+      "repository:pull",
+      "repository:push",
+    ]);
     equal((await ask(200, `GET ${members}`))[0].role_name, "shipper");
     equal((await ask(200, "GET /projects/team/summary")).custom_role_count, 1);
     equal(
@@ -54,6 +59,11 @@ check(
     await ask(200, `DELETE /roles/${id}`);
     notEqual(await define("shipper", "log:list"), id);
     await ask(400, `PUT ${members}/${ann.id}`, { role_id: id });
+    const changes = await auditEntries(api, "operation=update,resource_type={role member}");
+    deepEqual(
+      changes.map((each) => each.operation_description),
+      ["update role: shipper (was pusher)", "update member: team/ann (guest in web/**)"],
+    );
     const entries = await auditEntries(api, "resource_type=role");
     deepEqual(
       entries.map(({ operation }) => operation),
@@ -138,6 +148,28 @@ check(
       "bob",
       await root.define("renewer", "robot:update"),
     );
+  },
+);
+
+check(
+  "a member cannot remove administrators or publish the project through a robot",
+  async (api) => {
+    const root = clientOf(api);
+    const { ask } = clientOf(api, (await api.addUser("ann")).authorization);
+    await root.add(
+      201,
+      "ann",
+      await root.define("ops", "robot:create", "robot:update", "member:delete", "project:update"),
+    );
+    for (const [resource, action] of [
+      ["member", "delete"],
+      ["project", "update"],
+    ]) {
+      const permissions = [{ kind: "project", namespace: "team", access: [{ resource, action }] }];
+      const robot = { name: resource, level: "project", permissions };
+      await ask(403, "POST /robots", robot);
+      await ask(403, `PATCH /robots/${(await root.ask(201, "POST /robots", robot)).id}`, {});
+    }
   },
 );
 
