@@ -69,7 +69,7 @@ export function updateRole(
     const role = { ...before, ...fields };
     if (roles.some((each) => each.name === role.name && each.id !== id))
       return err({ code: "role-exists", name: role.name });
-    if (!hasFields(before, fields)) write(transaction, "update", role, by, before);
+    if (!hasFields(before, fields)) write(transaction, "update", role, { ...by, before });
     return ok(role);
   });
 }
@@ -102,8 +102,7 @@ function write(
   transaction: Transaction,
   operation: "create" | "update" | "delete",
   role: CustomRole,
-  by: By,
-  before?: CustomRole,
+  { before, ...by }: By & { readonly before?: CustomRole },
 ): void {
   if (operation === "delete") transaction.delete(roleKey(role.id));
   else transaction.put(roleKey(role.id), encodeJson(roleVersion, role));
