@@ -111,16 +111,19 @@ export function mayPublish(subject: Subject, project: AskedProject | null): bool
   return mayInProject(subject, project, "repository:pull");
 }
 
-/** A robot can remove any member, so a user needs the permissions of any member to let it do that. */
+/** A robot can change any member, so a user needs the permissions of any member to let it do that. */
 export function missingForRobot(subject: Subject, grant: WantedGrant): string | null {
   const missing = missingFor(subject, grant);
   if (missing !== null || subject.type !== "user" || grant.kind === "system") return missing;
-  if (!grant.permissions.includes("member:delete")) return null;
+  const change = grant.permissions.find(
+    (each) => each === "member:update" || each === "member:delete",
+  );
+  if (change === undefined) return null;
   const lacksAny = missingFor(subject, {
     ...grant,
     permissions: [...permissionsOfRole("projectAdmin")],
   });
-  return lacksAny && "member:delete over administrators";
+  return lacksAny && `${change} over administrators`;
 }
 
 /** For each permission that only users can have, the one that a robot needs in order to give it. */

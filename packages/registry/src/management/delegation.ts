@@ -160,6 +160,8 @@ export async function denyMemberChange(
   project: AskedProject,
   { role, repositories }: Assignment,
 ): Promise<ApiReply | null> {
+  // As in Harbor, a robot that demotes or removes people needs no access to the project's content.
+  if (identity.type === "robot") return null;
   const grant = { permissions: await findPermissions(reader, role), repositories };
   const missing = missingForRole(await subjectIn(reader, identity, project.name), project, grant);
   if (missing === null) return null;

@@ -102,7 +102,10 @@ export const robot: Kind<Robot> = {
     Object.keys(projects)
       .filter((key) => key !== "*")
       .map((key) => ({ kind: project, key, at: ["projects", key] })),
-  check({ permissions, projects = {}, duration, secret, repositories = [], ...value }, { before, facts }) {
+  check(
+    { permissions, projects = {}, duration, secret, repositories = [], ...value },
+    { before, facts },
+  ) {
     const lists = [...(permissions ? [permissions] : []), ...Object.values(projects)];
     if (lists.length === 0 || lists.some((each) => each.length === 0))
       return "needs permissions, such as repository:pull";

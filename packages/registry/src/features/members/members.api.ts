@@ -312,12 +312,8 @@ async function update(
 
 async function remove(context: Context, request: ApiRequest<MemberParams>): Promise<ApiReply> {
   const change = { ...changeBy(context, request), ...memberOfId(request.params.member) };
-  const { identity } = request;
-  // As in Harbor, a robot that removes departed people needs no access to the project's content.
-  const removed = await removeMember(context.store, change, async (reader, current) =>
-    identity.type === "robot"
-      ? null
-      : denyMemberChange(reader, identity, projectIn(request), current),
+  const removed = await removeMember(context.store, change, (reader, current) =>
+    denyMemberChange(reader, request.identity, projectIn(request), current),
   );
   return removed.ok ? reply(200, null) : memberFailed(removed.error, change.project);
 }

@@ -134,6 +134,7 @@ check(
 
     const access = [
       { resource: "member", action: "create" },
+      { resource: "member", action: "update" },
       { resource: "project", action: "read" },
     ];
     const permissions = [{ kind: "project", namespace: "team", access }];
@@ -143,11 +144,11 @@ check(
       duration: -1,
       permissions,
     });
-    await clientOf(api, basic(robot.name, robot.secret)).add(
-      403,
-      "bob",
-      await root.define("renewer", "robot:update"),
-    );
+    const asRobot = clientOf(api, basic(robot.name, robot.secret));
+    await asRobot.ask(200, `PUT ${members}/${head.id}`, {
+      role_id: await root.define("idle", "project:read"),
+    });
+    await asRobot.add(403, "bob", await root.define("renewer", "robot:update"));
   },
 );
 
@@ -159,14 +160,22 @@ check(
     await root.add(
       201,
       "ann",
-      await root.define("ops", "robot:create", "robot:update", "member:delete", "project:update"),
+      await root.define(
+        "ops",
+        "robot:create",
+        "robot:update",
+        "member:delete",
+        "member:update",
+        "project:update",
+      ),
     );
     for (const [resource, action] of [
       ["member", "delete"],
+      ["member", "update"],
       ["project", "update"],
     ]) {
       const permissions = [{ kind: "project", namespace: "team", access: [{ resource, action }] }];
-      const robot = { name: resource, level: "project", permissions };
+      const robot = { name: `${resource}-${action}`, level: "project", permissions };
       await ask(403, "POST /robots", robot);
       await ask(403, `PATCH /robots/${(await root.ask(201, "POST /robots", robot)).id}`, {});
     }
