@@ -2096,6 +2096,21 @@ paths:
                             - "null"
                         project_id:
                           type: integer
+                        reasons:
+                          items:
+                            properties:
+                              cve_id:
+                                maxLength: 64
+                                type: string
+                              reason:
+                                maxLength: 255
+                                type: string
+                            required:
+                              - cve_id
+                              - reason
+                            type: object
+                          maxItems: 1000
+                          type: array
                         update_time:
                           format: date-time
                           type: string
@@ -2114,6 +2129,202 @@ paths:
                       required:
                         - public
                       type: object
+                    minimums:
+                      properties:
+                        immutable_rules:
+                          items:
+                            properties:
+                              action:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              disabled:
+                                type: boolean
+                              id:
+                                type: integer
+                              priority:
+                                type: integer
+                              problem:
+                                type: string
+                              scope_selectors:
+                                additionalProperties:
+                                  items:
+                                    properties:
+                                      decoration:
+                                        maxLength: 255
+                                        type:
+                                          - string
+                                          - "null"
+                                      extras:
+                                        maxLength: 255
+                                        type:
+                                          - string
+                                          - "null"
+                                      kind:
+                                        maxLength: 255
+                                        type:
+                                          - string
+                                          - "null"
+                                      pattern:
+                                        maxLength: 255
+                                        type:
+                                          - string
+                                          - "null"
+                                    type: object
+                                  maxItems: 16
+                                  type: array
+                                type: object
+                              tag_selectors:
+                                items:
+                                  properties:
+                                    decoration:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                    extras:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                    kind:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                    pattern:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                  type: object
+                                maxItems: 16
+                                type: array
+                              template:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 15
+                          type: array
+                        metadata:
+                          additionalProperties:
+                            maxLength: 1024
+                            type: string
+                          type: object
+                        retention_rules:
+                          items:
+                            properties:
+                              action:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              disabled:
+                                type: boolean
+                              exclude_labels:
+                                items:
+                                  maxLength: 128
+                                  minLength: 1
+                                  type: string
+                                maxItems: 8
+                                type: array
+                              expiry:
+                                type: boolean
+                              id:
+                                type: integer
+                              labels:
+                                items:
+                                  maxLength: 128
+                                  minLength: 1
+                                  type: string
+                                maxItems: 8
+                                type: array
+                              params:
+                                additionalProperties: true
+                                type:
+                                  - object
+                                  - "null"
+                              priority:
+                                type: integer
+                              scope_selectors:
+                                additionalProperties:
+                                  items:
+                                    properties:
+                                      decoration:
+                                        maxLength: 255
+                                        type:
+                                          - string
+                                          - "null"
+                                      extras:
+                                        maxLength: 255
+                                        type:
+                                          - string
+                                          - "null"
+                                      kind:
+                                        maxLength: 255
+                                        type:
+                                          - string
+                                          - "null"
+                                      pattern:
+                                        maxLength: 255
+                                        type:
+                                          - string
+                                          - "null"
+                                    type: object
+                                  maxItems: 16
+                                  type:
+                                    - array
+                                    - "null"
+                                type:
+                                  - object
+                                  - "null"
+                              tag_selectors:
+                                items:
+                                  properties:
+                                    decoration:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                    extras:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                    kind:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                    pattern:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                  type: object
+                                maxItems: 16
+                                type:
+                                  - array
+                                  - "null"
+                              template:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 15
+                          type: array
+                        retention_schedule:
+                          maxLength: 255
+                          type: string
+                      type: object
+                    mirror:
+                      type: boolean
+                    mirror_host:
+                      type: string
                     name:
                       type: string
                     owner_id:
@@ -2129,6 +2340,10 @@ paths:
                     update_time:
                       format: date-time
                       type: string
+                    virtual_members:
+                      items:
+                        type: string
+                      type: array
                   required:
                     - project_id
                     - name
@@ -2219,6 +2434,21 @@ paths:
                         - "null"
                     project_id:
                       type: integer
+                    reasons:
+                      items:
+                        properties:
+                          cve_id:
+                            maxLength: 64
+                            type: string
+                          reason:
+                            maxLength: 255
+                            type: string
+                        required:
+                          - cve_id
+                          - reason
+                        type: object
+                      maxItems: 1000
+                      type: array
                     update_time:
                       format: date-time
                       type: string
@@ -2234,6 +2464,15 @@ paths:
                   type:
                     - object
                     - "null"
+                mirror:
+                  type:
+                    - boolean
+                    - "null"
+                mirror_host:
+                  maxLength: 255
+                  type:
+                    - string
+                    - "null"
                 project_name:
                   maxLength: 255
                   type: string
@@ -2248,6 +2487,16 @@ paths:
                 storage_limit:
                   type:
                     - integer
+                    - "null"
+                use_defaults:
+                  type: boolean
+                virtual_members:
+                  items:
+                    maxLength: 255
+                    type: string
+                  maxItems: 16
+                  type:
+                    - array
                     - "null"
               required:
                 - project_name
@@ -2277,6 +2526,11 @@ paths:
             type: string
         - in: query
           name: permanent
+          required: false
+          schema:
+            type: boolean
+        - in: query
+          name: recursive
           required: false
           schema:
             type: boolean
@@ -2400,6 +2654,21 @@ paths:
                           - "null"
                       project_id:
                         type: integer
+                      reasons:
+                        items:
+                          properties:
+                            cve_id:
+                              maxLength: 64
+                              type: string
+                            reason:
+                              maxLength: 255
+                              type: string
+                          required:
+                            - cve_id
+                            - reason
+                          type: object
+                        maxItems: 1000
+                        type: array
                       update_time:
                         format: date-time
                         type: string
@@ -2418,6 +2687,202 @@ paths:
                     required:
                       - public
                     type: object
+                  minimums:
+                    properties:
+                      immutable_rules:
+                        items:
+                          properties:
+                            action:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            disabled:
+                              type: boolean
+                            id:
+                              type: integer
+                            priority:
+                              type: integer
+                            problem:
+                              type: string
+                            scope_selectors:
+                              additionalProperties:
+                                items:
+                                  properties:
+                                    decoration:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                    extras:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                    kind:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                    pattern:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                  type: object
+                                maxItems: 16
+                                type: array
+                              type: object
+                            tag_selectors:
+                              items:
+                                properties:
+                                  decoration:
+                                    maxLength: 255
+                                    type:
+                                      - string
+                                      - "null"
+                                  extras:
+                                    maxLength: 255
+                                    type:
+                                      - string
+                                      - "null"
+                                  kind:
+                                    maxLength: 255
+                                    type:
+                                      - string
+                                      - "null"
+                                  pattern:
+                                    maxLength: 255
+                                    type:
+                                      - string
+                                      - "null"
+                                type: object
+                              maxItems: 16
+                              type: array
+                            template:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                          type: object
+                        maxItems: 15
+                        type: array
+                      metadata:
+                        additionalProperties:
+                          maxLength: 1024
+                          type: string
+                        type: object
+                      retention_rules:
+                        items:
+                          properties:
+                            action:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            disabled:
+                              type: boolean
+                            exclude_labels:
+                              items:
+                                maxLength: 128
+                                minLength: 1
+                                type: string
+                              maxItems: 8
+                              type: array
+                            expiry:
+                              type: boolean
+                            id:
+                              type: integer
+                            labels:
+                              items:
+                                maxLength: 128
+                                minLength: 1
+                                type: string
+                              maxItems: 8
+                              type: array
+                            params:
+                              additionalProperties: true
+                              type:
+                                - object
+                                - "null"
+                            priority:
+                              type: integer
+                            scope_selectors:
+                              additionalProperties:
+                                items:
+                                  properties:
+                                    decoration:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                    extras:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                    kind:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                    pattern:
+                                      maxLength: 255
+                                      type:
+                                        - string
+                                        - "null"
+                                  type: object
+                                maxItems: 16
+                                type:
+                                  - array
+                                  - "null"
+                              type:
+                                - object
+                                - "null"
+                            tag_selectors:
+                              items:
+                                properties:
+                                  decoration:
+                                    maxLength: 255
+                                    type:
+                                      - string
+                                      - "null"
+                                  extras:
+                                    maxLength: 255
+                                    type:
+                                      - string
+                                      - "null"
+                                  kind:
+                                    maxLength: 255
+                                    type:
+                                      - string
+                                      - "null"
+                                  pattern:
+                                    maxLength: 255
+                                    type:
+                                      - string
+                                      - "null"
+                                type: object
+                              maxItems: 16
+                              type:
+                                - array
+                                - "null"
+                            template:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                          type: object
+                        maxItems: 15
+                        type: array
+                      retention_schedule:
+                        maxLength: 255
+                        type: string
+                    type: object
+                  mirror:
+                    type: boolean
+                  mirror_host:
+                    type: string
                   name:
                     type: string
                   owner_id:
@@ -2433,6 +2898,10 @@ paths:
                   update_time:
                     format: date-time
                     type: string
+                  virtual_members:
+                    items:
+                      type: string
+                    type: array
                 required:
                   - project_id
                   - name
@@ -2507,6 +2976,21 @@ paths:
                         - "null"
                     project_id:
                       type: integer
+                    reasons:
+                      items:
+                        properties:
+                          cve_id:
+                            maxLength: 64
+                            type: string
+                          reason:
+                            maxLength: 255
+                            type: string
+                        required:
+                          - cve_id
+                          - reason
+                        type: object
+                      maxItems: 1000
+                      type: array
                     update_time:
                       format: date-time
                       type: string
@@ -2522,6 +3006,15 @@ paths:
                   type:
                     - object
                     - "null"
+                mirror:
+                  type:
+                    - boolean
+                    - "null"
+                mirror_host:
+                  maxLength: 255
+                  type:
+                    - string
+                    - "null"
                 public:
                   type:
                     - boolean
@@ -2534,6 +3027,75 @@ paths:
                   type:
                     - integer
                     - "null"
+                virtual_members:
+                  items:
+                    maxLength: 255
+                    type: string
+                  maxItems: 16
+                  type:
+                    - array
+                    - "null"
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/CVEAllowlist:
+    patch:
+      description: Requires project permission `project:update`.
+      operationId: sampanChangeProjectCVEAllowlist
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                add:
+                  items:
+                    properties:
+                      cve_id:
+                        maxLength: 64
+                        type: string
+                      expires_at:
+                        maximum: 253402300799
+                        minimum: 0
+                        type:
+                          - integer
+                          - "null"
+                      reason:
+                        maxLength: 255
+                        type: string
+                    required:
+                      - cve_id
+                    type: object
+                  maxItems: 1000
+                  type: array
+                expires_at:
+                  maximum: 253402300799
+                  minimum: 0
+                  type:
+                    - integer
+                    - "null"
+                remove:
+                  items:
+                    maxLength: 64
+                    type: string
+                  maxItems: 2000
+                  type: array
               type: object
         required: true
       responses:
@@ -2558,6 +3120,11 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - in: query
+          name: recursive
+          required: false
+          schema:
+            type: boolean
       responses:
         2XX:
           content:
@@ -3638,6 +4205,12 @@ paths:
                       type: integer
                     project_id:
                       type: integer
+                    repositories:
+                      items:
+                        maxLength: 255
+                        type: string
+                      maxItems: 50
+                      type: array
                     role_id:
                       type: integer
                     role_name:
@@ -3701,6 +4274,12 @@ paths:
                   type:
                     - object
                     - "null"
+                repositories:
+                  items:
+                    maxLength: 255
+                    type: string
+                  maxItems: 50
+                  type: array
                 role_id:
                   type: integer
               required:
@@ -3778,6 +4357,12 @@ paths:
                     type: integer
                   project_id:
                     type: integer
+                  repositories:
+                    items:
+                      maxLength: 255
+                      type: string
+                    maxItems: 50
+                    type: array
                   role_id:
                     type: integer
                   role_name:
@@ -3823,6 +4408,12 @@ paths:
           application/json:
             schema:
               properties:
+                repositories:
+                  items:
+                    maxLength: 255
+                    type: string
+                  maxItems: 50
+                  type: array
                 role_id:
                   type: integer
               required:
@@ -6189,6 +6780,9 @@ paths:
                             type: string
                           exemption:
                             type: string
+                          exemption_end_time:
+                            format: date-time
+                            type: string
                           fix_version:
                             type: string
                           id:
@@ -6881,6 +7475,57 @@ paths:
             type: string
       responses:
         2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/repositories/{repository}/size:
+    get:
+      description: Requires project permission `artifact:list`.
+      operationId: sampanGetRepositorySize
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: repository
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: cursor
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  next:
+                    type: string
+                  reclaimable_size:
+                    type: integer
+                  shared_size:
+                    type: integer
+                  size:
+                    type: integer
+                  trash_size:
+                    type: integer
+                required:
+                  - size
+                type: object
           description: Success.
         default:
           content:
@@ -8117,6 +8762,8 @@ paths:
             application/json:
               schema:
                 properties:
+                  custom_role_count:
+                    type: integer
                   developer_count:
                     type: integer
                   guest_count:
@@ -11203,6 +11850,10 @@ paths:
                       type: string
                     override:
                       type: boolean
+                    platforms:
+                      items:
+                        type: string
+                      type: array
                     replicate_deletion:
                       type: boolean
                     single_active_replication:
@@ -11380,6 +12031,14 @@ paths:
                 override:
                   type:
                     - boolean
+                    - "null"
+                platforms:
+                  items:
+                    maxLength: 64
+                    type: string
+                  maxItems: 16
+                  type:
+                    - array
                     - "null"
                 replicate_deletion:
                   type:
@@ -11573,6 +12232,10 @@ paths:
                     type: string
                   override:
                     type: boolean
+                  platforms:
+                    items:
+                      type: string
+                    type: array
                   replicate_deletion:
                     type: boolean
                   single_active_replication:
@@ -11757,6 +12420,14 @@ paths:
                 override:
                   type:
                     - boolean
+                    - "null"
+                platforms:
+                  items:
+                    maxLength: 64
+                    type: string
+                  maxItems: 16
+                  type:
+                    - array
                     - "null"
                 replicate_deletion:
                   type:
@@ -12179,6 +12850,28 @@ paths:
           description: Error.
       security:
         - {}
+        - password: []
+  /api/v2.0/reserved-names:
+    delete:
+      description: Requires system permission `project:create`.
+      operationId: sampanReleaseName
+      parameters:
+        - in: query
+          name: name
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
         - password: []
   /api/v2.0/restores:
     get:
@@ -12873,8 +13566,24 @@ paths:
                           - "null"
                       disabled:
                         type: boolean
+                      exclude_labels:
+                        items:
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                        maxItems: 8
+                        type: array
+                      expiry:
+                        type: boolean
                       id:
                         type: integer
+                      labels:
+                        items:
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                        maxItems: 8
+                        type: array
                       params:
                         additionalProperties: true
                         type:
@@ -13123,8 +13832,24 @@ paths:
                             - "null"
                         disabled:
                           type: boolean
+                        exclude_labels:
+                          items:
+                            maxLength: 128
+                            minLength: 1
+                            type: string
+                          maxItems: 8
+                          type: array
+                        expiry:
+                          type: boolean
                         id:
                           type: integer
+                        labels:
+                          items:
+                            maxLength: 128
+                            minLength: 1
+                            type: string
+                          maxItems: 8
+                          type: array
                         params:
                           additionalProperties: true
                           type:
@@ -13280,8 +14005,24 @@ paths:
                           - "null"
                       disabled:
                         type: boolean
+                      exclude_labels:
+                        items:
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                        maxItems: 8
+                        type: array
+                      expiry:
+                        type: boolean
                       id:
                         type: integer
+                      labels:
+                        items:
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                        maxItems: 8
+                        type: array
                       params:
                         additionalProperties: true
                         type:
@@ -13771,6 +14512,12 @@ paths:
                           namespace:
                             maxLength: 255
                             type: string
+                          repositories:
+                            items:
+                              maxLength: 255
+                              type: string
+                            maxItems: 50
+                            type: array
                         required:
                           - kind
                           - namespace
@@ -13857,6 +14604,12 @@ paths:
                       namespace:
                         maxLength: 255
                         type: string
+                      repositories:
+                        items:
+                          maxLength: 255
+                          type: string
+                        maxItems: 50
+                        type: array
                     required:
                       - kind
                       - namespace
@@ -14008,6 +14761,12 @@ paths:
                         namespace:
                           maxLength: 255
                           type: string
+                        repositories:
+                          items:
+                            maxLength: 255
+                            type: string
+                          maxItems: 50
+                          type: array
                       required:
                         - kind
                         - namespace
@@ -14143,6 +14902,12 @@ paths:
                       namespace:
                         maxLength: 255
                         type: string
+                      repositories:
+                        items:
+                          maxLength: 255
+                          type: string
+                        maxItems: 50
+                        type: array
                     required:
                       - kind
                       - namespace
@@ -14382,6 +15147,264 @@ paths:
                   - jwks
                   - private_addresses
                   - update_time
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/roles:
+    get:
+      description: Requires a login.
+      operationId: sampanListRoles
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    built_in:
+                      type: boolean
+                    description:
+                      maxLength: 1024
+                      type: string
+                    id:
+                      type: integer
+                    name:
+                      maxLength: 64
+                      type: string
+                    permissions:
+                      items:
+                        maxLength: 64
+                        type: string
+                      maxItems: 256
+                      type: array
+                  required:
+                    - id
+                    - name
+                    - description
+                    - permissions
+                    - built_in
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanCreateRole
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                description:
+                  maxLength: 1024
+                  type: string
+                name:
+                  maxLength: 64
+                  type: string
+                permissions:
+                  items:
+                    maxLength: 64
+                    type: string
+                  maxItems: 256
+                  type: array
+              required:
+                - name
+                - permissions
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  built_in:
+                    type: boolean
+                  description:
+                    maxLength: 1024
+                    type: string
+                  id:
+                    type: integer
+                  name:
+                    maxLength: 64
+                    type: string
+                  permissions:
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 256
+                    type: array
+                required:
+                  - id
+                  - name
+                  - description
+                  - permissions
+                  - built_in
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/roles/{role}:
+    delete:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanDeleteRole
+      parameters:
+        - in: path
+          name: role
+          required: true
+          schema:
+            minimum: 1
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    get:
+      description: Requires a login.
+      operationId: sampanGetRole
+      parameters:
+        - in: path
+          name: role
+          required: true
+          schema:
+            minimum: 1
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  built_in:
+                    type: boolean
+                  description:
+                    maxLength: 1024
+                    type: string
+                  id:
+                    type: integer
+                  name:
+                    maxLength: 64
+                    type: string
+                  permissions:
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 256
+                    type: array
+                required:
+                  - id
+                  - name
+                  - description
+                  - permissions
+                  - built_in
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanUpdateRole
+      parameters:
+        - in: path
+          name: role
+          required: true
+          schema:
+            minimum: 1
+            type: integer
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                description:
+                  maxLength: 1024
+                  type: string
+                name:
+                  maxLength: 64
+                  type: string
+                permissions:
+                  items:
+                    maxLength: 64
+                    type: string
+                  maxItems: 256
+                  type: array
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  built_in:
+                    type: boolean
+                  description:
+                    maxLength: 1024
+                    type: string
+                  id:
+                    type: integer
+                  name:
+                    maxLength: 64
+                    type: string
+                  permissions:
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 256
+                    type: array
+                required:
+                  - id
+                  - name
+                  - description
+                  - permissions
+                  - built_in
                 type: object
           description: Success.
         default:
@@ -15181,6 +16204,21 @@ paths:
                                 - "null"
                             project_id:
                               type: integer
+                            reasons:
+                              items:
+                                properties:
+                                  cve_id:
+                                    maxLength: 64
+                                    type: string
+                                  reason:
+                                    maxLength: 255
+                                    type: string
+                                required:
+                                  - cve_id
+                                  - reason
+                                type: object
+                              maxItems: 1000
+                              type: array
                             update_time:
                               format: date-time
                               type: string
@@ -15199,6 +16237,202 @@ paths:
                           required:
                             - public
                           type: object
+                        minimums:
+                          properties:
+                            immutable_rules:
+                              items:
+                                properties:
+                                  action:
+                                    maxLength: 255
+                                    type:
+                                      - string
+                                      - "null"
+                                  disabled:
+                                    type: boolean
+                                  id:
+                                    type: integer
+                                  priority:
+                                    type: integer
+                                  problem:
+                                    type: string
+                                  scope_selectors:
+                                    additionalProperties:
+                                      items:
+                                        properties:
+                                          decoration:
+                                            maxLength: 255
+                                            type:
+                                              - string
+                                              - "null"
+                                          extras:
+                                            maxLength: 255
+                                            type:
+                                              - string
+                                              - "null"
+                                          kind:
+                                            maxLength: 255
+                                            type:
+                                              - string
+                                              - "null"
+                                          pattern:
+                                            maxLength: 255
+                                            type:
+                                              - string
+                                              - "null"
+                                        type: object
+                                      maxItems: 16
+                                      type: array
+                                    type: object
+                                  tag_selectors:
+                                    items:
+                                      properties:
+                                        decoration:
+                                          maxLength: 255
+                                          type:
+                                            - string
+                                            - "null"
+                                        extras:
+                                          maxLength: 255
+                                          type:
+                                            - string
+                                            - "null"
+                                        kind:
+                                          maxLength: 255
+                                          type:
+                                            - string
+                                            - "null"
+                                        pattern:
+                                          maxLength: 255
+                                          type:
+                                            - string
+                                            - "null"
+                                      type: object
+                                    maxItems: 16
+                                    type: array
+                                  template:
+                                    maxLength: 255
+                                    type:
+                                      - string
+                                      - "null"
+                                type: object
+                              maxItems: 15
+                              type: array
+                            metadata:
+                              additionalProperties:
+                                maxLength: 1024
+                                type: string
+                              type: object
+                            retention_rules:
+                              items:
+                                properties:
+                                  action:
+                                    maxLength: 255
+                                    type:
+                                      - string
+                                      - "null"
+                                  disabled:
+                                    type: boolean
+                                  exclude_labels:
+                                    items:
+                                      maxLength: 128
+                                      minLength: 1
+                                      type: string
+                                    maxItems: 8
+                                    type: array
+                                  expiry:
+                                    type: boolean
+                                  id:
+                                    type: integer
+                                  labels:
+                                    items:
+                                      maxLength: 128
+                                      minLength: 1
+                                      type: string
+                                    maxItems: 8
+                                    type: array
+                                  params:
+                                    additionalProperties: true
+                                    type:
+                                      - object
+                                      - "null"
+                                  priority:
+                                    type: integer
+                                  scope_selectors:
+                                    additionalProperties:
+                                      items:
+                                        properties:
+                                          decoration:
+                                            maxLength: 255
+                                            type:
+                                              - string
+                                              - "null"
+                                          extras:
+                                            maxLength: 255
+                                            type:
+                                              - string
+                                              - "null"
+                                          kind:
+                                            maxLength: 255
+                                            type:
+                                              - string
+                                              - "null"
+                                          pattern:
+                                            maxLength: 255
+                                            type:
+                                              - string
+                                              - "null"
+                                        type: object
+                                      maxItems: 16
+                                      type:
+                                        - array
+                                        - "null"
+                                    type:
+                                      - object
+                                      - "null"
+                                  tag_selectors:
+                                    items:
+                                      properties:
+                                        decoration:
+                                          maxLength: 255
+                                          type:
+                                            - string
+                                            - "null"
+                                        extras:
+                                          maxLength: 255
+                                          type:
+                                            - string
+                                            - "null"
+                                        kind:
+                                          maxLength: 255
+                                          type:
+                                            - string
+                                            - "null"
+                                        pattern:
+                                          maxLength: 255
+                                          type:
+                                            - string
+                                            - "null"
+                                      type: object
+                                    maxItems: 16
+                                    type:
+                                      - array
+                                      - "null"
+                                  template:
+                                    maxLength: 255
+                                    type:
+                                      - string
+                                      - "null"
+                                type: object
+                              maxItems: 15
+                              type: array
+                            retention_schedule:
+                              maxLength: 255
+                              type: string
+                          type: object
+                        mirror:
+                          type: boolean
+                        mirror_host:
+                          type: string
                         name:
                           type: string
                         owner_id:
@@ -15214,6 +16448,10 @@ paths:
                         update_time:
                           format: date-time
                           type: string
+                        virtual_members:
+                          items:
+                            type: string
+                          type: array
                       required:
                         - project_id
                         - name
@@ -15247,6 +16485,102 @@ paths:
                 required:
                   - project
                   - repository
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - {}
+        - password: []
+  /api/v2.0/search/artifacts:
+    get:
+      description: Requires no login; the response depends on the caller's permissions.
+      operationId: sampanSearchArtifacts
+      parameters:
+        - in: query
+          name: q
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: by
+          required: false
+          schema:
+            enum:
+              - tag
+              - digest
+              - label
+            type: string
+        - in: query
+          name: project
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: repository
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: limit
+          required: false
+          schema:
+            maximum: 1000
+            minimum: 1
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  artifacts:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        match:
+                          enum:
+                            - tag
+                            - digest
+                            - label
+                            - blob
+                          type: string
+                        push_time:
+                          format: date-time
+                          type: string
+                        repository_name:
+                          type: string
+                        size:
+                          type: integer
+                        tags:
+                          items:
+                            type: string
+                          type: array
+                        value:
+                          type: string
+                      required:
+                        - repository_name
+                        - digest
+                        - tags
+                        - match
+                        - value
+                        - size
+                        - push_time
+                      type: object
+                    type: array
+                  complete:
+                    type: boolean
+                required:
+                  - artifacts
+                  - complete
                 type: object
           description: Success.
         default:
@@ -15762,10 +17096,78 @@ paths:
                       - "null"
                   project_id:
                     type: integer
+                  reasons:
+                    items:
+                      properties:
+                        cve_id:
+                          maxLength: 64
+                          type: string
+                        reason:
+                          maxLength: 255
+                          type: string
+                      required:
+                        - cve_id
+                        - reason
+                      type: object
+                    maxItems: 1000
+                    type: array
                   update_time:
                     format: date-time
                     type: string
                 type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    patch:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanChangeSystemCVEAllowlist
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                add:
+                  items:
+                    properties:
+                      cve_id:
+                        maxLength: 64
+                        type: string
+                      expires_at:
+                        maximum: 253402300799
+                        minimum: 0
+                        type:
+                          - integer
+                          - "null"
+                      reason:
+                        maxLength: 255
+                        type: string
+                    required:
+                      - cve_id
+                    type: object
+                  maxItems: 1000
+                  type: array
+                expires_at:
+                  maximum: 253402300799
+                  minimum: 0
+                  type:
+                    - integer
+                    - "null"
+                remove:
+                  items:
+                    maxLength: 64
+                    type: string
+                  maxItems: 2000
+                  type: array
+              type: object
+        required: true
+      responses:
+        2XX:
           description: Success.
         default:
           content:
@@ -15823,6 +17225,21 @@ paths:
                     - "null"
                 project_id:
                   type: integer
+                reasons:
+                  items:
+                    properties:
+                      cve_id:
+                        maxLength: 64
+                        type: string
+                      reason:
+                        maxLength: 255
+                        type: string
+                    required:
+                      - cve_id
+                      - reason
+                    type: object
+                  maxItems: 1000
+                  type: array
                 update_time:
                   format: date-time
                   type: string
@@ -15982,6 +17399,120 @@ paths:
       security:
         - password: []
   /api/v2.0/system/backups:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetBackupStatus
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  manual:
+                    properties:
+                      last_failure:
+                        properties:
+                          destination:
+                            type: string
+                          error:
+                            type: string
+                          time:
+                            format: date-time
+                            type: string
+                          warning:
+                            type: string
+                        required:
+                          - time
+                          - destination
+                        type: object
+                      last_success:
+                        properties:
+                          destination:
+                            type: string
+                          error:
+                            type: string
+                          time:
+                            format: date-time
+                            type: string
+                          warning:
+                            type: string
+                        required:
+                          - time
+                          - destination
+                        type: object
+                    type: object
+                  running_since:
+                    items:
+                      format: date-time
+                      type: string
+                    type: array
+                  schedule:
+                    properties:
+                      cron:
+                        type: string
+                      destination:
+                        type: string
+                      encrypted:
+                        type: boolean
+                      failures:
+                        type: integer
+                      keep:
+                        type: integer
+                      last_failure:
+                        properties:
+                          destination:
+                            type: string
+                          error:
+                            type: string
+                          time:
+                            format: date-time
+                            type: string
+                          warning:
+                            type: string
+                        required:
+                          - time
+                          - destination
+                        type: object
+                      last_success:
+                        properties:
+                          destination:
+                            type: string
+                          error:
+                            type: string
+                          time:
+                            format: date-time
+                            type: string
+                          warning:
+                            type: string
+                        required:
+                          - time
+                          - destination
+                        type: object
+                      next_time:
+                        format: date-time
+                        type: string
+                      running:
+                        type: boolean
+                    required:
+                      - destination
+                      - cron
+                      - encrypted
+                      - running
+                      - failures
+                    type: object
+                required:
+                  - running_since
+                  - manual
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
     post:
       description: Requires system permission `configuration:update`.
       operationId: sampanStartBackup
@@ -16004,6 +17535,39 @@ paths:
                   - expires_in_seconds
                   - renew_in_seconds
                 type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/backups/results:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanReportBackup
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                destination:
+                  maxLength: 1000
+                  type: string
+                error:
+                  maxLength: 1000
+                  type: string
+                warning:
+                  maxLength: 1000
+                  type: string
+              required:
+                - destination
+              type: object
+        required: true
+      responses:
+        2XX:
           description: Success.
         default:
           content:
@@ -17295,6 +18859,105 @@ paths:
                       - cache_limit_bytes
                       - received_bytes
                     type: object
+                  supernodes:
+                    items:
+                      properties:
+                        error:
+                          type: string
+                        state:
+                          enum:
+                            - up
+                            - down
+                            - refused
+                            - unsupported
+                          type: string
+                        status:
+                          properties:
+                            active_downloads:
+                              type: integer
+                            address:
+                              type: string
+                            blobs:
+                              type: integer
+                            cache_bytes:
+                              type: integer
+                            cache_limit_bytes:
+                              type: integer
+                            connected_nodes:
+                              type: integer
+                            disconnected_nodes:
+                              type: integer
+                            id:
+                              type: string
+                            other_supernodes:
+                              items:
+                                type: string
+                              type: array
+                            received_bytes:
+                              properties:
+                                from_peers:
+                                  type: integer
+                                from_source:
+                                  type: integer
+                                from_supernode:
+                                  type: integer
+                              required:
+                                - from_peers
+                                - from_supernode
+                                - from_source
+                              type: object
+                            start_time:
+                              format: date-time
+                              type: string
+                          required:
+                            - id
+                            - address
+                            - start_time
+                            - other_supernodes
+                            - connected_nodes
+                            - disconnected_nodes
+                            - blobs
+                            - active_downloads
+                            - cache_bytes
+                            - cache_limit_bytes
+                            - received_bytes
+                          type: object
+                        url:
+                          type: string
+                      required:
+                        - state
+                      type: object
+                    type: array
+                  totals:
+                    properties:
+                      active_downloads:
+                        type: integer
+                      blobs:
+                        type: integer
+                      connected_nodes:
+                        type: integer
+                      disconnected_nodes:
+                        type: integer
+                      received_bytes:
+                        properties:
+                          from_peers:
+                            type: integer
+                          from_source:
+                            type: integer
+                          from_supernode:
+                            type: integer
+                        required:
+                          - from_peers
+                          - from_supernode
+                          - from_source
+                        type: object
+                    required:
+                      - connected_nodes
+                      - disconnected_nodes
+                      - blobs
+                      - active_downloads
+                      - received_bytes
+                    type: object
                 type: object
           description: Success.
         default:
@@ -17468,6 +19131,844 @@ paths:
                     - received_bytes
                   type: object
                 type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/policies/defaults:
+    get:
+      description: Requires a login.
+      operationId: sampanGetPolicyDefaults
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  immutable_rules:
+                    items:
+                      properties:
+                        action:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                        disabled:
+                          type: boolean
+                        id:
+                          type: integer
+                        priority:
+                          type: integer
+                        problem:
+                          type: string
+                        scope_selectors:
+                          additionalProperties:
+                            items:
+                              properties:
+                                decoration:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                extras:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                kind:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                pattern:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                              type: object
+                            maxItems: 16
+                            type: array
+                          type: object
+                        tag_selectors:
+                          items:
+                            properties:
+                              decoration:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              extras:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              kind:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              pattern:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 16
+                          type: array
+                        template:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                      type: object
+                    maxItems: 15
+                    type: array
+                  metadata:
+                    additionalProperties:
+                      maxLength: 1024
+                      type: string
+                    type: object
+                  retention_rules:
+                    items:
+                      properties:
+                        action:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                        disabled:
+                          type: boolean
+                        exclude_labels:
+                          items:
+                            maxLength: 128
+                            minLength: 1
+                            type: string
+                          maxItems: 8
+                          type: array
+                        expiry:
+                          type: boolean
+                        id:
+                          type: integer
+                        labels:
+                          items:
+                            maxLength: 128
+                            minLength: 1
+                            type: string
+                          maxItems: 8
+                          type: array
+                        params:
+                          additionalProperties: true
+                          type:
+                            - object
+                            - "null"
+                        priority:
+                          type: integer
+                        scope_selectors:
+                          additionalProperties:
+                            items:
+                              properties:
+                                decoration:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                extras:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                kind:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                pattern:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                              type: object
+                            maxItems: 16
+                            type:
+                              - array
+                              - "null"
+                          type:
+                            - object
+                            - "null"
+                        tag_selectors:
+                          items:
+                            properties:
+                              decoration:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              extras:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              kind:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              pattern:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 16
+                          type:
+                            - array
+                            - "null"
+                        template:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                      type: object
+                    maxItems: 15
+                    type: array
+                  retention_schedule:
+                    maxLength: 255
+                    type: string
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanUpdatePolicyDefaults
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                immutable_rules:
+                  items:
+                    properties:
+                      action:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                      disabled:
+                        type: boolean
+                      id:
+                        type: integer
+                      priority:
+                        type: integer
+                      problem:
+                        type: string
+                      scope_selectors:
+                        additionalProperties:
+                          items:
+                            properties:
+                              decoration:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              extras:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              kind:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              pattern:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 16
+                          type: array
+                        type: object
+                      tag_selectors:
+                        items:
+                          properties:
+                            decoration:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            extras:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            kind:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            pattern:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                          type: object
+                        maxItems: 16
+                        type: array
+                      template:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                    type: object
+                  maxItems: 15
+                  type: array
+                metadata:
+                  additionalProperties:
+                    maxLength: 1024
+                    type: string
+                  type: object
+                retention_rules:
+                  items:
+                    properties:
+                      action:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                      disabled:
+                        type: boolean
+                      exclude_labels:
+                        items:
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                        maxItems: 8
+                        type: array
+                      expiry:
+                        type: boolean
+                      id:
+                        type: integer
+                      labels:
+                        items:
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                        maxItems: 8
+                        type: array
+                      params:
+                        additionalProperties: true
+                        type:
+                          - object
+                          - "null"
+                      priority:
+                        type: integer
+                      scope_selectors:
+                        additionalProperties:
+                          items:
+                            properties:
+                              decoration:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              extras:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              kind:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              pattern:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 16
+                          type:
+                            - array
+                            - "null"
+                        type:
+                          - object
+                          - "null"
+                      tag_selectors:
+                        items:
+                          properties:
+                            decoration:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            extras:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            kind:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            pattern:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                          type: object
+                        maxItems: 16
+                        type:
+                          - array
+                          - "null"
+                      template:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                    type: object
+                  maxItems: 15
+                  type: array
+                retention_schedule:
+                  maxLength: 255
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/policies/minimums:
+    get:
+      description: Requires a login.
+      operationId: sampanGetPolicyMinimums
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  immutable_rules:
+                    items:
+                      properties:
+                        action:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                        disabled:
+                          type: boolean
+                        id:
+                          type: integer
+                        priority:
+                          type: integer
+                        problem:
+                          type: string
+                        scope_selectors:
+                          additionalProperties:
+                            items:
+                              properties:
+                                decoration:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                extras:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                kind:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                pattern:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                              type: object
+                            maxItems: 16
+                            type: array
+                          type: object
+                        tag_selectors:
+                          items:
+                            properties:
+                              decoration:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              extras:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              kind:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              pattern:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 16
+                          type: array
+                        template:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                      type: object
+                    maxItems: 15
+                    type: array
+                  metadata:
+                    additionalProperties:
+                      maxLength: 1024
+                      type: string
+                    type: object
+                  retention_rules:
+                    items:
+                      properties:
+                        action:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                        disabled:
+                          type: boolean
+                        exclude_labels:
+                          items:
+                            maxLength: 128
+                            minLength: 1
+                            type: string
+                          maxItems: 8
+                          type: array
+                        expiry:
+                          type: boolean
+                        id:
+                          type: integer
+                        labels:
+                          items:
+                            maxLength: 128
+                            minLength: 1
+                            type: string
+                          maxItems: 8
+                          type: array
+                        params:
+                          additionalProperties: true
+                          type:
+                            - object
+                            - "null"
+                        priority:
+                          type: integer
+                        scope_selectors:
+                          additionalProperties:
+                            items:
+                              properties:
+                                decoration:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                extras:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                kind:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                                pattern:
+                                  maxLength: 255
+                                  type:
+                                    - string
+                                    - "null"
+                              type: object
+                            maxItems: 16
+                            type:
+                              - array
+                              - "null"
+                          type:
+                            - object
+                            - "null"
+                        tag_selectors:
+                          items:
+                            properties:
+                              decoration:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              extras:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              kind:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              pattern:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 16
+                          type:
+                            - array
+                            - "null"
+                        template:
+                          maxLength: 255
+                          type:
+                            - string
+                            - "null"
+                      type: object
+                    maxItems: 15
+                    type: array
+                  retention_schedule:
+                    maxLength: 255
+                    type: string
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanUpdatePolicyMinimums
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                immutable_rules:
+                  items:
+                    properties:
+                      action:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                      disabled:
+                        type: boolean
+                      id:
+                        type: integer
+                      priority:
+                        type: integer
+                      problem:
+                        type: string
+                      scope_selectors:
+                        additionalProperties:
+                          items:
+                            properties:
+                              decoration:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              extras:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              kind:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              pattern:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 16
+                          type: array
+                        type: object
+                      tag_selectors:
+                        items:
+                          properties:
+                            decoration:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            extras:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            kind:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            pattern:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                          type: object
+                        maxItems: 16
+                        type: array
+                      template:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                    type: object
+                  maxItems: 15
+                  type: array
+                metadata:
+                  additionalProperties:
+                    maxLength: 1024
+                    type: string
+                  type: object
+                retention_rules:
+                  items:
+                    properties:
+                      action:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                      disabled:
+                        type: boolean
+                      exclude_labels:
+                        items:
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                        maxItems: 8
+                        type: array
+                      expiry:
+                        type: boolean
+                      id:
+                        type: integer
+                      labels:
+                        items:
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                        maxItems: 8
+                        type: array
+                      params:
+                        additionalProperties: true
+                        type:
+                          - object
+                          - "null"
+                      priority:
+                        type: integer
+                      scope_selectors:
+                        additionalProperties:
+                          items:
+                            properties:
+                              decoration:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              extras:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              kind:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                              pattern:
+                                maxLength: 255
+                                type:
+                                  - string
+                                  - "null"
+                            type: object
+                          maxItems: 16
+                          type:
+                            - array
+                            - "null"
+                        type:
+                          - object
+                          - "null"
+                      tag_selectors:
+                        items:
+                          properties:
+                            decoration:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            extras:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            kind:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                            pattern:
+                              maxLength: 255
+                              type:
+                                - string
+                                - "null"
+                          type: object
+                        maxItems: 16
+                        type:
+                          - array
+                          - "null"
+                      template:
+                        maxLength: 255
+                        type:
+                          - string
+                          - "null"
+                    type: object
+                  maxItems: 15
+                  type: array
+                retention_schedule:
+                  maxLength: 255
+                  type: string
+              type: object
+        required: true
+      responses:
+        2XX:
           description: Success.
         default:
           content:
@@ -18381,6 +20882,557 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/webhook/policies:
+    get:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanListSystemWebhooks
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: q
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: sort
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    creation_time:
+                      format: date-time
+                      type: string
+                    creator:
+                      type: string
+                    description:
+                      type: string
+                    enabled:
+                      type: boolean
+                    event_types:
+                      items:
+                        type: string
+                      type: array
+                    id:
+                      type: integer
+                    name:
+                      type: string
+                    project_id:
+                      type: integer
+                    targets:
+                      items:
+                        properties:
+                          address:
+                            type: string
+                          backlog:
+                            type: integer
+                          dropped:
+                            type: integer
+                          has_auth_header:
+                            type: boolean
+                          has_secret:
+                            type: boolean
+                          last_error:
+                            type: string
+                          payload_format:
+                            type: string
+                          skip_cert_verify:
+                            type: boolean
+                          type:
+                            type: string
+                        required:
+                          - type
+                          - address
+                          - skip_cert_verify
+                          - has_auth_header
+                          - has_secret
+                          - backlog
+                        type: object
+                      type: array
+                    update_time:
+                      format: date-time
+                      type: string
+                  required:
+                    - id
+                    - name
+                    - description
+                    - project_id
+                    - targets
+                    - event_types
+                    - enabled
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanCreateSystemWebhook
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                description:
+                  maxLength: 4096
+                  type: string
+                enabled:
+                  type:
+                    - boolean
+                    - "null"
+                event_types:
+                  items:
+                    maxLength: 255
+                    type: string
+                  maxItems: 100
+                  type:
+                    - array
+                    - "null"
+                name:
+                  maxLength: 255
+                  type: string
+                targets:
+                  items:
+                    properties:
+                      address:
+                        maxLength: 2048
+                        type: string
+                      auth_header:
+                        maxLength: 4096
+                        type:
+                          - string
+                          - "null"
+                      payload_format:
+                        maxLength: 255
+                        type: string
+                      secret:
+                        maxLength: 4096
+                        type:
+                          - string
+                          - "null"
+                      skip_cert_verify:
+                        type:
+                          - boolean
+                          - "null"
+                      type:
+                        maxLength: 255
+                        type: string
+                    type: object
+                  maxItems: 5
+                  type:
+                    - array
+                    - "null"
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/webhook/policies/{policy}:
+    delete:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanDeleteSystemWebhook
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    get:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanGetSystemWebhook
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  creation_time:
+                    format: date-time
+                    type: string
+                  creator:
+                    type: string
+                  description:
+                    type: string
+                  enabled:
+                    type: boolean
+                  event_types:
+                    items:
+                      type: string
+                    type: array
+                  id:
+                    type: integer
+                  name:
+                    type: string
+                  project_id:
+                    type: integer
+                  targets:
+                    items:
+                      properties:
+                        address:
+                          type: string
+                        backlog:
+                          type: integer
+                        dropped:
+                          type: integer
+                        has_auth_header:
+                          type: boolean
+                        has_secret:
+                          type: boolean
+                        last_error:
+                          type: string
+                        payload_format:
+                          type: string
+                        skip_cert_verify:
+                          type: boolean
+                        type:
+                          type: string
+                      required:
+                        - type
+                        - address
+                        - skip_cert_verify
+                        - has_auth_header
+                        - has_secret
+                        - backlog
+                      type: object
+                    type: array
+                  update_time:
+                    format: date-time
+                    type: string
+                required:
+                  - id
+                  - name
+                  - description
+                  - project_id
+                  - targets
+                  - event_types
+                  - enabled
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanUpdateSystemWebhook
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                description:
+                  maxLength: 4096
+                  type: string
+                enabled:
+                  type:
+                    - boolean
+                    - "null"
+                event_types:
+                  items:
+                    maxLength: 255
+                    type: string
+                  maxItems: 100
+                  type:
+                    - array
+                    - "null"
+                name:
+                  maxLength: 255
+                  type: string
+                targets:
+                  items:
+                    properties:
+                      address:
+                        maxLength: 2048
+                        type: string
+                      auth_header:
+                        maxLength: 4096
+                        type:
+                          - string
+                          - "null"
+                      payload_format:
+                        maxLength: 255
+                        type: string
+                      secret:
+                        maxLength: 4096
+                        type:
+                          - string
+                          - "null"
+                      skip_cert_verify:
+                        type:
+                          - boolean
+                          - "null"
+                      type:
+                        maxLength: 255
+                        type: string
+                    type: object
+                  maxItems: 5
+                  type:
+                    - array
+                    - "null"
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/webhook/policies/{policy}/executions:
+    get:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanListSystemWebhookDeliveries
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+        - in: query
+          name: q
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: sort
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    end_time:
+                      format: date-time
+                      type: string
+                    extra_attrs:
+                      properties:
+                        address:
+                          type: string
+                        attempts:
+                          type: integer
+                        event_type:
+                          type: string
+                        payload:
+                          type: string
+                      required:
+                        - event_type
+                        - payload
+                        - address
+                        - attempts
+                      type: object
+                    id:
+                      type: integer
+                    metrics:
+                      properties:
+                        error_task_count:
+                          type: integer
+                        pending_task_count:
+                          type: integer
+                        running_task_count:
+                          type: integer
+                        stopped_task_count:
+                          type: integer
+                        success_task_count:
+                          type: integer
+                        task_count:
+                          type: integer
+                      type: object
+                    start_time:
+                      format: date-time
+                      type: string
+                    status:
+                      type: string
+                    status_message:
+                      type: string
+                    trigger:
+                      type: string
+                    vendor_id:
+                      type: integer
+                    vendor_type:
+                      type: string
+                  required:
+                    - id
+                    - status
+                    - status_message
+                    - extra_attrs
+                    - start_time
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/webhook/policies/{policy}/executions/{execution}/redeliver:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanRedeliverSystemWebhook
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/webhook/policies/{policy}/executions/{execution}/stop:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanStopSystemWebhookDelivery
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/webhook/policies/{policy}/executions/{execution}/tasks/{task}/log:
+    get:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanGetSystemWebhookLog
+      parameters:
+        - in: path
+          name: policy
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: execution
+          required: true
+          schema:
+            type: integer
+        - in: path
+          name: task
+          required: true
+          schema:
+            type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/systeminfo:
     get:
       description: Requires no login; the response depends on the caller's permissions.
@@ -19285,6 +22337,10 @@ paths:
                   properties:
                     action:
                       type: string
+                    repositories:
+                      items:
+                        type: string
+                      type: array
                     resource:
                       type: string
                   required:
@@ -20105,6 +23161,56 @@ paths:
           description: Error.
       security:
         - {}
+        - password: []
+  /chartrepo/{project}/index.yaml:
+    get:
+      description: Requires project permission `repository:pull`.
+      operationId: sampanGetChartIndex
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /chartrepo/{project}/{file}:
+    get:
+      description: Requires project permission `repository:pull`.
+      operationId: sampanGetChartFile
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: file
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
         - password: []
   /service/token:
     get:

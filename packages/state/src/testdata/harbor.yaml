@@ -84,6 +84,10 @@ preheat_instances:
     auth: oauth
     credential: {env: PREHEAT__ACME_DRAGONFLY__CREDENTIAL}
 signers: []
+project_defaults:
+  {}
+project_minimums:
+  {}
 projects:
   - name: acme-cache
     proxy_cache: acme-remote
@@ -211,3 +215,4 @@ replication:
     flatten: all
     override: false
     enabled: false
+webhooks: []
