@@ -34,7 +34,7 @@ export const searchVerb = verb<Options>({
     { flags: "--project <NAME>", means: "search only this project" },
   ],
   quiet: "the names",
-  notes: "With --quiet, artifacts are listed only for --by or for a text that starts with sha256:.",
+  notes: "--quiet lists artifacts only with --by, or for a text with sha256: in front.",
   examples: [
     "sampan search nginx",
     "sampan search sha256:4f2a9c",

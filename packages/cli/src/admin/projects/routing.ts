@@ -76,8 +76,7 @@ export const releaseVerb = verb({
   name: "release",
   words: { "<NAME>": "a deleted PROJECT or PROJECT/REPOSITORY" },
   description: "Let mirrors and virtual projects fetch a deleted name from an upstream.",
-  notes:
-    "A deleted name stays reserved until then, so that no public image replaces an internal one.",
+  notes: "Until then it is reserved, so that no public image replaces an internal one.",
   examples: ["sampan project release library/alpine"],
   async run(call, typed) {
     const name = typed.replace(`${new URL(call.server.url).host}/`, "");
