@@ -43,6 +43,8 @@ export interface PlanOptions {
   /** Removes what the document does not list, within the top-level sections that it has. */
   readonly prune?: boolean | undefined;
   readonly rotateSecrets?: boolean | undefined;
+  /** Refuses metadata below the minimums. An import leaves that to the server, setting by setting. */
+  readonly checksMinimums?: boolean;
   readonly facts?: Facts;
 }
 
@@ -130,6 +132,8 @@ function planningOf(
   { options, values, stored }: Draft,
   { kind, keys, subject }: Entry,
 ): Planning<unknown> {
+  const hasMinimums =
+    options.checksMinimums && stored.get(minimums.metadata.name)?.value !== undefined;
   const planning = {
     key: keys.at(-1) ?? "",
     before: stored.get(subject)?.value,
@@ -138,6 +142,7 @@ function planningOf(
       : undefined,
     settings: (values.get(settings.name) ?? {}) as Settings,
     defaultScanner: values.get(defaultScanner.name) as string | undefined,
+    minimums: hasMinimums ? (values.get(minimums.metadata.name) as Project["metadata"]) : undefined,
     facts: options.facts ?? { caller: null, projectsWithImages: [] },
     prune: options.prune === true,
   };

@@ -69,7 +69,7 @@ async function warnOfEffects(call: Call, given: Readonly<Record<string, string>>
   const signers = (await call.server.demand("GET", api`/system/signers`)).body as unknown[];
   warn(
     signers.length > 0
-      ? "only the system's signers now count for this format, and not those of a project"
+      ? "a project's signers no longer count if the system has one for the required format"
       : "the system has no trusted signer, so each project chooses its own; see sampan trust add --help",
   );
 }

@@ -85,7 +85,7 @@ test("every kind is created, exported to another server, updated and pruned", as
   await sampan("apply -f - --prune --yes", /delete member/, { input: "projects: [{name: shop}]" });
   await sampan("apply -f - --prune", unchanged, { input: "projects: [{name: shop}]" });
   for (const each of [sampan, other.sampan]) {
-    await each("apply -f - --prune", /delete project shop/, { input: empty });
+    await each("apply -f - --prune --yes", /delete project shop/, { input: empty });
     equal(await each("export"), empty);
   }
 });
@@ -195,6 +195,8 @@ test("a new project gets the defaults, but from a document no retention policy",
   await sampan("policy minimums immutable add --repository typed/**", /project/, { code: 1 });
   await sampan("project policy library", /auto-scan +on, by the system's minimums/);
   await sampan("tag immutable list library", /minimum for all projects: .*lts-/);
+  const weaker = "projects: [{name: typed, metadata: {auto_scan: false}}]";
+  await sampan("apply -f - --dry-run", /minimums require/, { input: weaker, code: 2 });
   for (const name of ["library", "typed"]) {
     await sampan(`project policy ${name} --no-auto-scan`, /minimums require/, { code: 1 });
   }

@@ -40,6 +40,7 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
   const { document, lineOf } = await readDocumentFile(terminal, file);
   const { document: current, facts } = await readServer(server);
   const plan = planChanges(current, withProjectDefaults(current, document, prune), {
+    checksMinimums: true,
     prune,
     rotateSecrets,
     facts,

@@ -10,6 +10,8 @@ import type { Identity } from "./identity.ts";
 export interface PullCheck {
   /** Identifies the check in logs, metrics and error details. */
   readonly name: string;
+  /** Signing tools skip the other checks. */
+  readonly checksSigningTools?: boolean;
   /** In `audit` mode a violation is logged and the manifest is served. */
   modeOf(project: Project): "off" | "audit" | "enforce";
   /** Returns the reason to deny the pull, written for the user, or null to allow it. */
@@ -30,4 +32,6 @@ export interface Pull {
   /** A token's identity lists the actions that it grants. */
   readonly identity: Identity;
   readonly userAgent: string;
+  /** True if a signing tool asks, whose account may push. */
+  readonly isSigning?: boolean;
 }

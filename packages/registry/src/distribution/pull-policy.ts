@@ -78,9 +78,10 @@ export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
   }
 
   async function runChecks({ checks }: ActivePolicy, pull: Pull): Promise<PullDenial | null> {
-    if (await isSigning(pull)) return null;
+    const signing = (await isSigning(pull)) ? { ...pull, isSigning: true } : null;
     for (const { check, isEnforced } of checks) {
-      const reason = await check.check(pull).catch((error: unknown) => {
+      if (signing !== null && !check.checksSigningTools) continue;
+      const reason = await check.check(signing ?? pull).catch((error: unknown) => {
         // Audit-only mode must never stop a pull.
         if (isEnforced) throw error;
         return `the check failed: ${errorMessage(error)}`;

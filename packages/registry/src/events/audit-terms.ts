@@ -41,10 +41,6 @@ export function auditTermsOf(event: OutboxEvent): AuditTerms {
       return terms("quota", "warn", event.project);
     case "quota.exceeded":
       return terms("quota", "exceed", event.project);
-    case "robot.expiring":
-      return terms("robot", "warn", event.name);
-    case "backup.failed":
-      return terms("backup", "fail", event.destination);
     case "user.password-changed":
       return terms("user", "update", event.user);
     case "user.logged-in":

@@ -91,21 +91,6 @@ export type EventBody =
   | ({ readonly type: "quota.nearly-full" } & QuotaState)
   /** A write exceeded the quota. Emitted once, until storage is freed. */
   | ({ readonly type: "quota.exceeded" } & QuotaState)
-  /** Emitted once for each expiry date, if a webhook wants it. A system robot has no project. */
-  | {
-      readonly type: "robot.expiring";
-      readonly project: ProjectName | null;
-      readonly robotId: number;
-      readonly name: string;
-      readonly expiresS: number;
-    }
-  /** For a schedule, `failures` counts the attempts since the last success. Otherwise it is 1. */
-  | {
-      readonly type: "backup.failed";
-      readonly destination: string;
-      readonly failures: number;
-      readonly error: string;
-    }
   | { readonly type: "user.password-changed"; readonly user: string }
   /** Browser sessions only; other clients authenticate with every request. */
   | { readonly type: "user.logged-in" | "user.logged-out"; readonly user: string }
@@ -117,15 +102,27 @@ export type EventBody =
       readonly reason: LoginFailureReason;
       readonly attempts: number;
     }
-  /** A change through the management API. */
+  /** A change through the management API, or a notice. Release 0.2.0 cannot list a new type of event. */
   | {
       readonly type: "managed";
       readonly resource: ManagedResource;
-      readonly operation: "create" | "update" | "delete" | "disable" | "enable" | "purge";
+      readonly operation:
+        | "create"
+        | "update"
+        | "delete"
+        | "disable"
+        | "enable"
+        | "purge"
+        | "warn"
+        | "fail";
       /** The resource's name; for a member, the user name. */
       readonly name: string;
       /** What changed, for the audit log. */
       readonly details?: string;
+      /** The robot is about to expire. Emitted once for each expiry date, if a webhook wants it. */
+      readonly expiry?: { readonly robotId: number; readonly expiresS: number };
+      /** The backup to `name` failed. A schedule counts its `failures` since the last success. */
+      readonly failure?: { readonly failures: number; readonly error: string };
       /** Null for a system-level resource. */
       readonly project: ProjectName | null;
     };

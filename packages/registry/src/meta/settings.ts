@@ -15,7 +15,10 @@ export async function findSetting<Fields extends object>(
   reader: Reader,
   name: string,
 ): Promise<Fields | null> {
-  const value = await reader.get(settingKey(name));
+  return decodeSetting<Fields>(await reader.get(settingKey(name)));
+}
+
+export function decodeSetting<Fields extends object>(value: Uint8Array | null): Fields | null {
   return value === null ? null : decodeJson<Fields>(value, settingVersion);
 }
 

@@ -125,8 +125,8 @@ export const projectRequestSchema = {
   properties: {
     project_name: { type: "string", maxLength: 255 },
     ...settings,
-    /** Sampan only: false creates the project without the system's default policies. */
-    use_defaults: { type: "boolean" },
+    /** Sampan only: which of the system's defaults the project gets. Absent means all. */
+    use_defaults: { type: "string", enum: ["all", "settings", "none"] },
   },
 } as const;
 export type ApiProjectRequest = XStatic<typeof projectRequestSchema>;

@@ -44,6 +44,8 @@ export interface Planning<T> {
   readonly project: Project | undefined;
   readonly settings: Settings;
   readonly defaultScanner: string | undefined;
+  /** The minimums that are in force when a project is changed. */
+  readonly minimums?: Project["metadata"];
   readonly facts: Facts;
   readonly prune: boolean;
 }

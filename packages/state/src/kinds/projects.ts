@@ -1,6 +1,6 @@
 // Projects, with their metadata and quotas.
 
-import { isProxyKey, parseRepositoryFilter } from "@sampan/registry/checks";
+import { isProxyKey, parseRepositoryFilter, whyWeaker } from "@sampan/registry/checks";
 import type { ApiMember, ApiProject, ApiQuota } from "@sampan/registry/schema";
 import { call, list } from "../api.ts";
 import type { Metadata, Project } from "../document/document.ts";
@@ -82,7 +82,7 @@ export const project: Kind<Project> = {
       registry_id,
       ...routingOf(value),
       // The plan has the defaults that apply (project-defaults.ts).
-      use_defaults: false,
+      use_defaults: "none",
     });
     // The server adds the caller as a member, but the result must not depend on who applies.
     const members = `/projects/${name}/members`;
@@ -128,7 +128,11 @@ export const projectMetadata: Kind<Metadata> = {
     if (planning.project?.proxy_cache !== undefined && /\d/.test(value.trash_retention ?? "")) {
       return "trash_retention does not apply to a project with proxy_cache";
     }
-    return errorOf(parseRepositoryFilter(apiMetadata(value, names)));
+    const textsOf = (each: Metadata = {}) => apiMetadata(each, Object.keys(each));
+    const change = { before: textsOf(planning.before), after: textsOf(value), allowsMore: false };
+    return (
+      whyWeaker(textsOf(planning.minimums), change) ?? errorOf(parseRepositoryFilter(change.after))
+    );
   },
   async read(scope) {
     const { registry_id } = await scope.cached<ApiProject>(projectPath(scope));

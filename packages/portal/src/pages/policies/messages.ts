@@ -19,7 +19,7 @@ export const { useText } = defineMessages(
     minimums_retention_rules:
       "Every project's retention keeps these artifacts. These rules delete nothing.",
     defaults_retention_rules:
-      "A run deletes what no rule retains. Imported and applied projects do not get these rules.",
+      "A run deletes what no rule retains. Imported, applied and replicated projects are exempt.",
     addRule: "Add rule",
     noRules: "No rules",
     removeRule: "Remove rule",
@@ -50,7 +50,7 @@ export const { useText } = defineMessages(
     defaults_immutable_rules: "代理缓存不会获得这些规则。",
     minimums_retention_rules: "所有项目的保留策略都会保留这些制品。这些规则不会删除任何内容。",
     defaults_retention_rules:
-      "执行时会删除未被任何规则保留的内容。通过导入或 apply 创建的项目不会获得这些规则。",
+      "执行时会删除未被任何规则保留的内容。通过导入、复制或 apply 创建的项目不会获得这些规则。",
     addRule: "添加规则",
     noRules: "没有规则",
     removeRule: "移除规则",

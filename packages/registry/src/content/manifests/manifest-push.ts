@@ -29,6 +29,7 @@ import type { Named, QuotaCharged } from "../../features/quotas/quota-charge.sto
 import { chargeQuota } from "../../features/quotas/quota-charge.store.ts";
 import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
 import { noteRefusal } from "../../features/quotas/quotas.store.ts";
+import { minimumsKey } from "../../features/system-policy/policy.store.ts";
 import type { Values } from "../../meta/groups.ts";
 import { getGroups } from "../../meta/groups.ts";
 import {
@@ -245,7 +246,7 @@ async function runPush(
     return err({ code: "being-deleted" });
   }
   if (isPushSuperseded(push, seen)) return err({ code: "tag-superseded" });
-  const kept = await immutableAmong(transaction, push, seen.tags, seen.rules[0] ?? null);
+  const kept = await immutableAmong(transaction, push, seen.tags, seen.rules);
   if (kept !== null) return err(kept);
   const { links, blobs, children } = seen;
   const named = { ...push, outline, links, blobs, children };
@@ -313,7 +314,7 @@ function readPush(transaction: Transaction, { push, project, outline }: Plan) {
   return getGroups(transaction, {
     project: [projectKey(project)],
     quota: [quotaKey(project)],
-    rules: [immutableTagsKey(project)],
+    rules: [immutableTagsKey(project), minimumsKey],
     repository: [repositoryKey(repository)],
     manifest: [manifestKey(repository, digest)],
     content: [contentKey(digest)],

@@ -21,6 +21,7 @@ import { proxyCacheActor } from "../../features/proxy-cache/names.core.ts";
 import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import { type Named, refundQuota, sizedBlobs } from "../../features/quotas/quota-charge.store.ts";
 import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
+import { minimumsKey } from "../../features/system-policy/policy.store.ts";
 import { recordTagChange } from "../../features/tag-history/changes.store.ts";
 import {
   type Capture,
@@ -168,11 +169,12 @@ export async function deleteManifestIn(
   const { repository, digest, met = { contested: [] } } = what;
   const project = projectOf(repository);
   if (project === null) return err({ code: "manifest-unknown" });
-  const [link = null, outline = null, quota = null, rules = null] = await transaction.getMany([
+  const [link = null, outline = null, quota = null, ...rules] = await transaction.getMany([
     manifestKey(repository, digest),
     outlineKey(digest),
     quotaKey(project),
     immutableTagsKey(project),
+    minimumsKey,
   ]);
   const references = outline === null ? null : decodeOutline(outline);
   // Indexes with the same children lock all of them, so a retry need only wait for the first.
@@ -356,8 +358,8 @@ export async function deleteTagUnless(
     if (attempt.isRetry && manifest !== null) await transaction.lock([manifest], { hot: true });
     const project = projectOf(repository);
     if (project === null) return err({ code: "tag-unknown" });
-    const keys = [tagKey(repository, tag), immutableTagsKey(project)];
-    const [value = null, rules = null] = await transaction.getMany(keys);
+    const keys = [tagKey(repository, tag), immutableTagsKey(project), minimumsKey];
+    const [value = null, ...rules] = await transaction.getMany(keys);
     if (value === null) {
       const isRaised = await raiseTombstone(transaction, what, projectKey(project));
       return isRaised || attempt.mayBeDone ? ok(null) : err({ code: "tag-unknown" });

@@ -57,13 +57,13 @@ export function isPushSuperseded(push: TagsPush, stored: StoredTags): boolean {
 
 /**
  * Returns the first immutable tag that the push would move. `values` are the current tag records
- * and `rules` is the project's record of immutability rules. A push that moves no tag reads nothing.
+ * and `rules` are the records of the project's immutability rules and of the minimums.
  */
 export async function immutableAmong(
   transaction: Transaction,
   push: TagsPush,
   values: Values,
-  rules: Uint8Array | null,
+  rules: Values,
 ): Promise<TagImmutable | null> {
   const moved = push.tags.filter((_, index) => {
     const value = values[index] ?? null;

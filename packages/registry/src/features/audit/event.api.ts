@@ -14,7 +14,7 @@ export function apiEvent(event: LogEvent): ApiEvent {
     resource_type: resourceType,
     operation,
     operation_description: `${operation} ${resourceType}: ${resource}${detailsOf(event)}`,
-    operation_result: event.type !== "user.login-failed" && event.type !== "backup.failed",
+    operation_result: event.type !== "user.login-failed" && operation !== "fail",
     op_time: isoTime(event.occurredMs),
   };
 }
@@ -29,8 +29,9 @@ const reasonTexts: Readonly<Record<LoginFailureReason, string>> = {
 
 function detailsOf(event: LogEvent): string {
   if (event.type === "artifact.pushed" && event.restored) return " (restored)";
-  if (event.type === "robot.expiring") return ` (expires at ${isoTime(event.expiresS * 1_000)})`;
   if (event.type === "managed" && event.details) return ` (${event.details})`;
+  if (event.type === "managed" && event.expiry)
+    return ` (expires at ${isoTime(event.expiry.expiresS * 1_000)})`;
   if (event.type !== "user.login-failed") return "";
   const attempts = `${event.attempts} failed attempt${event.attempts === 1 ? "" : "s"}`;
   const source = event.client === "" ? "" : ` from ${event.client}`;

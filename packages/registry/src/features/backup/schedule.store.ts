@@ -4,6 +4,7 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import type { EventBody } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { textSegment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix } from "../../meta/keys.ts";
@@ -52,8 +53,13 @@ export async function changeBackupSchedule(
       failures % failuresPerEvent === 1
     ) {
       const outbox = createOutbox(transaction, { actor: "system", occurredMs: failedMs });
-      outbox.add({ type: "backup.failed", destination, failures, error });
+      outbox.add(backupFailed(destination, failures, error));
     }
     return ok(after);
   });
+}
+
+export function backupFailed(name: string, failures: number, error: string): EventBody {
+  const failure = { failures, error };
+  return { type: "managed", resource: "backup", operation: "fail", name, project: null, failure };
 }

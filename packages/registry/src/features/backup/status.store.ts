@@ -8,6 +8,7 @@ import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import type { ApiBackupOutcome, ApiBackupStatus } from "../../schema/index.ts";
 import { manualResultsKey } from "./backup-keys.store.ts";
+import { backupFailed } from "./schedule.store.ts";
 
 type Results = ApiBackupStatus["manual"];
 const recordVersion = 1;
@@ -27,7 +28,7 @@ export function recordManualBackup(
     if (isDeepStrictEqual(before[field], outcome)) return ok(null);
     const { time, destination = "", error } = outcome;
     const outbox = createOutbox(transaction, { actor: "system", occurredMs: Date.parse(time) });
-    if (error !== undefined) outbox.add({ type: "backup.failed", destination, failures: 1, error });
+    if (error !== undefined) outbox.add(backupFailed(destination, 1, error));
     const results = { ...before, [field]: outcome };
     transaction.put(manualResultsKey(), encodeJson(recordVersion, results));
     return ok(null);

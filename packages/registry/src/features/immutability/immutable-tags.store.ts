@@ -20,7 +20,7 @@ import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { lineUpForNumber, nextNumber } from "../../meta/settings.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { findProject } from "../projects/projects.store.ts";
-import { readMinimums } from "../system-policy/policy.store.ts";
+import { decodeMinimums, minimumsKey } from "../system-policy/policy.store.ts";
 import type { ImmutableRule } from "./immutability.core.ts";
 import { immutableRulesMax, rulesFor } from "./immutability.core.ts";
 import { immutableTagsKey } from "./immutable-keys.store.ts";
@@ -61,18 +61,19 @@ export interface ImmutableTags {
 
 /**
  * Combines the project's rules with the minimums. Those leave out the tags that have to move: the tags
- * of a proxy cache, and those that attach signatures. `stored` is the project's record, if already read.
+ * of a proxy cache, and those that attach signatures. `stored` has both records, if already read.
  */
 export async function readImmutableTags(
   reader: Reader,
   repository: RepositoryName,
-  stored?: Uint8Array | null,
+  stored?: readonly (Uint8Array | null)[],
 ): Promise<ImmutableTags> {
   const project = projectOf(repository);
   if (project === null) return { isEmpty: true, has: () => false };
-  const value = stored === undefined ? await reader.get(immutableTagsKey(project)) : stored;
+  const [value = null, system = null] =
+    stored ?? (await reader.getMany([immutableTagsKey(project), minimumsKey]));
   const rules = [...rulesFor(decodeRules(value).rules, repository)];
-  const minimums = rulesFor((await readMinimums(reader)).immutability, repository);
+  const minimums = rulesFor(decodeMinimums(system).immutability, repository);
   if (minimums.length > 0 && (await findProject(reader, project))?.registryId === undefined) {
     rules.push((tag) => subjectOfTag(tag) === null && minimums.some((selects) => selects(tag)));
   }

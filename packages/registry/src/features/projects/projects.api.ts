@@ -47,7 +47,7 @@ import { type DeletionRequest, deleteWithContents, deletionQuery } from "./proje
 import { deleteProject } from "./project-removal.store.ts";
 import { readSettings } from "./project-settings.api.ts";
 import type { Project } from "./projects.store.ts";
-import { changeProject, createProject, findProject, pageProjects } from "./projects.store.ts";
+import { changeProject, findProject, pageProjects } from "./projects.store.ts";
 
 const base = "/api/v2.0/projects";
 const one = `${base}/:project`;
@@ -254,8 +254,7 @@ async function create(
   if (!routing.ok) return routing.error;
   const denied = await denyWeakening(context, null, settings.value);
   if (denied !== null) return denied;
-  const add = body.use_defaults === false ? createProject : createProjectWithDefaults;
-  const created = await add(context.store, {
+  const creation = {
     name,
     public: false,
     ...settings.value,
@@ -265,7 +264,8 @@ async function create(
     actor: actorOf(identity),
     ...(identity.type === "user" ? { ownerId: identity.id } : {}),
     nowMs: context.env.clock.now(),
-  });
+  };
+  const created = await createProjectWithDefaults(context.store, creation, body.use_defaults);
   if (created.ok) {
     const byName = parseBoolean(request.headers["x-resource-name-in-location"]);
     const location = `${base}/${byName ? name : created.value.id}`;

@@ -29,10 +29,11 @@ export function putRecord(
 export async function* scanRecords<Value extends object>(
   reader: Reader,
   range: Range,
+  versionMax = recordVersion,
 ): AsyncGenerator<Value> {
   for (let start = range.start; ; ) {
     const entries = await reader.scan({ start, end: range.end }, { limit: pageRecords });
-    for (const { value } of entries) yield decodeJson<Value>(value, recordVersion);
+    for (const { value } of entries) yield decodeJson<Value>(value, versionMax);
     const last = entries[pageRecords - 1];
     if (last === undefined) return;
     start = keyAfter(last.key);

@@ -40,7 +40,7 @@ export interface Robot {
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;
   readonly updatedMs: number;
-  /** The expiry for which `robot.expiring` was emitted. */
+  /** The expiry that was last announced. */
   readonly announcedExpiryS?: number;
   /** The fingerprints of the secret before the first import, and of the last imported one. */
   readonly imported?: { readonly placeholder: string; readonly base: { readonly secret: string } };
@@ -207,7 +207,7 @@ export async function replaceSecretHash(
 
 /** Yields the robots of the system and of all projects. */
 export function scanRobots(reader: Reader): AsyncGenerator<Robot> {
-  return scanRecords<Robot>(reader, under(keyPrefixes.robot));
+  return scanRecords<Robot>(reader, under(keyPrefixes.robot), limitedVersion);
 }
 
 /** The mark commits with the event, so an expiry is announced once, whichever processes try. */
@@ -219,13 +219,16 @@ export async function announceExpiry(
   const record = await findRecord(transaction, id);
   if (record === null || expiryOf(record) !== expiresS || record.announcedExpiryS === expiresS)
     return;
-  transaction.put(
-    robotKey(id),
-    encodeJson(robotVersion, { ...record, announcedExpiryS: expiresS }),
-  );
-  const robot = { robotId: id, name: nameInSystem(record), project: record.project?.name ?? null };
+  transaction.put(robotKey(id), encodeRobot({ ...record, announcedExpiryS: expiresS }));
+  const robot = { name: nameInSystem(record), project: record.project?.name ?? null };
   const outbox = createOutbox(transaction, { actor: "system", occurredMs: nowMs });
-  outbox.add({ type: "robot.expiring", ...robot, expiresS });
+  outbox.add({
+    type: "managed",
+    resource: "robot",
+    operation: "warn",
+    ...robot,
+    expiry: { robotId: id, expiresS },
+  });
 }
 
 export function deleteRobot(

@@ -81,16 +81,14 @@ export async function readEffectiveSigners(
 
 /**
  * Returns a predicate for the signers that a project cannot trust, because the minimums require their
- * format. If the system has no signers, they all count: with no signer left, any signature would pass.
+ * format. If the system has no signer of it, they count: with no signer left, any signature would pass.
  */
 export async function readOverruled(reader: Reader): Promise<(signer: Signer) => boolean> {
   const [minimums, system] = await Promise.all([readMinimums(reader), listSigners(reader, null)]);
-  return ({ type }) =>
-    system.length > 0 &&
-    isEnforced(
-      minimums,
-      type === "certificate" ? "enable_content_trust" : "enable_content_trust_cosign",
-    );
+  const settingOf = ({ type }: Signer) =>
+    type === "certificate" ? "enable_content_trust" : "enable_content_trust_cosign";
+  const covered = new Set(system.map(({ signer }) => settingOf(signer)));
+  return (signer) => covered.has(settingOf(signer)) && isEnforced(minimums, settingOf(signer));
 }
 
 /** Returns the signers of one project, or the system's if `projectId` is null, oldest first. */

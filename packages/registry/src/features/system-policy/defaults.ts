@@ -11,13 +11,16 @@ import { readSystemPolicy } from "./policy.store.ts";
 export async function createProjectWithDefaults(
   store: Store,
   creation: ProjectCreation,
+  use: "all" | "settings" | "none" = "all",
 ): ReturnType<typeof createProject> {
   // A virtual project stores nothing, and its members' policies apply.
-  if (creation.routing?.virtualOf !== undefined) return createProject(store, creation);
+  if (use === "none" || creation.routing?.virtualOf !== undefined)
+    return createProject(store, creation);
   const defaults = await withSnapshot(store, (reader) => readSystemPolicy(reader, "defaults"));
   const { immutability, retention: rules, cron } = defaults;
   const metadata = { ...defaults.metadata, ...creation.metadata };
   return createProject(store, { ...creation, metadata }, async (transaction, project) => {
+    if (use === "settings") return;
     // The tags of a proxy cache must follow its upstream.
     if (immutability.length > 0 && project.registryId === undefined) {
       await putFirstRules(transaction, { ...creation, project: project.name }, immutability);

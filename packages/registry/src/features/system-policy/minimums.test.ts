@@ -63,6 +63,7 @@ gateTest("a vulnerability minimum holds whatever the project has set", async (wo
   }
   match(await pull("high"), /CVE-2021-23337.*minimum for all projects/);
   equal(await pull("low"), "allowed");
+  match(await pull("high", { "user-agent": "cosign/2" }), /minimum for all projects/);
 
   await expect(200, "PUT /projects/team", await expect(200, "GET /projects/team"));
   await expect(200, "PUT /projects/library", {

@@ -3,8 +3,9 @@
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
+import { settingKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
+import { decodeSetting, findSetting, putSetting } from "../../meta/settings.ts";
 import { initialPolicySettings, type SystemPolicyName } from "../../schema/system-policy.ts";
 import type { ImmutableRule } from "../immutability/immutability.core.ts";
 import type { Project, ProjectMetadata } from "../projects/projects.store.ts";
@@ -29,6 +30,11 @@ export async function readSystemPolicy(
 }
 
 export const readMinimums = (reader: Reader) => readSystemPolicy(reader, "minimums");
+
+/** A push reads the minimums in its one batch of keys. */
+export const minimumsKey = settingKey("policy-minimums");
+export const decodeMinimums = (value: Uint8Array | null) =>
+  decodeSetting<SystemPolicy>(value) ?? empty;
 
 /** Returns the project as pull checks need it: with its `minimum`, if the system has one. */
 export async function effectiveProject(reader: Reader, project: Project): Promise<Project> {
@@ -75,13 +81,29 @@ export function changeSystemPolicy(
   });
 }
 
+const describedCharsMax = 400;
+
+function describeRule(rule: ImmutableRule | Rule): string {
+  const patterns = [rule.repositories, rule.tags].map((side) =>
+    [side]
+      .flat()
+      .map(({ pattern, excludes }) => (excludes ? `!${pattern}` : pattern))
+      .join("&"),
+  );
+  const criterion = "template" in rule ? ` ${rule.template}(${rule.amount})` : "";
+  return patterns.join(":") + criterion + (rule.disabled ? " disabled" : "");
+}
+
 function describeChange(before: SystemPolicy, after: SystemPolicy): string {
   const settings = Object.keys({ ...before.metadata, ...after.metadata })
     .filter((key) => before.metadata[key] !== after.metadata[key])
     .map((key) => `${key}=${after.metadata[key] ?? "default"}`);
   const rules = (["immutability", "retention"] as const)
     .filter((kind) => JSON.stringify(before[kind]) !== JSON.stringify(after[kind]))
-    .map((kind) => `${kind}_rules=${after[kind].length}`);
+    .map(
+      (kind) =>
+        `${kind}_rules=[${after[kind].map(describeRule).join(", ").slice(0, describedCharsMax)}]`,
+    );
   const schedule = before.cron === after.cron ? [] : [`retention_schedule=${after.cron || "none"}`];
   return [...settings, ...rules, ...schedule].join(" ");
 }

@@ -3,9 +3,10 @@
 import type { PullCheck } from "../../auth/pull-check.ts";
 
 /** The minimum comes first, since no change to the project lifts its denial. */
-export function withMinimum(own: PullCheck): PullCheck[] {
+export function withMinimum(own: PullCheck, { checksSigningTools = false } = {}): PullCheck[] {
   const minimum: PullCheck = {
     name: own.name,
+    checksSigningTools,
     modeOf: (project) => (project.minimum === undefined ? "off" : own.modeOf(project.minimum)),
     async check(pull) {
       const project = pull.project.minimum ?? pull.project;

@@ -42,10 +42,9 @@ function eventTypeOf(event: LogEvent): WebhookEventType | null {
       return "REPLICATION";
     case "retention.finished":
       return "TAG_RETENTION";
-    case "robot.expiring":
-      return "ROBOT_EXPIRING";
-    case "backup.failed":
-      return "BACKUP_FAILED";
+    case "managed":
+      if (event.expiry) return "ROBOT_EXPIRING";
+      return event.failure ? "BACKUP_FAILED" : null;
     default:
       return null;
   }

@@ -53,21 +53,22 @@ function describe(event: LogEvent, tags: readonly string[]): [text: string, path
       const text = `Retention in ${repository} ${outcomes[status]}: ${counts}`;
       return [text, `/projects/${repository.split("/")[0]}/retention`];
     }
-    case "robot.expiring": {
-      const time = new Date(event.expiresS * 1_000).toISOString().slice(0, 16).replace("T", " at ");
-      const path = event.project === null ? "/admin/robots" : `/projects/${event.project}/robots`;
-      return [`The robot account ${event.name} expires on ${time} UTC`, path];
-    }
-    case "backup.failed": {
-      const times = event.failures > 1 ? ` ${event.failures} times in a row` : "";
-      return [
-        `The backup to ${event.destination} failed${times}: ${event.error}`,
-        "/admin/backups",
-      ];
-    }
+    case "managed":
+      return describeWarning(event);
     default:
       return [`${actor} caused the event ${event.type}`, "/"];
   }
+}
+
+function describeWarning(event: LogEvent & { readonly type: "managed" }): [string, string] {
+  const { name, project, expiry, failure } = event;
+  if (expiry === undefined) {
+    const times = failure?.failures === 1 ? "" : ` ${failure?.failures} times in a row`;
+    return [`The backup to ${name} failed${times}: ${failure?.error}`, "/admin/backups"];
+  }
+  const time = new Date(expiry.expiresS * 1_000).toISOString().slice(0, 16).replace("T", " at ");
+  const path = project === null ? "/admin/robots" : `/projects/${project}/robots`;
+  return [`The robot account ${name} expires on ${time} UTC`, path];
 }
 
 interface Image {

@@ -89,13 +89,11 @@ async function dataOf(reader: Reader, event: LogEvent, context: PayloadContext):
       return { replication: await replicationOf(reader, event, context) };
     case "retention.finished":
       return { retention: retentionOf(event, context) };
-    case "robot.expiring": {
-      const { robotId: id, name, project, expiresS } = event;
-      return { robot: { id, name, project_name: project ?? undefined, expires_at: expiresS } };
-    }
-    case "backup.failed": {
-      const { destination, failures, error } = event;
-      return { backup: { destination, failures, error } };
+    case "managed": {
+      const { name, project, expiry, failure } = event;
+      if (expiry === undefined) return { backup: { destination: name, ...failure } };
+      const { robotId: id, expiresS: expires_at } = expiry;
+      return { robot: { id, name, project_name: project ?? undefined, expires_at } };
     }
     default:
       return {};

@@ -188,7 +188,12 @@ test("expiries are announced once, and only the system hears of its robots and b
   const { site, call, get } = await start(t);
   const [slack, teams] = [await startReceiver(t), await startReceiver(t)];
   const permissions = [
-    { kind: "project", namespace: "team", access: [{ resource: "repository", action: "pull" }] },
+    {
+      kind: "project",
+      namespace: "team",
+      repositories: ["app"],
+      access: [{ resource: "repository", action: "pull" }],
+    },
   ];
   for (const [name, level, duration] of [
     ["ci", "project", 3],

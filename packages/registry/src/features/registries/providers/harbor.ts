@@ -55,7 +55,11 @@ export function createHarborProvider(env: Env, deps: ProviderDeps): Provider {
       const found = await api.call({ method: "HEAD", path, signal });
       // After any other refusal, the push itself reports what is wrong.
       if (!found.ok && found.error.code === "not-found") {
-        const body = { project_name: project, metadata: { public: "false" } };
+        const body = {
+          use_defaults: "settings",
+          project_name: project,
+          metadata: { public: "false" },
+        };
         const created = await api.call({ method: "POST", path: projects, body, signal });
         if (!created.ok && created.error.status !== 409) return created;
       }

@@ -132,7 +132,8 @@ export class Sides {
     }
     const nowMs = this.#env.clock.now();
     const creation = { name: project, public: false, actor: this.policy.creator, nowMs };
-    const created = await createProjectWithDefaults(store, creation);
+    // Default rules would delete replicas, or keep their tags from moving.
+    const created = await createProjectWithDefaults(store, creation, "settings");
     if (created.ok || created.error.code === "project-exists") return ok(null);
     const message = `cannot create project ${project}: the metadata store is busy`;
     return err({ code: "refused", status: 409, message });
