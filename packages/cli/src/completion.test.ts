@@ -24,7 +24,7 @@ test("bash completes nouns, verbs and options", async () => {
   await check("sampan proj", "project");
   await check("sampan member ", "add list update remove");
   await check("sampan --json tag immutable ", "list add delete");
-  await check("sampan member add team-a alice --r", "--role");
+  await check("sampan member add team-a alice --r", "--role --repository");
   await check("sampan nothing ", "");
 });
 
