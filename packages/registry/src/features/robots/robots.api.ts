@@ -366,7 +366,8 @@ async function update(
     ? denyIfOutlived(identity, changed, "extend, enable or add permissions to a robot")
     : null;
   return (
-    denied ?? withWarnings(await change(context, request, fields), limitWarnings(grants.value))
+    denied ??
+    withWarnings(await change(context, request, robot, fields), limitWarnings(grants.value))
   );
 }
 
@@ -394,11 +395,11 @@ async function refresh(
     if (weakness !== null) return failed("bad-request", weakness);
     const hash = await context.auth.hashPassword(own);
     if (!hash.ok) return authFailed(hash.error);
-    const changed = await change(context, request, { secretHash: hash.value });
+    const changed = await change(context, request, found.value, { secretHash: hash.value });
     return changed.status === 200 ? secretReply({}) : changed;
   }
   const { secret, hash } = makeRobotSecret(context.env);
-  const changed = await change(context, request, { secretHash: hash });
+  const changed = await change(context, request, found.value, { secretHash: hash });
   return changed.status === 200 ? secretReply({ secret }) : changed;
 }
 
@@ -409,16 +410,13 @@ function secretReply(body: ApiRobotSecret): ApiReply {
 async function change(
   context: Context,
   request: ApiRequest<RobotParams>,
+  seen: Robot,
   fields: Partial<
     Pick<Robot, "description" | "durationDays" | "disabled" | "grants" | "secretHash">
   >,
 ): Promise<ApiReply> {
-  const { robot: id } = request.params;
-  const changed = await changeRobot(context.store, {
-    id,
-    ...fields,
-    ...changeBy(context, request),
-  });
+  const wanted = { id: seen.id, ...fields, ...changeBy(context, request) };
+  const changed = await changeRobot(context.store, wanted, seen);
   if (!changed.ok) return robotFailed(changed.error);
   // The robot may now be enabled, or have a secret that was recently cached as wrong.
   context.auth.forgetWrong();
@@ -441,6 +439,8 @@ function robotFailed(failure: RobotFailure | CommitFailure): ApiReply {
   switch (failure.code) {
     case "robot-exists":
       return failed("conflict", "a robot with this name already exists");
+    case "limits-changed":
+      return failed("conflict", "another request has just changed the robot's limits; try again");
     case "robot-unknown":
       return failed("not-found", "the robot was deleted");
     case "project-unknown":

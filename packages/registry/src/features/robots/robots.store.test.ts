@@ -66,6 +66,24 @@ test("a robot is made, found by name, changed and removed, once", () =>
     assert.deepEqual(await read((reader) => listRobots(reader, project)), []);
   }));
 
+test("a save that began before a limit was set does not remove it", () =>
+  withMeta({}, async (meta) => {
+    const { store, read } = meta;
+    const project = await makeTeam(meta);
+    const whole = {
+      kind: "project",
+      project: project.id,
+      permissions: ["repository:pull"],
+    } as const;
+    const seen = value(await createRobot(store, { ...robot("ci", project), grants: [whole] }));
+    const limit = { id: seen.id, grants: [{ ...whole, repositories: ["app"] }], ...by };
+    value(await changeRobot(store, limit, seen));
+    const stale = await changeRobot(store, { ...limit, grants: [whole] }, seen);
+    assert.equal(failure(stale), "limits-changed");
+    assert.deepEqual((await read((reader) => findRobot(reader, seen.id)))?.grants, limit.grants);
+    value(await changeRobot(store, limit, seen));
+  }));
+
 test("a deleted project takes its robots along, however many, and no new one has them", () =>
   withMeta({}, async (meta) => {
     const { store, env, read } = meta;

@@ -2,6 +2,7 @@
 // robot belongs to a project or to the system. Records refer to projects by id, and ids are never
 // reused, so no robot has access to a new project with an old name.
 
+import { isDeepStrictEqual } from "node:util";
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
@@ -137,6 +138,7 @@ export type RobotFailure =
   | { readonly code: "robot-unknown" }
   /** Another robot in the same scope has this name. */
   | { readonly code: "robot-exists" }
+  | { readonly code: "limits-changed" }
   | { readonly code: "project-unknown" };
 
 export type RobotCreation = Omit<Robot, "id" | "createdMs" | "updatedMs"> & By;
@@ -175,11 +177,22 @@ export function createRobot(
 export type RobotChange = { readonly id: number } & By &
   Partial<Omit<Robot, "id" | "name" | "project" | "creator" | "updatedMs">>;
 
+/** Fails if the repository limits are no longer those of `seen`, which the change was based on. */
 export function changeRobot(
   store: Store,
   change: RobotChange,
-): Promise<Result<Robot, { readonly code: "robot-unknown" } | CommitFailure>> {
-  return runTransaction(store, (transaction) => updateRobot(transaction, change));
+  seen?: Robot,
+): Promise<Result<Robot, RobotFailure | CommitFailure>> {
+  return runTransaction<Robot, RobotFailure>(store, async (transaction) => {
+    const now = seen && (await findRobot(transaction, change.id));
+    // After an undetermined commit, the robot may already have the new limits.
+    const isStale = now && !hasSameLimits(now, seen) && !hasSameLimits(now, { ...seen, ...change });
+    return isStale ? err({ code: "limits-changed" }) : updateRobot(transaction, change);
+  });
+}
+
+function hasSameLimits(one: Robot, other: Robot): boolean {
+  return isDeepStrictEqual(one.grants.filter(isLimited), other.grants.filter(isLimited));
 }
 
 export async function updateRobot(

@@ -1,6 +1,5 @@
 // Parses and renders the fields that make a project a mirror or a virtual project.
 
-import { withWarnings } from "../../management/unapplied.ts";
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
@@ -9,6 +8,7 @@ import { administersProjects, allowedRepositories } from "../../auth/permissions
 import { parseProjectName } from "../../core/project-name.ts";
 import { failed } from "../../management/failure.ts";
 import type { ApiReply, Context } from "../../management/route.ts";
+import { withWarnings } from "../../management/unapplied.ts";
 import type { ApiProjectUpdate } from "../../schema/index.ts";
 import { findProject, type Project, type Routing } from "../projects/projects.store.ts";
 import { addressOf } from "../registries/registry-type.core.ts";
