@@ -15,7 +15,7 @@ export function withProjectDefaults(current: Document, desired: Document, prune 
     .filter((text) => lasting?.immutability?.some((rule) => selectionText(rule) === text));
 
   function withDefaults(project: Project): Project {
-    if (project.virtual_members?.length) return project;
+    if (project.virtual_members) return project;
     const before = stored.get(project.name) ?? {
       metadata,
       immutability: project.proxy_cache === undefined ? immutability : [],
