@@ -13,6 +13,7 @@ import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { lineUpForNumber } from "../../../meta/settings.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
+import { findGroupById } from "../../groups/group-records.store.ts";
 import { restoreLabel } from "../../labels/labels.store.ts";
 import { addMember } from "../../members/members.store.ts";
 import * as preheat from "../../preheat/policies.ts";
@@ -26,6 +27,7 @@ import {
 import { addQuota } from "../../quotas/quotas.store.ts";
 import * as retention from "../../retention/policies.ts";
 import { findPolicy } from "../../retention/records.store.ts";
+import { findUserById } from "../../users/users.store.ts";
 import * as webhooks from "../../webhooks/policies.store.ts";
 import { decodeRecord, rowsIn } from "../entries/records.store.ts";
 import { executionFor } from "../plans/queue.ts";
@@ -113,5 +115,20 @@ async function* save(
   else if (part === "preheat") yield preheat.savePolicy(store, { ...created, fields: value }, by);
   else if (part === "webhook")
     yield webhooks.savePolicy(store, { ...created, origin: value.origin, fields: value }, by);
-  else for (const member of value) yield addMember(store, { ...member, ...by, project: name });
+  else for (const member of value) yield restoreMember(store, { ...member, ...by, project: name });
+}
+
+async function restoreMember(
+  store: Store,
+  member: Parameters<typeof addMember>[1],
+): Promise<Saved> {
+  const added = await addMember(store, member);
+  if (added.ok || added.error.code !== "role-unknown") return added;
+  const who = await withSnapshot<{ readonly name: string } | null>(store, (reader) =>
+    "groupId" in member
+      ? findGroupById(reader, member.groupId)
+      : findUserById(reader, member.userId),
+  );
+  const message = `the role of ${who?.name ?? "a member"} was deleted; add the member again`;
+  return err({ ...added.error, message });
 }

@@ -510,3 +510,16 @@ test("undoing a replicated deletion brings the image back at both sites", async 
   await until(() => b.digestOf(app, "v1"));
   assert.deepEqual(await settle(), [digest, digest]);
 });
+
+checkApi("a restored project names the member whose role was deleted meanwhile", async (api) => {
+  const { must, ended } = api;
+  await api.addUser("eve");
+  const role = await must("POST /roles", { name: "auditor", permissions: ["log:list"] });
+  await must("POST /projects/team/members", { role_id: role.id, member_user: { username: "eve" } });
+  const { project_id: id } = await must("GET /projects/team");
+  await must("DELETE /projects/team");
+  await must(`DELETE /roles/${role.id}`);
+  const job = await ended((await must(`POST /trash/projects/${id}/restore`, {})).job);
+  assert.match(JSON.stringify(job), /the role of eve was deleted/);
+  assert.deepEqual(await must("GET /projects/team/members?entityname=eve"), []);
+});
