@@ -14,6 +14,7 @@ import { failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest } from "../../management/route.ts";
 import { projectIn, projectParams } from "../../management/route.ts";
 import type { Project } from "../projects/projects.store.ts";
+import { storesNothing } from "../routing/virtual.core.ts";
 import type { ApiArtifactSource } from "./artifact.api.ts";
 
 export const repositoriesPath = "/api/v2.0/projects/:project/repositories";
@@ -58,7 +59,8 @@ export async function resolveRepository(
   const repository = name === null ? null : await findRepository(reader, name);
   if (repository !== null) return ok({ project, repository });
   const shown = `${project.name}/${decodeAgain(request.params.repository)}`;
-  return err(failed("not-found", `repository ${shown} not found`));
+  const cause = storesNothing(project);
+  return err(failed("not-found", `repository ${shown} not found${cause ? `: ${cause}` : ""}`));
 }
 
 /** Returns the full repository name, whether or not it exists, or null if the name is invalid. */

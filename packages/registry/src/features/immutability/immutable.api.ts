@@ -13,6 +13,7 @@ import { projectIn, projectParams, read, reply } from "../../management/route.ts
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ApiImmutableRule, ApiSelector } from "../../schema/index.ts";
 import { arrayOf, immutableRuleSchema } from "../../schema/index.ts";
+import { storesNothing } from "../routing/virtual.core.ts";
 import type { ImmutableRule } from "./immutability.core.ts";
 import { immutableRulesMax, selectorsOf } from "./immutability.core.ts";
 import type { ImmutableRuleFailure } from "./immutable-tags.store.ts";
@@ -165,7 +166,8 @@ async function checkedRule(
     const before = (await listImmutableRules(reader, name)).find((each) => each.id === id);
     const isSame = before !== undefined && hasSameSelectors(selectorsOf(before), selectors);
     if (isSame && rule.value.disabled) return rule;
-    const problem = await findRuleProblem(reader, name, selectors);
+    const problem =
+      storesNothing(projectIn(request)) ?? (await findRuleProblem(reader, name, selectors));
     return problem === null ? rule : err(problem);
   });
 }

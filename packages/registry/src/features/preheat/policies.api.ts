@@ -17,6 +17,7 @@ import {
   preheatPolicyRequestSchema,
   preheatPolicySchema,
 } from "../../schema/index.ts";
+import { storesNothing } from "../routing/virtual.core.ts";
 import { type Instance, nameProblem } from "./instance.core.ts";
 import type { PreheatDeps } from "./open-provider.ts";
 import { deletePolicy, savePolicy } from "./policies.ts";
@@ -141,7 +142,7 @@ async function update(context: Context, request: SettingsRequest<PolicyParams>):
 
 async function save(context: Context, request: SettingsRequest, before: Policy | null) {
   const { name = "", description = "", filters = "", trigger = "", ...body } = request.body;
-  const problem = nameProblem(name);
+  const problem = storesNothing(projectIn(request)) ?? nameProblem(name);
   if (problem !== null) return failed("bad-request", problem);
   const settings = parseSettings({ filters, trigger, extraAttrs: body.extra_attrs ?? "" });
   if (!settings.ok) return failed("bad-request", settings.error);

@@ -6,6 +6,7 @@ import { findRuleProblem, hasSameSelectors } from "../../content/tags/rule-match
 import { selectorsOf } from "../immutability/immutability.core.ts";
 import { listImmutableRules } from "../immutability/immutable-tags.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
+import { storesNothing } from "../routing/virtual.core.ts";
 import type { Policy, Rule } from "./policy.core.ts";
 import { findPolicy } from "./records.store.ts";
 
@@ -34,7 +35,7 @@ export async function whyNotToSave(reader: Snapshot, change: Change): Promise<st
       unclaimed.delete(before);
       continue;
     }
-    const problem = await findRuleProblem(reader, project.name, rule);
+    const problem = storesNothing(project) ?? (await findRuleProblem(reader, project.name, rule));
     if (problem !== null) return `retention rule ${change.rules.indexOf(rule) + 1}: ${problem}`;
   }
   return null;

@@ -327,3 +327,25 @@ test("a mirror does not reveal the repositories of a private library", async (co
   await push("library/secret", inside);
   deepEqual(await probe(), before);
 });
+
+test("a virtual project refuses rules that would have no effect, and says why", async (context) => {
+  const { api, create } = await open(context);
+  await create("all", { virtual_members: ["corp"] });
+  const ref = json(await api(200, "GET", "/projects/all")).project_id;
+  const id = json(await api(200, "GET", "/projects/hub")).registry_id;
+  const any = (decoration: string) => [{ kind: "doublestar", decoration, pattern: "**" }];
+  const rule = {
+    tag_selectors: any("matches"),
+    scope_selectors: { repository: any("repoMatches") },
+  };
+  for (const [path, body] of Object.entries({
+    "/projects/all/immutabletagrules": rule,
+    "/projects/all/preheat/policies": { name: "releases" },
+    "/retentions": { scope: { ref }, rules: [{ ...rule, action: "retain", template: "always" }] },
+    "/replication/policies": { name: "in", src_registry: { id }, dest_namespace: "all" },
+  })) {
+    match(String((await api(400, "POST", path, body)).body), /all is (a )?virtual/);
+  }
+  const missing = await api(404, "GET", "/projects/all/repositories/app/artifacts");
+  match(String(missing.body), /use one of its members/);
+});

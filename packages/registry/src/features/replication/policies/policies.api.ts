@@ -222,8 +222,9 @@ async function checkRequest(
   const name = parseProjectName(destNamespace.split("/")[0] ?? "");
   if (direction === "pull" && name !== null && !isDisabling) {
     const project = await read(context, (reader) => findProject(reader, name));
-    if (project?.registryId !== undefined) {
-      const cause = `project ${name} is a proxy cache and accepts no pushes`;
+    if (project?.registryId !== undefined || project?.virtualOf !== undefined) {
+      const kind = project.virtualOf ? "virtual" : "a proxy cache";
+      const cause = `project ${name} is ${kind} and accepts no pushes`;
       return err(failed("bad-request", `${cause}; choose another destination namespace`));
     }
   }
