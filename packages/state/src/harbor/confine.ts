@@ -113,8 +113,11 @@ function withUsableProviders({ harbor, current }: Scope): Settings {
 
 function confineProject(scope: Scope, project: Project): Project {
   const { name, scanner } = project;
+  // Harbor has no mirrors, so it cannot turn one off.
+  const { mirror, mirror_host } = named(scope.current.projects, name) ?? {};
   return {
     ...project,
+    ...(mirror && { mirror, mirror_host }),
     scanner: mayUse(scope, `project scanner ${name}`, "scanners", scanner) ? scanner : undefined,
     members: project.members?.flatMap((member) => confineMember(scope, name, member)),
     retention: confineRetention(scope, project),
@@ -214,8 +217,10 @@ function confineSchedules({
   return { ...harbor.schedules, gc: { ...gc, delete_untagged: false } };
 }
 
-function confinePolicy(scope: Scope, policy: ReplicationPolicy): ReplicationPolicy {
-  const existing = named(scope.current.replication, policy.name);
+function confinePolicy(scope: Scope, harbors: ReplicationPolicy): ReplicationPolicy {
+  const existing = named(scope.current.replication, harbors.name);
+  // Harbor cannot choose platforms.
+  const policy = existing?.platforms ? { ...harbors, platforms: existing.platforms } : harbors;
   const isOnInSampan = existing !== undefined && existing.enabled !== false;
   if (policy.enabled === false || isOnInSampan) return policy;
   const subject = `replication policy ${policy.name}`;

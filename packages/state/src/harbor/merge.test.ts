@@ -1,5 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import test from "node:test";
+import { confine } from "./confine.ts";
 import { Findings } from "./finding.ts";
 import { planMerge } from "./merge.ts";
 
@@ -26,5 +27,41 @@ test("a project's scanner is a conflict only if it was chosen in Sampan", async 
   deepEqual(
     findings.sorted().map(({ subject }) => subject),
     ["project scanner chosen"],
+  );
+});
+
+test("--overwrite keeps a mirror and chosen platforms, which Harbor does not have", async () => {
+  const registries = [{ name: "up", type: "harbor", url: "https://up.example.com" }];
+  const project = { name: "hub", proxy_cache: "up" };
+  const policy = { name: "copy", to: "up" };
+  const current = {
+    registries,
+    projects: [{ ...project, mirror: true }],
+    replication: [{ ...policy, platforms: ["linux/arm64"] }],
+  };
+  const destination = {
+    current,
+    projects: new Set(["hub"]),
+    otherProjects: [],
+    users: new Map(),
+    urls: [],
+    withDeleted: new Set<string>(),
+    isImported: () => true,
+  };
+  const { report } = new Findings();
+  const harbor = {
+    registries,
+    projects: [{ ...project, public: true }],
+    replication: [{ ...policy, description: "new" }],
+  };
+  const changes = await planMerge(
+    { get: () => undefined, keys: () => [], write: async () => {} },
+    { document: current, notes: [], facts: { caller: null, projectsWithImages: [] } },
+    confine(harbor, destination, report),
+    { overwrite: true, report },
+  );
+  deepEqual(
+    changes.map(({ fields }) => fields),
+    [["public"], ["description"]],
   );
 });
