@@ -11,7 +11,7 @@ import { type TestContext, test } from "node:test";
 import { rootCertificates } from "node:tls";
 import { reportMediaTypes } from "@sampan/registry/schema";
 import { pushImage, startAdminSession } from "../testing/admin-session.ts";
-import { createDirectory } from "../testing/running-server.ts";
+import { createDirectory, password } from "../testing/running-server.ts";
 
 const secret = "First-secret-1";
 const unchanged = /^no changes\n$/;
@@ -204,4 +204,27 @@ test("a new project gets the defaults, but from a document no retention policy",
     "webhook system create ops http://127.0.0.1:1/ --format teams --event all --disable",
   );
   await sampan("webhook system show ops", /backup-failed.*format +teams/s);
+});
+
+test("a robot with two limits in a project is neither widened nor silently kept", async (context) => {
+  const { sampan, url } = await start(context);
+  const grant = (action: string, repositories: string[]) => ({
+    kind: "project",
+    namespace: "library",
+    access: [{ resource: "repository", action }],
+    repositories,
+  });
+  const permissions = [grant("pull", []), grant("push", ["web/**"])];
+  const created = await fetch(`${url}/api/v2.0/robots`, {
+    method: "POST",
+    headers: {
+      authorization: `Basic ${btoa(`admin:${password}`)}`,
+      "content-type": "application/json",
+    },
+    body: JSON.stringify({ name: "ci", level: "system", duration: 30, permissions }),
+  });
+  equal(created.status, 201);
+  await sampan("robot update ci --allow repository:push", /several repository limits/, { code: 2 });
+  const input = "version: 1\nrobots: []\n";
+  await sampan("apply -f - --prune --json", /left out: it has several/, { input });
 });

@@ -38,21 +38,24 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
     );
   }
   const { document, lineOf } = await readDocumentFile(terminal, file);
-  const { document: current, facts } = await readServer(server);
+  const { document: current, facts, notes: unread } = await readServer(server);
   const plan = planChanges(current, withProjectDefaults(current, document, prune), {
     checksMinimums: true,
     prune,
     rotateSecrets,
     facts,
   });
-  const { changes, notes, unlisted } = plan;
+  const { changes, unlisted } = plan;
+  // Pruning cannot remove an object that a document cannot describe.
+  const kept = unread.filter(({ message }) => prune && message.startsWith("left out"));
+  const notes = [...plan.notes, ...kept];
   const problems = plan.problems.map(({ path, subject, message }) => ({
     line: lineOf(path),
     message: `${subject}: ${message}`,
   }));
   if (problems.length > 0) throw invalidDocument(file, problems);
 
-  if (!options.json) printPlan(call, plan);
+  if (!options.json) printPlan(call, { ...plan, notes });
   if (prune && !dryRun && changes.some(({ warning }) => warning !== undefined)) {
     await confirm(call, "The plan weakens rules that protect images from deletion.");
   }

@@ -351,6 +351,11 @@ function permissionsAfter(
   const projects = [...new Set(project ?? own.map(({ namespace }) => namespace))]
     .flatMap((namespace) => {
       const before = own.filter((each) => each.namespace === namespace);
+      const limits = new Set(before.map(({ repositories }) => String(repositories)));
+      if (allow !== undefined && limit === undefined && limits.size > 1) {
+        const problem = `${name} has several repository limits in ${namespace}`;
+        throw new CommandFailure(`${problem}; pass --repository or --all-repositories`, 2);
+      }
       return before.length > 0 ? before : added(namespace);
     })
     .map((each) => ({
