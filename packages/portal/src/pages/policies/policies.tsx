@@ -26,6 +26,7 @@ import { RowMenu } from "../../components/toolbar.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { RuleDialog as ImmutableDialog } from "../project/rule-dialog.tsx";
 import { RuleSentence } from "../project/rule-sentence.tsx";
+import { text as retentionText } from "../retention/messages.ts";
 import { RuleDialog as RetentionDialog } from "../retention/rule-dialog.tsx";
 import { RuleSummary } from "../retention/rule-summary.tsx";
 import { PolicyForm } from "../security/policy-form.tsx";
@@ -100,6 +101,7 @@ function Rules<Rule extends { id?: number; disabled?: boolean }>(
     const current: Rule[] = (await (await request("GET", pathOf(name))).json())[field];
     const textOf = (rule?: Rule | null) => JSON.stringify({ ...rule, id: 0 });
     const index = current.findIndex((each) => textOf(each) === textOf(open?.rule));
+    if (open?.rule && index < 0) throw new Error(retentionText("ruleChanged"));
     const body = { [field]: current.toSpliced(index < 0 ? current.length : index, 1, ...added) };
     await request("PUT", pathOf(name), { body });
   }
