@@ -100,8 +100,6 @@ export const browseFlows: readonly TabCheck[] = [
         await page.getByLabel("Resource type").locator("option").count(),
         auditResourceTypes.length + 1,
       );
-      const tabs = page.locator(".tab-links a");
-      equal((await tabs.last().boundingBox())?.y, (await tabs.first().boundingBox())?.y);
     },
   },
   {

@@ -54,6 +54,18 @@ export function launchBrowser(): Promise<Browser> {
   });
 }
 
+/**
+ * A notification stays open while the pointer is on it. Unlike a person's, this pointer rests where it
+ * last clicked, so a notification that appears there would cover the buttons below it for ever.
+ */
+const ignoreRestingPointer = `
+  for (const [type, entered] of [["mouseover", "target"], ["mouseout", "relatedTarget"]]) {
+    addEventListener(type, (event) => {
+      if (event[entered]?.closest?.(".mantine-Notifications-root")) event.stopPropagation();
+    }, true);
+  }
+`;
+
 /** The tab has its own cookies and an empty cache. Paths are relative to `url`. */
 export async function openTab(
   browser: Browser,
@@ -69,6 +81,7 @@ export async function openTab(
   });
   context.setDefaultTimeout(timeoutMs);
   await context.addInitScript(countRequests);
+  await context.addInitScript(ignoreRestingPointer);
   const page = await context.newPage();
   const problems: string[] = [];
   const allowed: { status: number; url: RegExp }[] = [];

@@ -1,6 +1,7 @@
 // Sets up a mirror and a virtual project in the portal.
 
 import { deepEqual } from "node:assert/strict";
+import { waitUntil } from "./demo/site.ts";
 import { button, heading, link, openDialog, submit, type TabCheck, textbox } from "./fixture.ts";
 
 export const routingFlow: TabCheck = {
@@ -37,8 +38,8 @@ export const routingFlow: TabCheck = {
     await page.goto("/projects/everything/settings");
     await button(page, "Move library up").click();
     await button(page, "Save").click();
-    await page.getByText("Saved", { exact: true }).waitFor();
-    const saved = await site.api.read<{ virtual_members: string[] }>("/projects/everything");
-    deepEqual(saved.virtual_members, ["library", "mirrored"]);
+    const saved = () => site.api.read<{ virtual_members: string[] }>("/projects/everything");
+    await waitUntil("the new order", async () => (await saved()).virtual_members[0] === "library");
+    deepEqual((await saved()).virtual_members, ["library", "mirrored"]);
   },
 };

@@ -37,8 +37,6 @@ export const webhookFlow: TabCheck = {
     await site.registry.push("hooks/app", image, "1.0");
     await tableRow(page, "/down").getByText("Failing").waitFor();
     await tableRow(page, "/up").getByText("Signed").waitFor();
-    // A notification covers the button, and does not close while the pointer is on it.
-    await page.mouse.move(0, 0);
     await button(tableRow(page, "Succeeded"), "Redeliver").click();
     const received = () => webhookTarget.received.filter(({ path }) => path === "/up");
     await waitUntil("the redelivery", async () => received().length === 2);
