@@ -2489,7 +2489,11 @@ paths:
                     - integer
                     - "null"
                 use_defaults:
-                  type: boolean
+                  enum:
+                    - all
+                    - settings
+                    - none
+                  type: string
                 virtual_members:
                   items:
                     maxLength: 255
