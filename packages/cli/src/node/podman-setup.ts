@@ -197,7 +197,7 @@ function usageNotes(request: SetupRequest, registries: readonly string[]): strin
   if (first === undefined) return ["No registry uses the agent. For CRI-O: systemctl reload crio."];
   const isIgnored = !isForUser(request) && existsSync(userFile(request));
   return [
-    `podman, buildah and skopeo now pull through the agent for ${registries.join(", ")}.`,
+    `With this, podman, buildah and skopeo use the agent for ${registries.join(", ")}.`,
     "For CRI-O, run: systemctl reload crio. Add more registries with --registry.",
     "If you also pull from one of these hosts on another port, add that HOST:PORT too, or those",
     "pulls fail.",
