@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { ApiP2pStatus } from "@sampan/registry/schema";
 import { pushImage } from "../images.ts";
 import { isReady } from "../kubectl.ts";
 import type { Cluster, ClusterNode, Pod, Scenario } from "../scenario.ts";
@@ -106,6 +107,18 @@ async function withOwnRegistry(cluster: Cluster): Promise<void> {
       await expectOneCopy(cluster, metricsUrl, pull, image.id);
     },
   );
+  await check("the registry reads both supernodes for the portal's P2P page", async () => {
+    const { supernodes } = await waitFor("both nodes in the overview", async () => {
+      const status: ApiP2pStatus = JSON.parse(
+        await cluster.sampan(admin, "swarm", "overview", "--json"),
+      );
+      return status.totals?.connected_nodes === 2 && status;
+    });
+    assert.deepEqual(
+      supernodes?.map(({ state }) => state),
+      ["up", "up"],
+    );
+  });
   await check("a pod without the pull secret does not get the cached image", async () => {
     const { status, output } = await cluster.runPod({ image: pull.image, node: nodes[0].name });
     assert.equal(status, "not pulled");
