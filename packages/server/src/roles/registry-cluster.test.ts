@@ -129,7 +129,7 @@ test("registries share a cluster, go on after its new start, and know which one 
       ok(tries < 300, "the cluster is never reported as healthy");
       await env.clock.sleep(200);
     }
-    deepEqual(await api("p2p"), {});
+    deepEqual(await api("p2p"), { supernodes: [] });
 
     await kv.stop();
     const asked = projects(first);
@@ -139,10 +139,10 @@ test("registries share a cluster, go on after its new start, and know which one 
     deepEqual(await projects(first), ["from-first", "from-second", "library"]);
   } finally {
     await Promise.all([first.stop(), second.stop()]);
+    await kv.stop();
   }
   const elsewhere = await startRegistry(firstData ?? "", "embedded").catch(String);
   match(String(elsewhere), /is in tikv:\/\/127\.0\.0\.1:\d+; start with --store tikv:/);
-  await kv.stop();
   await rm(root, { recursive: true });
 });
 

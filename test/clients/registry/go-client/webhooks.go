@@ -93,7 +93,8 @@ func deliverWebhook(b *bench) error {
 	})
 	_, gone := b.api.Webhook.GetWebhookPolicyOfProject(b.ctx, read)
 	return errors.Join(changed, deleted,
-		equal("event types", len(supported.Payload.EventType), 10),
+		// Harbor's ten, and ROBOT_EXPIRING.
+		equal("event types", len(supported.Payload.EventType), 11),
 		equal("description", all.Payload[0].Description, "starts deployments"),
 		equal("event", got.Type, "PUSH_ARTIFACT"),
 		equal("authorization", got.authorization, "Bearer sail"),
