@@ -169,7 +169,6 @@ function changeOf(
     before,
     after,
     warning,
-    notice: after === undefined ? undefined : kind.notice?.(after),
   };
 }
 
@@ -243,7 +242,8 @@ function planEntry(draft: Draft, entry: Entry, faults: readonly Problem[]): void
     return;
   }
   draft.values.set(subject, after);
-  draft.changes.push(changeOf(entry, before, after, fields));
+  const notice = entry.kind.notice?.(after, planning);
+  draft.changes.push({ ...changeOf(entry, before, after, fields), notice });
 }
 
 /** Reports dangling references. Returns why the object must wait for another one, or null. */

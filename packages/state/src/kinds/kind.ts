@@ -107,7 +107,7 @@ export interface Kind<T = unknown> {
   /** Returns why pruning must leave the object, or null. */
   keep?(value: T, planning: Planning<T>): string | null;
   /** Returns an effect of saving the object that its author may not expect. */
-  notice?(value: T): string | undefined;
+  notice?(value: T, planning: Planning<T>): string | undefined;
   /** Returns how the change exposes images to deletion, or null. A deletion has no `after`. */
   warn?(before: T, after: T | undefined): string | null;
 

@@ -53,6 +53,11 @@ export const project: Kind<Project> = {
       ? null
       : "virtual_members must list other projects, each once";
   },
+  notice: ({ mirror }, { settings }) =>
+    mirror && settings.project_creation_restriction !== "adminonly"
+      ? "any user can replace a mirrored image by creating a project; " +
+        "set project_creation_restriction to adminonly"
+      : undefined,
   keep: ({ name }, { facts }) => (facts.projectsWithImages.includes(name) ? "it has images" : null),
   async read(scope) {
     const registries = new Map(
