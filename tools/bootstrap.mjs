@@ -26,7 +26,7 @@ const commands = {
   sim: (args) => node(["packages/sim/dist/main.js", ...args]),
   crash: (args) => node(["test/dist/crash/main.js", ...args]),
   clients: (args) =>
-    ["package", "kubernetes", "image", "tidb", "harbor"].includes(args[0])
+    ["package", "kubernetes", "image", "tidb", "harbor", "release"].includes(args[0])
       ? node([`test/dist/clients/${args[0]}/main.js`, ...args.slice(1)])
       : node(["test/dist/clients/main.js", ...args]),
   demo: (args) => node(["test/dist/clients/portal/demo/main.js", ...args]),
@@ -37,6 +37,7 @@ const commands = {
   postgres: (args) => node(["test/dist/postgres/main.js", ...args]),
   stalls: (args) => node([...source, "test/stalls/main.ts", ...args]),
   bench: (args) => node(["bench/dist/main.js", ...args]),
+  release: (args) => node(["tools/dist/release/main.js", ...args]),
 };
 
 const [name = "", ...args] = process.argv.slice(2);
@@ -49,6 +50,11 @@ if (name !== "start") process.env["SAMPAN_ADVISORY_FEED"] = "off";
 process.chdir(root);
 if (name === "prepare") {
   await prepare();
+} else if (name === "release") {
+  // A release brings its own compiler and RocksDB.
+  await install();
+  await Promise.all([quiet(process.execPath, [bin("tsc"), "-b", "tools"]), buildPortal()]);
+  process.exitCode = await commands.release(args);
 } else {
   await requireSystem();
   await install();

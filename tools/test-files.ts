@@ -19,6 +19,8 @@ export interface TestRunOptions {
   readonly concurrency: number;
   /** A file that takes longer is killed and counts as failed. */
   readonly timeoutMs: number;
+  /** The Node that runs the files. The default is that of this process. */
+  readonly node?: string;
   readonly environment: NodeJS.ProcessEnv;
   /** Stops the running files, and no more are started. */
   readonly signal: AbortSignal;
@@ -85,9 +87,9 @@ async function runTestFile(file: string, options: TestRunOptions): Promise<Count
 /** `error` describes how the process ended, or is null if it exited with 0. */
 function execute(
   file: string,
-  { environment, signal, timeoutMs }: TestRunOptions,
+  { node = process.execPath, environment, signal, timeoutMs }: TestRunOptions,
 ): Promise<{ output: string; error: string | null }> {
-  const child = spawn(process.execPath, [...nodeOptions, file], {
+  const child = spawn(node, [...nodeOptions, file], {
     cwd: root,
     env: environment,
     stdio: ["ignore", "pipe", "pipe"],

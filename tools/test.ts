@@ -3,9 +3,11 @@
 
 import { setMaxListeners } from "node:events";
 import { availableParallelism } from "node:os";
+import { delimiter, dirname } from "node:path";
+import { compileAddon, installToolchain, whyNoToolchain } from "./release/toolchain.ts";
 import { releasedClusterTest, slowTests, soakTests } from "./suites/slow-tests.mjs";
 import { runTestFiles } from "./test-files.ts";
-import { treeFiles } from "./tree.ts";
+import { root, treeFiles } from "./tree.ts";
 
 /** Only there to end a file that hangs, so it is generous enough for a busy machine. */
 const fileTimeoutMs = 600_000;
@@ -14,16 +16,17 @@ const concurrentFiles = availableParallelism() + 2;
 /** The slowest files start first, so that none of them is left running alone at the end. */
 const startsFirst = (path: string): boolean => /^(packages\/sim|test)\//.test(path);
 
-const flags = ["--rewrite", "--slow", "--verbose"];
+const flags = ["--release", "--rewrite", "--slow", "--verbose"];
 const args = process.argv.slice(2);
 const rewrite = args.includes("--rewrite");
 const slow = args.includes("--slow");
 const parts = args.filter((arg) => !arg.startsWith("--"));
-const usage = `usage: npm test [-- [PART…] [--slow] [--verbose] [--rewrite]]
+const usage = `usage: npm test [-- [PART…] [--slow] [--release] [--verbose] [--rewrite]]
 
   PART       run only the test files whose path contains this; without it all run, except for
              the slow ones
   --slow     run the slow test files
+  --release  use the Node and RocksDB of the release archive; needs micromamba
   --verbose  also show what the files that pass write, such as the logs of their servers
   --rewrite  update the expected output of scenario scripts and the generated pages
   --help     show this help`;
@@ -54,10 +57,24 @@ const inherited = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(?:https?|all|no)_proxy$/i.test(name)),
 );
 
+let node = process.execPath;
+if (args.includes("--release")) {
+  const why = whyNoToolchain();
+  if (why !== null) {
+    console.log(`skip ${why}\n0 passed, 0 failed, ${files.length} skipped`);
+    process.exit(0);
+  }
+  const toolchain = installToolchain();
+  node = toolchain.node;
+  inherited["PATH"] = [dirname(node), inherited["PATH"]].join(delimiter);
+  inherited["SAMPAN_ROCKSDB_ADDON"] = compileAddon(root, toolchain);
+}
+
 const interrupted = new AbortController();
 setMaxListeners(concurrentFiles, interrupted.signal);
 for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => interrupted.abort());
 const { passed, failed, skipped } = await runTestFiles(files, {
+  node,
   concurrency: concurrentFiles,
   timeoutMs: fileTimeoutMs,
   environment: { ...inherited, ...(rewrite ? { SAMPAN_REWRITE: "1" } : {}) },

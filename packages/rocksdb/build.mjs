@@ -1,7 +1,7 @@
 // Compiles the addon with g++ against the system's librocksdb, in seconds and without downloads.
 // Needs nothing but Node, so that it can run before anything else is there.
 //
-//   node packages/rocksdb/build.mjs [--force] [--sanitize]
+//   node packages/rocksdb/build.mjs [--force] [--sanitize] [--directory DIR]
 
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -11,6 +11,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   renameSync,
   rmSync,
   writeFileSync,
@@ -18,6 +19,7 @@ import {
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
 import { requireToolchain } from "./toolchain.mjs";
 
 const packageDirectory = dirname(fileURLToPath(import.meta.url));
@@ -129,14 +131,13 @@ function readText(path) {
   return existsSync(path) ? readFileSync(path, "utf8") : "";
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const has = (flag) => process.argv.includes(flag);
+const [, script = ""] = process.argv;
+if (existsSync(script) && realpathSync(script) === fileURLToPath(import.meta.url)) {
+  const flag = { type: "boolean" };
+  const options = { force: flag, sanitize: flag, directory: { type: "string" } };
   try {
     const started = Date.now();
-    const { path, built } = await buildAddon({
-      force: has("--force"),
-      sanitize: has("--sanitize"),
-    });
+    const { path, built } = await buildAddon(parseArgs({ options }).values);
     const seconds = ((Date.now() - started) / 1000).toFixed(1);
     console.log(built ? `built ${path} in ${seconds} s` : `${path} is up to date`);
   } catch (error) {

@@ -14,6 +14,9 @@ export interface Launch {
   readonly clone: string | null;
 }
 
+/** The scripts that the launchers of the release archive start. */
+const archiveScript = /\/lib\/sampan\/packages\/cli\/bin\/\w+\.cjs$/;
+
 /**
  * Returns `npx sampan` only inside a clone. The package is not published, so anywhere else npx would
  * download and run somebody else's package of that name.
@@ -21,8 +24,9 @@ export interface Launch {
 export function detectProgram({ script, workingDirectory, environment, clone }: Launch): string {
   const isInClone = clone !== null && join(workingDirectory, sep).startsWith(join(clone, sep));
   if (isInClone && environment["npm_command"] !== undefined) return "npx sampan";
-  if (firstInPath(environment["PATH"] ?? "") === realPath(script)) return "sampan";
-  return extname(script) === "" ? shellWord(script) : `node ${shellWord(script)}`;
+  const program = clone === null ? script.replace(archiveScript, "/bin/sampan") : script;
+  if (firstInPath(environment["PATH"] ?? "") === realPath(program)) return "sampan";
+  return extname(program) === "" ? shellWord(program) : `node ${shellWord(program)}`;
 }
 
 export function programName(terminal: Pick<Terminal, "program">): string {

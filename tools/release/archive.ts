@@ -1,0 +1,84 @@
+// Builds the archive, which needs only glibc and a shell.
+//
+//   bin/           the launchers
+//   libexec/node   outside bin/, so that it does not replace the user's Node in a PATH
+//   lib/           the addon and the shared libraries
+//   lib/sampan/    the npm package with its libraries; docs and README.md link into it
+//   licenses/
+
+import { spawnSync } from "node:child_process";
+import {
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { stageLicenses } from "./licenses.ts";
+import { stageNative, verifyPortable } from "./native.ts";
+import { installLocked } from "./npm.ts";
+import type { Release } from "./release.ts";
+import { run } from "./run.ts";
+import { compileAddon, installToolchain } from "./toolchain.ts";
+
+/** Stages the archive's folder in `work`, and packs it. */
+export function buildArchive(
+  release: Pick<Release, "root" | "output" | "version" | "arch" | "npmPackage">,
+  work: string,
+): Pick<Release, "staged" | "archive" | "components"> {
+  const { root, output, version, arch } = release;
+  const toolchain = installToolchain();
+  const staged = join(work, `sampan-${version}-linux-${arch}`);
+  const components = stageNative(staged, compileAddon(root, toolchain), toolchain);
+  stageProgram(root, release.npmPackage, staged);
+  stageLicenses({ root, staged, components }, toolchain);
+  run("chmod", ["-R", "u=rwX,go=rX", staged]);
+  verifyPortable(staged, toolchain);
+  const archive = join(output, `${basename(staged)}.tar.gz`);
+  // With a fixed order, owner and time, the same commit gives the same bytes.
+  const fixed = [
+    "--sort=name",
+    "--owner=0",
+    "--group=0",
+    "--numeric-owner",
+    `--mtime=@${sourceDate(root)}`,
+  ];
+  run("tar", [
+    ...fixed,
+    "--format=gnu",
+    "-czf",
+    `${archive}.partial`,
+    "-C",
+    dirname(staged),
+    basename(staged),
+  ]);
+  renameSync(`${archive}.partial`, archive);
+  return { staged, archive, components };
+}
+
+function stageProgram(root: string, npmPackage: string, staged: string): void {
+  const files = join(root, "tools", "release", "archive-files");
+  const program = join(staged, "lib", "sampan");
+  installLocked(root, npmPackage, program);
+  const rocksdb = join(program, "dist", "node_modules", "@sampan", "rocksdb");
+  for (const name of ["native", "build.mjs", "toolchain.mjs"])
+    rmSync(join(rocksdb, name), { recursive: true });
+  cpSync(join(files, "load.mjs"), join(rocksdb, "load.mjs"));
+  mkdirSync(join(staged, "bin"));
+  const launcher = readFileSync(join(files, "launcher.sh"), "utf8");
+  for (const command of ["sampan", "dfget"]) {
+    writeFileSync(join(staged, "bin", command), launcher.replaceAll("@COMMAND@", command), {
+      mode: 0o755,
+    });
+  }
+  for (const name of ["docs", "README.md"]) symlinkSync(`lib/sampan/${name}`, join(staged, name));
+}
+
+/** Returns SOURCE_DATE_EPOCH, or the time of the last commit, or without git the present time. */
+function sourceDate(root: string): number {
+  const commit = spawnSync("git", ["log", "-1", "--format=%ct"], { cwd: root, encoding: "utf8" });
+  return Number(process.env["SOURCE_DATE_EPOCH"] || commit.stdout || Math.floor(Date.now() / 1000));
+}

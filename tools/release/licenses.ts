@@ -1,0 +1,42 @@
+// Collects the licences of the archive's native components in licenses/.
+
+import { cpSync, existsSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { filesBelow } from "./files.ts";
+import type { Release } from "./release.ts";
+import { platform, type Toolchain } from "./toolchain.ts";
+
+const introduction = `Sampan's licence is ../LICENSE. Each npm library has its licence in its folder in
+../lib/sampan/node_modules, and those of the portal are in portal.txt.
+
+The native components are conda-forge's builds. Their recipes, which name the source code, are at
+https://github.com/conda-forge. SQLite is in the public domain; the other licences are in this folder.
+`;
+
+export function stageLicenses(
+  { root, staged, components }: Pick<Release, "root" | "staged" | "components">,
+  { prefix }: Toolchain,
+): void {
+  const gcc = [
+    join(prefix, "licenses", `binutils_impl_${platform}`, "COPYING3"),
+    join(prefix, "share", "licenses", "gcc-libs", "RUNTIME.LIBRARY.EXCEPTION"),
+  ];
+  const notPackaged: Record<string, string[]> = {
+    libgcc: gcc,
+    libstdcxx: gcc,
+    rocksdb: [join(root, "tools", "release", "archive-files", "LICENSE.leveldb")],
+  };
+  for (const { name } of components) {
+    const packaged = join(prefix, "licenses", name);
+    const texts = [
+      ...(existsSync(packaged) ? filesBelow(packaged) : []),
+      ...(notPackaged[name] ?? []),
+    ];
+    if (texts.length === 0 && name !== "libsqlite") throw new Error(`${name} has no licence file`);
+    for (const text of texts) cpSync(text, join(staged, "licenses", name, basename(text)));
+  }
+  const rows = components.map(({ name, version, license }) => `${name} ${version}: ${license}\n`);
+  writeFileSync(join(staged, "licenses", "README"), `${introduction}\n${rows.join("")}`);
+  cpSync(join(root, "packages/portal/build/assets/licenses.txt"), join(staged, "licenses/portal.txt"));
+  cpSync(join(root, "LICENSE"), join(staged, "LICENSE"));
+}

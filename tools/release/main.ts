@@ -1,0 +1,97 @@
+// `npm run release`: builds the files of a release.
+
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { errorMessage } from "@sampan/env";
+import { readTree, root } from "../tree.ts";
+import { buildArchive } from "./archive.ts";
+import { packNpm } from "./npm.ts";
+import type { Release, Step } from "./release.ts";
+import { glibc } from "./toolchain.ts";
+
+/** The steps run in this order. */
+const steps: Record<string, Step> = {
+  archive: (release) => void release.archive,
+  npm: (release) => void release.npmPackage,
+};
+
+const usage = `usage: npm run release [-- [STEP…] [--output DIR]]
+
+  STEP          build only this, and what it is made from; one of
+                ${Object.keys(steps).join(", ")}
+  --output DIR  write the files here (default: release)
+  --help        show this help`;
+
+const { names, output } = readOptions();
+const work = mkdtempSync(join(tmpdir(), "sampan-release-"));
+process.on("exit", () => rmSync(work, { recursive: true, force: true }));
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(1));
+try {
+  mkdirSync(output, { recursive: true });
+  const release = createRelease();
+  for (const [name, step] of Object.entries(steps)) {
+    if (names.length > 0 && !names.includes(name)) continue;
+    console.error(`sampan: building ${name}`);
+    await step(release);
+  }
+  for (const name of readdirSync(output)) {
+    const file = statSync(join(output, name));
+    console.log(join(output, name), file.isFile() ? `(${(file.size / 1e6).toFixed(1)} MB)` : "");
+  }
+} catch (error) {
+  console.error(`sampan: ${errorMessage(error)}`);
+  process.exitCode = 1;
+}
+
+/** The npm package and the archive are each built when a step first uses them. */
+function createRelease(): Release {
+  const { version } = JSON.parse(readTree("package.json"));
+  const npmPackage = once(() => packNpm(root, output, version));
+  const built = once(() => buildArchive(release, work));
+  const release: Release = {
+    root,
+    output,
+    version,
+    arch: process.arch,
+    glibc,
+    get npmPackage() {
+      return npmPackage();
+    },
+    get archive() {
+      return built().archive;
+    },
+    get staged() {
+      return built().staged;
+    },
+    get components() {
+      return built().components;
+    },
+  };
+  return release;
+}
+
+function once<T>(build: () => T): () => T {
+  let result: T | undefined;
+  return () => (result ??= build());
+}
+
+function readOptions(): { names: string[]; output: string } {
+  try {
+    const options = {
+      output: { type: "string", default: "release" },
+      help: { type: "boolean" },
+    } as const;
+    const { values, positionals: names } = parseArgs({ options, allowPositionals: true });
+    const unknown = names.find((name) => !Object.hasOwn(steps, name));
+    if (unknown !== undefined) throw new Error(`unknown step '${unknown}'`);
+    if (values.output === "") throw new Error("--output needs a folder");
+    if (values.help !== true) return { names, output: resolve(values.output) };
+    console.log(usage);
+    return process.exit(0);
+  } catch (error) {
+    console.error(`${errorMessage(error)}\n\n${usage}`);
+    return process.exit(2);
+  }
+}

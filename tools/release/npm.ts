@@ -1,0 +1,55 @@
+// Packs the npm package, and installs it with the libraries of the lock file.
+
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { stagePackage } from "../package/stage.mjs";
+import { filesBelow } from "./files.ts";
+import { run } from "./run.ts";
+
+/** Types, source maps, and binaries for the Bare runtime. */
+const unusedFile = /\.(d\.[cm]?ts|[cm]?[jt]s\.map|bare)$/;
+
+/** Returns the path of the package. The clone must be built. */
+export function packNpm(root: string, output: string, version: string): string {
+  stagePackage(root);
+  npm(root, ["pack", "--pack-destination", output]);
+  return join(output, `sampan-${version}.tgz`);
+}
+
+/** Unpacks the package into `target`, with the libraries that it needs to run. */
+export function installLocked(root: string, npmPackage: string, target: string): void {
+  mkdirSync(target, { recursive: true });
+  run("tar", [
+    "-xzf",
+    npmPackage,
+    "--strip-components=1",
+    "--exclude=package/node_modules",
+    "-C",
+    target,
+  ]);
+  // npm accepts the lock file only beside the manifests of all workspaces.
+  const project = `${target}-install`;
+  const manifests = readdirSync(join(root, "packages")).map(
+    (name) => `packages/${name}/package.json`,
+  );
+  for (const file of [".npmrc", "package.json", "package-lock.json", ...manifests]) {
+    if (existsSync(join(root, file))) cpSync(join(root, file), join(project, file));
+  }
+  npm(project, ["ci", "--omit=dev", "--workspaces=false", "--no-bin-links", "--prefer-offline"]);
+  // This file can name the registry that the libraries came from.
+  rmSync(join(project, "node_modules", ".package-lock.json"));
+  renameSync(join(project, "node_modules"), join(target, "node_modules"));
+  rmSync(project, { recursive: true });
+  for (const file of filesBelow(target)) if (unusedFile.test(file)) rmSync(file);
+  run("find", [target, "-type", "d", "-empty", "-delete"]);
+}
+
+function npm(directory: string, args: readonly string[]): void {
+  const options = [
+    "--ignore-scripts",
+    "--no-engine-strict",
+    "--no-update-notifier",
+    "--loglevel=error",
+  ];
+  run("npm", [...args, ...options], { directory });
+}
