@@ -6,22 +6,14 @@
 //   lib/sampan/    the npm package with its libraries; docs and README.md link into it
 //   licenses/
 
-import { spawnSync } from "node:child_process";
-import {
-  cpSync,
-  mkdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { stageLicenses } from "./licenses.ts";
 import { stageNative, verifyPortable } from "./native.ts";
 import { installLocked } from "./npm.ts";
 import type { Release } from "./release.ts";
 import { run } from "./run.ts";
+import { packTar } from "./tar.ts";
 import { compileAddon, installToolchain } from "./toolchain.ts";
 
 /** Stages the archive's folder in `work`, and packs it. */
@@ -38,24 +30,7 @@ export function buildArchive(
   run("chmod", ["-R", "u=rwX,go=rX", staged]);
   verifyPortable(staged, toolchain);
   const archive = join(output, `${basename(staged)}.tar.gz`);
-  // With a fixed order, owner and time, the same commit gives the same bytes.
-  const fixed = [
-    "--sort=name",
-    "--owner=0",
-    "--group=0",
-    "--numeric-owner",
-    `--mtime=@${sourceDate(root)}`,
-  ];
-  run("tar", [
-    ...fixed,
-    "--format=gnu",
-    "-czf",
-    `${archive}.partial`,
-    "-C",
-    dirname(staged),
-    basename(staged),
-  ]);
-  renameSync(`${archive}.partial`, archive);
+  packTar(root, archive, work, [basename(staged)]);
   return { staged, archive, components };
 }
 
@@ -75,10 +50,4 @@ function stageProgram(root: string, npmPackage: string, staged: string): void {
     });
   }
   for (const name of ["docs", "README.md"]) symlinkSync(`lib/sampan/${name}`, join(staged, name));
-}
-
-/** Returns SOURCE_DATE_EPOCH, or the time of the last commit, or without git the present time. */
-function sourceDate(root: string): number {
-  const commit = spawnSync("git", ["log", "-1", "--format=%ct"], { cwd: root, encoding: "utf8" });
-  return Number(process.env["SOURCE_DATE_EPOCH"] || commit.stdout || Math.floor(Date.now() / 1000));
 }

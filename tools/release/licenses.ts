@@ -37,6 +37,9 @@ export function stageLicenses(
   }
   const rows = components.map(({ name, version, license }) => `${name} ${version}: ${license}\n`);
   writeFileSync(join(staged, "licenses", "README"), `${introduction}\n${rows.join("")}`);
-  cpSync(join(root, "packages/portal/build/assets/licenses.txt"), join(staged, "licenses/portal.txt"));
+  cpSync(
+    join(root, "packages/portal/build/assets/licenses.txt"),
+    join(staged, "licenses/portal.txt"),
+  );
   cpSync(join(root, "LICENSE"), join(staged, "LICENSE"));
 }

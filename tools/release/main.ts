@@ -7,14 +7,24 @@ import { parseArgs } from "node:util";
 import { errorMessage } from "@sampan/env";
 import { readTree, root } from "../tree.ts";
 import { buildArchive } from "./archive.ts";
+import { packChart } from "./chart.ts";
+import { writeChecksums } from "./checksums.ts";
+import { buildDeb } from "./deb.ts";
+import { buildImage } from "./image.ts";
 import { packNpm } from "./npm.ts";
 import type { Release, Step } from "./release.ts";
+import { writeSboms } from "./sbom.ts";
 import { glibc } from "./toolchain.ts";
 
 /** The steps run in this order. */
 const steps: Record<string, Step> = {
   archive: (release) => void release.archive,
   npm: (release) => void release.npmPackage,
+  deb: buildDeb,
+  image: buildImage,
+  chart: packChart,
+  sbom: writeSboms,
+  checksums: writeChecksums,
 };
 
 const usage = `usage: npm run release [-- [STEP…] [--output DIR]]

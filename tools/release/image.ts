@@ -1,0 +1,89 @@
+// Builds the Containerfile from the archive, into an OCI layout in a tar file. The base comes from
+// Debian's packages, so this needs neither a container engine nor a registry.
+
+import { mkdirSync, renameSync, statSync } from "node:fs";
+import { homedir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import type { Release } from "./release.ts";
+import { run } from "./run.ts";
+import { inTemporaryFolder, isRoot, requirePrograms } from "./system.ts";
+import { packTar, sourceDate } from "./tar.ts";
+
+const suite = "bookworm";
+/** An older base is built again, to get Debian's security updates. */
+const baseAgeMsMax = 24 * 3_600_000;
+
+export function imagePath({ output, version, arch }: Release): string {
+  return join(output, `sampan-${version}-linux-${arch}.oci.tar`);
+}
+
+export function buildImage(release: Release): void {
+  requirePrograms("buildah", "mmdebstrap");
+  const { root, archive, version } = release;
+  const base = buildBase(release.arch);
+  inTemporaryFolder((folder) => {
+    // vfs works on any filesystem, and leaves no mounts behind.
+    const storage = [`--root=${folder}/storage`, `--runroot=${folder}/run`, "--storage-driver=vfs"];
+    const buildah = (...args: string[]) => run("buildah", [...storage, ...args]).trim();
+    const timestamp = `--timestamp=${sourceDate(root)}`;
+    const context = join(folder, "empty");
+    mkdirSync(context);
+    try {
+      const container = buildah("from", "scratch");
+      buildah("add", container, base, "/");
+      buildah("commit", timestamp, container, "localhost/base");
+      buildah("copy", container, archive, "/release/");
+      buildah("commit", "--rm", container, "localhost/archive");
+      buildah(
+        "build",
+        ...[
+          "--isolation=chroot",
+          "--pull-never",
+          "--http-proxy=false",
+          "--disable-compression=false",
+        ],
+        ...["--build-arg=BASE=localhost/base", "--build-arg=ARCHIVE=localhost/archive"],
+        ...[timestamp, `--label=org.opencontainers.image.version=${version}`],
+        `--file=${join(root, "Containerfile")}`,
+        `--tag=oci:${folder}/layout:localhost/sampan:${version}`,
+        context,
+      );
+      packTar(root, imagePath(release), join(folder, "layout"), [
+        "oci-layout",
+        "index.json",
+        "blobs",
+      ]);
+    } finally {
+      // Some of the stored files belong to the user's subordinate ids.
+      if (!isRoot) buildah("unshare", "rm", "-rf", join(folder, "storage"));
+    }
+  });
+}
+
+/** Returns a tar of a minimal Debian, from the user's cache. */
+function buildBase(arch: string): string {
+  const cache = process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache");
+  const tar = resolve(cache, "sampan", `image-base-${suite}-${arch}.tar`);
+  if (Date.now() - (statSync(tar, { throwIfNoEntry: false })?.mtimeMs ?? 0) < baseAgeMsMax)
+    return tar;
+  mkdirSync(dirname(tar), { recursive: true });
+  const partial = `${tar}.${process.pid}`;
+  const cleanUp = [
+    'cd "$1"',
+    // mmdebstrap copies these two from the machine that runs it.
+    "rm -f etc/hostname etc/resolv.conf",
+    "touch etc/hostname etc/resolv.conf",
+    "rm -rf usr/share/info/* usr/share/locale/* var/cache/debconf/*-old",
+    "find usr/share/doc usr/share/man ! -xtype d ! -name copyright -delete",
+  ];
+  const contents = ["--variant=minbase", "--include=ca-certificates", "--skip=output/dev"];
+  run("mmdebstrap", [
+    ...contents,
+    `--customize-hook=${cleanUp.join(" && ")}`,
+    "--format=tar",
+    suite,
+    partial,
+  ]);
+  renameSync(partial, tar);
+  return tar;
+}

@@ -1,0 +1,135 @@
+// Writes FILE.cdx.json, a CycloneDX SBOM, beside each file of the release. Sampan's scanner reads the
+// file itself. The build adds what leaves no metadata: native libraries and the portal's bundle.
+
+import { execFileSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { Readable } from "node:stream";
+import { createNodeEnv } from "@sampan/env/node";
+import { computeDigest } from "@sampan/oci/model";
+import { createLayerIndexer, mergeLayers } from "@sampan/scanner/layers";
+import type { Inventory } from "@sampan/scanner/model";
+import { writeCycloneDx } from "@sampan/scanner/sbom";
+import { chartPath } from "./chart.ts";
+import { sha256Of } from "./checksums.ts";
+import { debPath } from "./deb.ts";
+import { imagePath } from "./image.ts";
+import type { NativeComponent, Release } from "./release.ts";
+import { sourceDate } from "./tar.ts";
+
+/** The vendor and product under which the NVD lists a component, since no advisory names a conda purl. */
+const products: Readonly<Record<string, string>> = {
+  "c-ares": "c-ares:c-ares",
+  icu: "unicode:international_components_for_unicode",
+  libbrotlidec: "google:brotli",
+  libnghttp2: "nghttp2:nghttp2",
+  libsqlite: "sqlite:sqlite",
+  libuv: "libuv:libuv",
+  libzlib: "zlib:zlib",
+  "lz4-c": "lz4_project:lz4",
+  nodejs: "nodejs:node.js",
+  openssl: "openssl:openssl",
+  snappy: "google:snappy",
+  zstd: "facebook:zstandard",
+};
+
+/** Describes the files that are in the output folder. */
+export async function writeSboms(release: Release): Promise<void> {
+  const portal = portalLibraries(release.root);
+  const bundled = [...release.components, ...portal];
+  const tarOf = (path: string) => [readFileSync(path)];
+  const files = [
+    { path: release.archive, read: tarOf, added: bundled },
+    { path: release.npmPackage, read: tarOf, added: portal },
+    {
+      path: debPath(release),
+      read: (path: string) => [outputOf("dpkg-deb", "--fsys-tarfile", path)],
+      added: bundled,
+    },
+    { path: imagePath(release), read: layersOf, added: bundled },
+    { path: chartPath(release), read: tarOf, added: [] },
+  ];
+  for (const { path, read, added } of files) {
+    if (!existsSync(path)) continue;
+    const document = describe(release, path, await scan(read(path)), added);
+    writeFileSync(`${path}.cdx.json`, `${JSON.stringify(document, null, 2)}\n`);
+  }
+}
+
+async function scan(tars: readonly Buffer[]): Promise<Inventory> {
+  const indexer = createLayerIndexer(
+    createNodeEnv({ service: "release", log: { level: "warn", format: "json" } }),
+  );
+  try {
+    const layers = tars.map(async (tar) => ({
+      digest: computeDigest(tar),
+      index: await indexer.index(() => Readable.from(tar)),
+    }));
+    return mergeLayers(await Promise.all(layers));
+  } finally {
+    await indexer.close();
+  }
+}
+
+function describe(
+  release: Release,
+  path: string,
+  inventory: Inventory,
+  added: readonly NativeComponent[],
+) {
+  const { root, version } = release;
+  const name = basename(path);
+  const hash = sha256Of(path);
+  const subject = { repository: "sampan", digest: `sha256:${hash}`, toolVersion: version };
+  const createdMs = sourceDate(root) * 1000;
+  const scanned = JSON.parse(
+    writeCycloneDx({ ...subject, uuid: randomUUID(), createdMs }, inventory),
+  );
+  const found: { "bom-ref": string; purl?: string }[] = scanned.components;
+  const missing = added.filter(({ purl }) => !found.some((each) => each.purl === purl));
+  const components = [...found, ...missing.map(componentOf)];
+  const component = {
+    "bom-ref": name,
+    type: path === imagePath(release) ? "container" : "application",
+    name,
+    version,
+    hashes: [{ alg: "SHA-256", content: hash }],
+    licenses: [{ license: { id: "Apache-2.0" } }],
+  };
+  return {
+    ...scanned,
+    metadata: { ...scanned.metadata, component },
+    components,
+    dependencies: [{ ref: name, dependsOn: components.map((each) => each["bom-ref"]) }],
+    compositions: undefined,
+  };
+}
+
+function componentOf({ name, version, license, purl }: NativeComponent) {
+  const product = purl.startsWith("pkg:conda/") ? products[name] : undefined;
+  const cpe = product && `cpe:2.3:a:${product}:${version}:*:*:*:*:*:*:*`;
+  const licenses = license === "" ? undefined : [{ expression: license }];
+  return { "bom-ref": purl, type: "library", name, version, purl, cpe, licenses };
+}
+
+/** Reads the headings of the licence file that the bundler writes. */
+function portalLibraries(root: string): NativeComponent[] {
+  const path = join(root, "packages/portal/build/assets/licenses.txt");
+  const headings = [...readFileSync(path, "utf8").matchAll(/^## (\S+) - (\d\S*)(?: \((.+)\))?$/gm)];
+  if (headings.length === 0) throw new Error(`${path} names no library`);
+  return headings.map(([, name = "", version = "", license = ""]) => {
+    return { name, version, license, purl: `pkg:npm/${name.replace("@", "%40")}@${version}` };
+  });
+}
+
+function layersOf(image: string): Buffer[] {
+  const member = (name: string) => outputOf("tar", "-xOf", image, name);
+  const blob = ({ digest }: { digest: string }) => member(`blobs/${digest.replace(":", "/")}`);
+  const [manifest] = JSON.parse(member("index.json").toString()).manifests;
+  return JSON.parse(blob(manifest).toString()).layers.map(blob);
+}
+
+function outputOf(command: string, ...args: string[]): Buffer {
+  return execFileSync(command, args, { maxBuffer: 1 << 30 });
+}
