@@ -4,17 +4,17 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Check } from "../client.ts";
-import { run } from "../command.ts";
+import { run, tryRun } from "../command.ts";
 
 const compressedBytesMax = 100e6;
 const unwantedPaths = [
   /^usr\/(local\/)?bin\/(cc|c\+\+|gcc|g\+\+|ld|make)$/,
-  /^opt\/sampan\/node_modules\/(typescript|vite|tsx|@biomejs)\//,
-  /^opt\/sampan\/dist\/.*(\.test\.js$|\/testing\/.|\/testdata\/.)/,
-  /^(opt\/sampan|root)\/\.npm/,
-  /^usr\/local\/etc\/./,
+  /^opt\/sampan\/.*\/node_modules\/(typescript|vite|tsx|@biomejs)\//,
+  /^opt\/sampan\/lib\/sampan\/dist\/.*(\.test\.js$|\/testing\/.|\/testdata\/.)/,
+  /^(opt\/sampan\/lib\/sampan|root)\/\.npm/,
+  /^usr\/local\/(etc|share\/ca-certificates)\/./,
   /^etc\/apt\/apt\.conf\.d\/.*proxy/i,
-  /^var\/lib\/apt\/lists\/./,
+  /^var\/lib\/apt\/lists\/.*_/,
 ];
 
 export async function contentChecks(layout: string): Promise<Check[]> {
@@ -37,9 +37,18 @@ export async function contentChecks(layout: string): Promise<Check[]> {
       run: async () => {
         const lists = await Promise.all(layers.map((layer) => run("tar", ["-tf", blob(layer)])));
         const paths = lists.flatMap((list) => list.split("\n"));
-        ok(paths.includes("opt/sampan/packages/cli/bin/sampan.cjs"), "the program is not listed");
+        ok(paths.includes("opt/sampan/bin/sampan"), "the program is not listed");
         const unwanted = paths.filter((path) => unwantedPaths.some((each) => each.test(path)));
         deepEqual(unwanted, []);
+      },
+    },
+    {
+      name: "has no host name or name server of the machine that built it",
+      run: async () => {
+        for (const layer of layers) {
+          const names = ["etc/hostname", "etc/hosts", "etc/resolv.conf"];
+          equal((await tryRun("tar", ["-xOf", blob(layer), ...names])).stdout, "");
+        }
       },
     },
     {

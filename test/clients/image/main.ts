@@ -1,8 +1,8 @@
-// `npm run clients -- image`: builds the Containerfile and runs the image with podman and compose.
+// `npm run clients -- image`: builds the release's image and runs it with podman and compose.
 // The containers use their default ports, so the checks run in a network namespace.
 
 import { install } from "../install.ts";
-import { buildImage, imageNeeds } from "../kubernetes/image.ts";
+import { buildImage } from "../kubernetes/image.ts";
 import { canHaveOwnMachine, isOwnMachine, machineNeeds, runOnOwnMachine } from "../own-machine.ts";
 import { ways } from "../registry/ways.ts";
 import { runSuite } from "../suite.ts";
@@ -16,7 +16,7 @@ async function main(): Promise<number> {
     return 2;
   }
   if (!isOwnMachine()) {
-    await install([...machineNeeds, ...imageNeeds, ...imageClient.needs]);
+    await install([...machineNeeds, ...imageClient.needs]);
     if (!canHaveOwnMachine()) {
       console.error("cannot test the image: this needs root, unshare and ip");
       return 1;

@@ -33,7 +33,7 @@ const restricted = [
 ];
 
 async function prepare(bench: Bench): Promise<readonly Check[]> {
-  const layout = await buildImage();
+  const { layout } = await buildImage();
   const environment = await containersEnvironment(bench);
   const podman = async (...args: string[]) => (await run("podman", args, { environment })).trim();
   bench.atEnd(async () => void (await podman("system", "reset", "--force")));
@@ -41,7 +41,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
 
   const feed = join(bench.folder, "feed");
   await writeFeed(feed, {
-    Debian: [osvRecord({ id: "TEST-1", ecosystem: "Debian:12", name: "rocksdb" })],
+    Debian: [osvRecord({ id: "TEST-1", ecosystem: "Debian:12", name: "zlib" })],
     npm: [osvRecord({ id: "TEST-2", ecosystem: "npm", name: "fastify" })],
   });
   const small = await bench.images.small(bench.folder);
@@ -82,7 +82,16 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
         await startRegistry(`--env=SAMPAN_ADMIN_PASSWORD=${password}`);
         const first = await podman("exec", "registry", "cat", "/proc/1/status", "/proc/1/cmdline");
         match(first, /^Uid:\t65532\t65532\t.*\nGid:\t65532\t65532\t/m);
-        match(first, /sampan\0up\0/);
+        match(first, /sampan\.cjs\0up\0/);
+      },
+    },
+    {
+      name: "has dfget, the manual and a Node later than 20",
+      run: async () => {
+        match(await podman("exec", "registry", "dfget", "--help"), /dfget/);
+        match(await podman("exec", "registry", "sampan", "docs", "deployment"), /systemd/);
+        const node = await podman("exec", "registry", "node", "-p", "process.versions.node");
+        ok(Number.parseInt(node, 10) > 20, `the image has Node ${node}`);
       },
     },
     {
@@ -119,7 +128,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
         await copy(`oci:${layout}`, `docker://${host}/library/sampan:v1`);
         await api.send("POST", `${artifact}/scan`);
         const { vulnerabilities } = await api.waitForReport(artifact);
-        deepEqual(vulnerabilities.map((each) => each.package).sort(), ["fastify", "librocksdb7.8"]);
+        deepEqual(vulnerabilities.map((each) => each.package).sort(), ["fastify", "zlib1g"]);
       },
     },
     {

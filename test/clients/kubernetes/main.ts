@@ -17,7 +17,8 @@ import type { Score } from "../suite.ts";
 import type { ClusterFiles } from "./cluster/layout.ts";
 import { clusterFiles } from "./cluster/layout.ts";
 import { startCluster, whyNoCluster } from "./cluster/start.ts";
-import { buildImage, imageNeeds } from "./image.ts";
+import { type BuiltImage, buildImage } from "./image.ts";
+import { releasedImageNeeds } from "./released-image.ts";
 import type { Job } from "./run-scenarios.ts";
 import { check, countFailure } from "./score.ts";
 import { clusterNeeds } from "./tools.ts";
@@ -56,19 +57,19 @@ async function main(): Promise<void> {
     score.skipped++;
     return;
   }
-  const imageLayout =
+  const release =
     options.scenarios.length === 0
       ? null
       : await check(score, "the Sampan image is built", () => buildImage());
   if (options.cluster !== undefined) {
-    if (imageLayout !== null) await runScenarios(clusterFiles(options.cluster), imageLayout);
+    if (release !== null) await runScenarios(clusterFiles(options.cluster), release);
     return;
   }
   const { files, stop } = await check(score, "a cluster with two nodes starts", () =>
     startCluster(interrupted.signal),
   );
   try {
-    if (imageLayout !== null) await runScenarios(files, imageLayout);
+    if (release !== null) await runScenarios(files, release);
     if (options.keep) await keepUntilInterrupted(files);
   } finally {
     await stop();
@@ -76,7 +77,10 @@ async function main(): Promise<void> {
 }
 
 async function whyNoTools(): Promise<string | null> {
-  const needs = [...clusterNeeds, ...imageNeeds];
+  const needs = [
+    ...clusterNeeds,
+    ...(options.scenarios.includes("upgrade") ? releasedImageNeeds : []),
+  ];
   const isObtainable = missingNeeds(needs).every(
     (need) => !("prepare" in need) || need.whyUnavailable() === null,
   );
@@ -90,11 +94,11 @@ async function whyNoTools(): Promise<string | null> {
   return `${missing.map((need) => need.command).join(", ")} not installed (${adviceFor(missing)})`;
 }
 
-async function runScenarios(files: ClusterFiles, imageLayout: string): Promise<void> {
+async function runScenarios(files: ClusterFiles, release: BuiltImage): Promise<void> {
   interrupted.signal.throwIfAborted();
   const job: Job = {
     clusterFolder: files.folder,
-    imageLayout,
+    release,
     scenarios: options.scenarios,
     // Deleting a namespace takes time, and is needless if the cluster is removed next.
     keep: options.keep || options.cluster === undefined,

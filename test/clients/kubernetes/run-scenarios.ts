@@ -2,15 +2,16 @@
 // runs each scenario in a new Kubernetes namespace, and sends the score to its parent process.
 
 import { randomBytes } from "node:crypto";
-import { mkdir, mkdtemp, readdir, writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { run } from "../command.ts";
-import { rootFolder, sampanProgram } from "../registry/registry-under-test.ts";
+import { sampanProgram } from "../registry/registry-under-test.ts";
 import type { Score } from "../suite.ts";
 import { issueServerCertificate } from "./cluster/certificates.ts";
 import type { NodeLayout } from "./cluster/layout.ts";
 import { bootstrap, busyboxImage, clusterFiles, nodes } from "./cluster/layout.ts";
 import { runOnNode } from "./cluster/node.ts";
+import type { BuiltImage } from "./image.ts";
 import { createImage, pushImage, skopeo } from "./images.ts";
 import { createKubectl, describeNamespace } from "./kubectl.ts";
 import { startS3 } from "./s3.ts";
@@ -20,8 +21,7 @@ import { waitFor, waitTimeoutMs } from "./wait.ts";
 
 export interface Job {
   readonly clusterFolder: string;
-  /** The OCI layout of the Sampan image. */
-  readonly imageLayout: string;
+  readonly release: BuiltImage;
   readonly scenarios: readonly string[];
   /** Leaves the last scenario's namespace in place. */
   readonly keep: boolean;
@@ -34,16 +34,17 @@ const score: Score = { passed: 0, failed: 0, skipped: 0 };
 const timeout = `--timeout=${waitTimeoutMs / 1000}s`;
 // Several runs can share a cluster, so each has its own names.
 const runId = randomBytes(3).toString("hex");
-const image = { repository: `${bootstrap.host}/library/sampan`, tag: `run-${runId}` };
+const image = { repository: `${bootstrap.host}/library/sampan-${runId}`, tag: job.release.version };
 const charts = `oci://${bootstrap.host}/library/charts-${runId}`;
+const chart = `${charts}/sampan`;
 
 // The parent closes standard input to interrupt the run.
 process.stdin.on("close", () => process.exit(1)).resume();
 try {
   await check(score, "the Sampan image is pushed to a Sampan", () =>
-    pushImage(`oci:${job.imageLayout}`, `${image.repository}:${image.tag}`, bootstrap),
+    pushImage(`oci:${job.release.layout}`, `${image.repository}:${image.tag}`, bootstrap),
   );
-  await check(score, "the chart is packaged and pushed to oci:// in a Sampan", publishChart);
+  await check(score, "the packaged chart is pushed to oci:// in a Sampan", publishChart);
   for (const name of job.scenarios) await runScenario(name);
 } catch (error) {
   countFailure(score, "the scenarios run", error);
@@ -52,10 +53,8 @@ await writeFile(job.scoreFile, JSON.stringify(score));
 process.exit(0);
 
 async function publishChart(): Promise<void> {
-  const directory = await mkdtemp(join(files.folder, "chart-"));
-  await run("helm", ["package", join(rootFolder(), "charts", "sampan")], { directory });
   const login = [`--username=${bootstrap.username}`, `--password=${bootstrap.password}`];
-  await run("helm", ["push", ...(await readdir(directory)), charts, ...login], { directory });
+  await run("helm", ["push", job.release.chart, charts, ...login]);
 }
 
 async function runScenario(name: string): Promise<void> {
@@ -92,6 +91,7 @@ function createCluster(scenario: string, atEnd: Cluster["atEnd"]): Cluster {
     nodes: [clusterNode(nodes[0]), clusterNode(nodes[1])],
     bootstrap,
     image,
+    chart,
     busyboxImage,
     authority: files.authority,
     atEnd,
@@ -109,7 +109,7 @@ function createCluster(scenario: string, atEnd: Cluster["atEnd"]): Cluster {
       await writeFile(defaults, JSON.stringify({ image, registry }));
       await writeFile(given, JSON.stringify(values));
       const options = [`--values=${defaults}`, `--values=${given}`, "--wait", timeout, ...flags];
-      return await helm("upgrade", "--install", release, `${charts}/sampan`, ...options);
+      return await helm("upgrade", "--install", release, chart, ...options);
     },
     sampan: ({ url, username, password }, ...args) =>
       run(process.execPath, [sampanProgram(), ...args], {

@@ -15,6 +15,8 @@ export interface Cluster extends Kubectl {
   readonly bootstrap: Bootstrap;
   /** The Sampan image, in the bootstrap registry. */
   readonly image: { readonly repository: string; readonly tag: string };
+  /** The `oci://` reference of the chart, in the bootstrap registry. */
+  readonly chart: string;
   /** A public image with busybox's commands in /bin. */
   readonly busyboxImage: string;
   /** The PEM file of the CA that the nodes, helm, skopeo and `fetch` trust. */
