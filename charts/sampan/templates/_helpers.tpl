@@ -82,7 +82,7 @@ left out. `$` is doubled, because Kubernetes expands $(NAME).
 
 {{- define "sampan.image" -}}
 {{- $image := .Values.image -}}
-{{- $repository := required "image.repository is not set: build the image from the Containerfile, push it to a registry, and pass --set image.repository=REGISTRY/NAME" $image.repository -}}
+{{- $repository := required "image.repository is not set: push the release's image to a registry, and pass --set image.repository=REGISTRY/NAME" $image.repository -}}
 {{- $tag := include "sampan.text" $image.tag -}}
 {{- if contains "://" $repository }}{{ fail "image.repository is a URL: remove the scheme, as in registry.example.com/tools/sampan" }}{{ end -}}
 {{- if regexMatch "[:@][^/]*$" $repository -}}
