@@ -1,5 +1,5 @@
-// Compares Sampan's stores with etcd on durable puts and up-to-date reads, at several
-// concurrencies. kv.ts and cluster.ts choose the stores and the targets.
+// Compares Sampan's stores with etcd on durable puts, read-modify-write transactions and up-to-date
+// reads, at several concurrencies. kv.ts and cluster.ts choose the stores and the targets.
 //
 // etcd reads more slowly after many writes, so reads are measured twice: right after the puts, and
 // after all servers have restarted on their data.
@@ -73,9 +73,10 @@ export async function compareKv(comparison: KvComparison, options: BenchOptions)
     for (const server of running) await program.fill(server);
     const puts = await measure(["put"], "");
     const readsAfter = await measure(comparison.reads, " after the puts");
+    const updates = await measure(["read-modify-write"], "");
     await stop();
     await start();
-    return [...puts, ...readsAfter, ...(await measure(comparison.reads, ""))];
+    return [...puts, ...updates, ...readsAfter, ...(await measure(comparison.reads, ""))];
   } finally {
     await stop();
     rmSync(directory, { recursive: true, force: true });
@@ -110,7 +111,9 @@ async function measureAll(
   const rows: Row[] = [];
   for (const cell of cells) {
     const isAsked = (each: Served) => nameOf(each, cell).includes(only);
-    const ours = servers.filter((each) => each !== peer && isAsked(each));
+    // The raw API has no transactions.
+    const canRun = (each: Served) => each.name !== "raw" || cell.work !== "read-modify-write";
+    const ours = servers.filter((each) => each !== peer && canRun(each) && isAsked(each));
     if (ours.length === 0) continue;
     const asked = peer === undefined ? ours : [...ours, peer];
     const seen = await alternate(program, asked, cell, rounds);

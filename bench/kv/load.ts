@@ -10,7 +10,7 @@ import type { Served } from "../harness/process-group.ts";
 const run = promisify(execFile);
 
 export interface KvLoad {
-  readonly work: "put" | "get" | "scan";
+  readonly work: "put" | "read-modify-write" | "get" | "scan";
   /** The number of concurrent callers. Each sends its next request as soon as it has a response. */
   readonly inFlight: number;
   readonly seconds: number;

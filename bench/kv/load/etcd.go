@@ -35,6 +35,9 @@ func openEtcd(address string, inFlight int) (works, error) {
 			_, err := next().Put(ctx, string(key), string(value))
 			return err
 		},
+		"read-modify-write": func(ctx context.Context, key []byte) error {
+			return incrementInEtcd(ctx, next(), string(key))
+		},
 		"get": func(ctx context.Context, key []byte) error {
 			_, err := next().Get(ctx, string(key))
 			return err
@@ -44,6 +47,27 @@ func openEtcd(address string, inFlight int) (works, error) {
 			return err
 		},
 	}, nil
+}
+
+// incrementInEtcd writes only if the key is unchanged since the read, and otherwise starts again.
+func incrementInEtcd(ctx context.Context, client *clientv3.Client, key string) error {
+	for {
+		read, err := client.Get(ctx, key)
+		if err != nil {
+			return err
+		}
+		if len(read.Kvs) == 0 {
+			return fmt.Errorf("%s does not exist", key)
+		}
+		old := read.Kvs[0]
+		written, err := client.Txn(ctx).
+			If(clientv3.Compare(clientv3.ModRevision(key), "=", old.ModRevision)).
+			Then(clientv3.OpPut(key, string(incremented(old.Value)))).
+			Commit()
+		if err != nil || written.Succeeded {
+			return err
+		}
+	}
 }
 
 // leaderOf returns the leader's address. Followers forward requests to it, so using all members of a

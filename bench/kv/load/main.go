@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -28,7 +29,7 @@ const (
 	settling = 500 * time.Millisecond
 )
 
-// An operation sends one request for a random key.
+// An operation is one request or transaction for a random key.
 type operation func(ctx context.Context, key []byte) error
 
 // A store's operations by name. Each caller has its own connections.
@@ -41,6 +42,13 @@ var stores = map[string]func(address string, inFlight int) (works, error){
 }
 
 var value = make([]byte, valueBytes)
+
+// incremented is the change that a read-modify-write makes: it adds one to the value's first eight bytes.
+func incremented(old []byte) []byte {
+	changed := slices.Clone(old)
+	binary.BigEndian.PutUint64(changed, binary.BigEndian.Uint64(old)+1)
+	return changed
+}
 
 type result struct {
 	Count   int     `json:"count"`

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	tikverr "github.com/tikv/client-go/v2/error"
 	"github.com/tikv/client-go/v2/txnkv"
 )
 
@@ -24,6 +25,9 @@ func openTransactional(address string, _ int) (works, error) {
 				return err
 			}
 			return txn.Commit(ctx)
+		},
+		"read-modify-write": func(ctx context.Context, key []byte) error {
+			return incrementInSampan(ctx, client, key)
 		},
 		// Reads the latest value, as etcd does. A single key needs no timestamp.
 		"get": func(ctx context.Context, key []byte) error {
@@ -50,4 +54,25 @@ func openTransactional(address string, _ int) (works, error) {
 			return nil
 		},
 	}, nil
+}
+
+// incrementInSampan runs an optimistic transaction, and starts again after a write conflict.
+func incrementInSampan(ctx context.Context, client *txnkv.Client, key []byte) error {
+	for {
+		txn, err := client.Begin()
+		if err != nil {
+			return err
+		}
+		txn.SetEnable1PC(true)
+		old, err := txn.Get(ctx, key)
+		if err != nil {
+			return err
+		}
+		if err := txn.Set(key, incremented(old.Value)); err != nil {
+			return err
+		}
+		if err := txn.Commit(ctx); !tikverr.IsErrWriteConflict(err) {
+			return err
+		}
+	}
 }
