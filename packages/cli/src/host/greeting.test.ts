@@ -51,6 +51,12 @@ test("behind a proxy with TLS its name is used as it is", () => {
   ok(!text.includes("tls-verify"));
 });
 
+test("the external URL takes precedence over the certificate's name", () => {
+  const withTls = { ...ready, tlsUrl: "https://internal.test:5000" };
+  const text = welcome(withTls, config({ externalUrl: "https://r.example.com" }), "sampan");
+  match(text, /^ {2}registry +https:\/\/r\.example\.com$/m);
+});
+
 test("every address of the machine includes the one to try it on", () => {
   const everywhere = { ...ready, listen: { host: "0.0.0.0", port: 5000 }, adminListen: null };
   const text = welcome(everywhere, config(), "/opt/bin/sampan");

@@ -1,6 +1,6 @@
 // Formats the startup message of `sampan up`: the generated password and the first commands to try.
 
-import { type Config, isLoopback, localUrl, schemeOf } from "@sampan/server/config";
+import { type Config, isLoopback, localUrl } from "@sampan/server/config";
 import type { RegistryReady } from "@sampan/server/roles/registry";
 import { commandToJoin } from "../program-name.ts";
 
@@ -29,7 +29,7 @@ export function welcome(
 ): string {
   const { supernode } = ready;
 
-  const url = config.externalUrl ?? localUrl(ready.listen, schemeOf(config));
+  const url = config.externalUrl ?? ready.tlsUrl ?? localUrl(ready.listen);
   const facts = [
     ["registry", url],
     ["web portal", "open the same address in a browser"],

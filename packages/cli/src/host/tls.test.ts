@@ -7,6 +7,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import type { Readable } from "node:stream";
 import { type TestContext, test } from "node:test";
 import { connect } from "node:tls";
 import { fileURLToPath } from "node:url";
@@ -31,13 +32,13 @@ interface Running {
   logged(message: RegExp): Promise<Record<string, unknown>>;
 }
 
-async function up(context: TestContext, hasTls = true): Promise<Running> {
+async function up(context: TestContext, hasTls = true, host = "127.0.0.1"): Promise<Running> {
   const directory = await mkdtemp(join(tmpdir(), "sampan-tls-"));
   await writeFile(join(directory, "tls.crt"), first.certificate);
   await writeFile(join(directory, "tls.key"), first.key);
   const child = start(["up"], {
     SAMPAN_DATA: join(directory, "data"),
-    SAMPAN_LISTEN: "127.0.0.1:0",
+    SAMPAN_LISTEN: `${host}:0`,
     SAMPAN_ADMIN_LISTEN: "off",
     SAMPAN_ADVISORY_FEED: "off",
     ...(hasTls
@@ -97,6 +98,15 @@ test("over TLS: status with the authority, a new certificate at SIGHUP, the end"
   const exited = once(child, "exit");
   child.kill("SIGTERM");
   equal((await exited)[0], 0);
+});
+
+test("the greeting uses the certificate's name if it does not cover the address", async (context) => {
+  const { child } = await up(context, true, "127.0.0.2");
+  let login = "";
+  for await (login of createInterface({ input: child.stdout as Readable })) {
+    if (login.includes("podman login")) break;
+  }
+  match(login, /podman login -u admin first\.test:\d+$/);
 });
 
 test("without TLS a SIGHUP ends nothing", async (context) => {

@@ -7,7 +7,7 @@ import { dirname } from "node:path";
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import type { KeyPair } from "@sampan/registry";
-import { type KeyPairFiles, readKeyPair, warningOf } from "./key-pair.ts";
+import { type KeyPairFiles, readKeyPair, urlForCertificate, warningOf } from "./key-pair.ts";
 
 /** Polling detects changes on file systems without notifications, such as NFS. */
 const pollMs = 30_000;
@@ -15,6 +15,8 @@ const pollMs = 30_000;
 const quietMs = 500;
 
 export interface CertificateReload {
+  /** Returns the origin `url` with a host that the current certificate is valid for. */
+  urlFor(url: string): string;
   /** Reads the files now. */
   reload(): Promise<void>;
   /** Reads the files whenever they change, until the signal is aborted. */
@@ -55,6 +57,7 @@ export function createCertificateReload(env: Env, deps: CertificateReloadDeps): 
   }
 
   return {
+    urlFor: (url) => urlForCertificate(current, url),
     reload,
     async run(signal: AbortSignal): Promise<void> {
       let wake = new AbortController();

@@ -5,7 +5,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readKeyPair, warningOf } from "./key-pair.ts";
+import { readKeyPair, urlForCertificate, warningOf } from "./key-pair.ts";
 import { makeKeyPair } from "./testing/certificate.ts";
 
 const pair = makeKeyPair({ name: "registry.test" });
@@ -63,4 +63,16 @@ test("dates that clients object to are told", () => {
   const tomorrow = warningOf(makeKeyPair({ name: "r.test" }), Date.UTC(2119, 11, 31));
   match(tomorrow ?? "", /expires in less than 2 days/);
   deepEqual(warned(2030, 2031), null);
+});
+
+test("a URL gets a host that the certificate is valid for", () => {
+  for (const [name, url, expected] of [
+    ["r.test", "https://127.0.0.1:8443", "https://127.0.0.1:8443"],
+    ["r.test", "https://10.0.0.1:8443", "https://r.test:8443"],
+    ["r.test", "https://[::1]:443", "https://r.test"],
+    ["*.r.test", "https://a.r.test:8443", "https://a.r.test:8443"],
+    ["*.r.test", "https://10.0.0.1:8443", "https://127.0.0.1:8443"],
+  ] as const) {
+    equal(urlForCertificate(makeKeyPair({ name }), url), expected);
+  }
 });

@@ -1,6 +1,8 @@
 // Reads and validates a TLS certificate and its private key from PEM files.
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
+import { isIP } from "node:net";
+import { hostname } from "node:os";
 import { createSecureContext } from "node:tls";
 import { err, errorMessage, ok, type Result } from "@sampan/env";
 import type { KeyPair } from "@sampan/registry";
@@ -31,6 +33,24 @@ export function warningOf({ certificate }: KeyPair, nowMs: number): string | nul
   const days = Math.floor((Date.parse(validTo) - nowMs) / dayMs);
   if (days >= daysLeftMin) return null;
   return `${whose} expires in ${days < 2 ? "less than 2" : days} days, on ${validTo}`;
+}
+
+/**
+ * Returns the origin `url` with a host that the certificate is valid for: its own, or else the first
+ * name in the certificate. If there are only wildcards and none matches this machine, `url` is returned.
+ */
+export function urlForCertificate({ certificate }: KeyPair, url: string): string {
+  const parsed = new X509Certificate(certificate);
+  const isValidFor = (host: string) => (isIP(host) ? parsed.checkIP(host) : parsed.checkHost(host));
+  const entries = parsed.subjectAltName?.split(", ") ?? [];
+  const names = entries.flatMap(
+    (entry) => /^(?:DNS|IP Address):([\w.:-]+)$/.exec(entry)?.[1] ?? [],
+  );
+  if (!URL.canParse(url)) return url;
+  const named = new URL(url);
+  const host = [named.hostname.replace(/[[\]]/g, ""), ...names, hostname()].find(isValidFor);
+  if (host !== undefined) named.hostname = isIP(host) === 6 ? `[${host}]` : host;
+  return named.origin;
 }
 
 const dayMs = 24 * 60 * 60_000;

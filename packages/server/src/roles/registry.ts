@@ -65,6 +65,8 @@ export interface RegistryRole {
 export interface RegistryReady {
   readonly version: string;
   readonly listen: Address;
+  /** The URL of the port under a name in its certificate. Undefined if TLS is off. */
+  readonly tlsUrl?: string | undefined;
   readonly adminListen: Address | null;
   readonly dataDirectory: string;
   /** Null if no supernode is running. */
@@ -173,7 +175,14 @@ export async function runRegistry(
     parts.supernode = supernode;
     colocated = supernode && { preheater: supernode.preheat, listen };
     if (supernode !== null) background.start("supernode", (until) => supernode.run(until));
-    reportReady(env, role, { listen, adminListen, dataDirectory: directory.path, supernode });
+    const tlsUrl = certificate?.urlFor(localUrl(listen, "https"));
+    reportReady(env, role, {
+      listen,
+      tlsUrl,
+      adminListen,
+      dataDirectory: directory.path,
+      supernode,
+    });
     await untilAborted(signal);
     life.state = "stopping";
     registry.endStreams();
