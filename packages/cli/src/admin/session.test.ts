@@ -8,6 +8,7 @@ import { type TestContext, test } from "node:test";
 import { main } from "../main.ts";
 import { startScriptedServer } from "../testing/scripted-server.ts";
 import { createTestTerminal, type TestTerminalOptions } from "../testing/terminal.ts";
+import { rememberServer } from "./client/known-server.ts";
 
 const basic = (pair: string) => `Basic ${Buffer.from(pair).toString("base64")}`;
 
@@ -76,6 +77,20 @@ test("a password that release 0.1.0 stored with its newline still works", async 
 
   await run("user password", variables);
   equal(JSON.parse(asked.at(-1)?.body ?? "").old_password, stored);
+});
+
+test("a loopback address without a scheme keeps the HTTPS of the last login", async (context) => {
+  const { run, url, host, home } = await world(context);
+  const logIn = (address: string) => run(["login", address], { answers: ["alice", "secret-word"] });
+  await rememberServer({ HOME: home }, `https://${host}`);
+  // The server speaks only HTTP, so the login would succeed if it were sent without TLS.
+  const { code, err } = await logIn(host);
+  equal(code, 1);
+  ok(err.includes(`https://${host}`), err);
+  equal((await logIn(url)).code, 0);
+
+  await rememberServer({ HOME: home }, "https://127.0.0.1:1");
+  equal((await logIn(host)).code, 0);
 });
 
 test("a wrong password is not saved", async (context) => {

@@ -121,7 +121,7 @@ export function createServerClient(url: string, credentials: Credentials | null)
 export function serverUrl(terminal: Terminal, given: string | undefined): string {
   const { environment } = terminal;
   const text = given ?? (environment["SAMPAN_URL"] || lastServer(environment) || defaultUrl);
-  const full = withScheme(text.trim());
+  const full = withScheme(text.trim(), lastServer(environment));
   const url = URL.canParse(full) ? new URL(full) : null;
   if (url !== null && /^https?:$/.test(url.protocol) && url.host !== "") {
     if (url.username !== "" || url.password !== "") {
@@ -138,12 +138,16 @@ export function serverUrl(terminal: Terminal, given: string | undefined): string
   );
 }
 
-/** An address without a scheme means https, or http for a loopback address. */
-export function withScheme(text: string): string {
+/**
+ * An address without a scheme means https, or http for a loopback address unless the last login
+ * used https there.
+ */
+export function withScheme(text: string, lastLogin: string | null = null): string {
   // A URL parser would read a lone port as an IPv4 address, and a mistyped scheme as the host.
   if (text.includes("://") || /^(\d+$|https?[:/])/i.test(text)) return text;
   const isLoopback = /^(localhost|127\.[\d.]+|\[::1\])(:|\/|$)/i.test(text);
-  return `${isLoopback ? "http" : "https"}://${text}`;
+  const usedHttps = URL.parse(`https://${text}`)?.origin === lastLogin;
+  return `${isLoopback && !usedHttps ? "http" : "https"}://${text}`;
 }
 
 function headersFor(credentials: Credentials | null): Readonly<Record<string, string>> {
