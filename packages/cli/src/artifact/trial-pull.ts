@@ -18,6 +18,8 @@ export interface TrialPull {
   /** The digest of the layer that was read, or of the config if the image has no layers. */
   readonly digest: string;
   readonly bytes: number;
+  /** A supernode sends so small a blob in its reply, which the agent does not count as received. */
+  readonly isSmall: boolean;
 }
 
 export interface TrialTarget {
@@ -35,7 +37,7 @@ export async function tryPull(terminal: Terminal, target: TrialTarget): Promise<
     const found = accepted(await remoteRepository.getBlob(blob.digest, { size: blob.size }));
     let bytes = 0;
     for await (const chunk of found.stream) bytes += chunk.length;
-    return { digest: blob.digest, bytes };
+    return { digest: blob.digest, bytes, isSmall: bytes <= bytesWanted };
   } catch (error) {
     throw error instanceof CommandFailure ? error : new CommandFailure(errorMessage(error));
   } finally {

@@ -24,12 +24,14 @@ interface AgentScript {
   readonly evicted?: boolean;
   /** The agent does not report test pulls. */
   readonly isOld?: boolean;
+  /** The agent counts no received bytes. */
+  readonly isIdle?: boolean;
 }
 
 /** An agent that has the image, and whose count of bytes grows with each look at it. */
 async function startAgent(
   context: TestContext,
-  { isOld = false, isPrivate = false, ...supernode }: AgentScript,
+  { isIdle = false, isOld = false, isPrivate = false, ...supernode }: AgentScript,
 ): Promise<string> {
   let looks = 0;
   const probes = { prefix: `sha256:${"7".repeat(32)}`, seen: [] as string[] };
@@ -40,7 +42,7 @@ async function startAgent(
     }
     if (path === "/v2/") return { status: 200, body: "{}" };
     if (path === "/status") {
-      looks += 1;
+      if (!isIdle) looks += 1;
       const body = JSON.stringify({
         node: "0123456789abcdef",
         certificateUntil: "2999-01-01T00:00:00Z",
@@ -98,6 +100,12 @@ test("all is well: a line for each step, and where the bytes came from", async (
     out,
     /\nok {3}pull .* of r\.example:5000\/team\/app:1 \(sha256:.*\), 1\.0 KiB from other nodes\n$/,
   );
+});
+
+test("a blob that is too small for a swarm is not reported as cached", async (context) => {
+  const { doctor } = await setUpPodman(context, { reachable: true, isIdle: true });
+  const { out } = await doctor("--image", "r.example:5000/team/app:1");
+  match(out, /\nok {3}pull .*\), too small to be shared between nodes; use a larger image/);
 });
 
 test("a private image needs a podman login at the agent", async (context) => {

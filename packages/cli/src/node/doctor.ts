@@ -329,9 +329,12 @@ async function checkPull(
   };
   try {
     const before = await received();
-    const { bytes, digest } = await tryPull(terminal, { mirror, image });
+    const { bytes, digest, isSmall } = await tryPull(terminal, { mirror, image });
     const after = await received();
-    const from = before === null || after === null ? "" : `, ${origin(before, after)}`;
+    const otherwise = isSmall
+      ? "too small to be shared between nodes; use a larger image to test P2P"
+      : "already cached on this node";
+    const from = before === null || after === null ? "" : `, ${origin(before, after) ?? otherwise}`;
     const says = `${binarySize(bytes)} of ${image} (${digest.slice(0, 19)})${from}`;
     return { check: "pull", good: true, says };
   } catch (error) {
@@ -356,17 +359,17 @@ async function checkPodmanLogin(
   return [{ check: "podman", good: null, says, next }];
 }
 
-/** Describes where the bytes came from. Concurrent pulls on the node are counted too. */
+/** Describes where the bytes came from, or returns null if none came. Concurrent pulls count too. */
 export function origin(
   before: AgentStatus["receivedBytes"],
   after: AgentStatus["receivedBytes"],
-): string {
+): string | null {
   const parts = [
     [after.fromPeers - before.fromPeers, "from other nodes"],
     [after.fromSupernode - before.fromSupernode, "from the supernode"],
     [after.fromSource - before.fromSource, "from the upstream registry"],
   ] as const;
   const some = parts.filter(([bytes]) => bytes > 0);
-  if (some.length === 0) return "already cached on this node";
+  if (some.length === 0) return null;
   return some.map(([bytes, where]) => `${binarySize(bytes)} ${where}`).join(", ");
 }
