@@ -2,9 +2,14 @@
 
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { Credentials, Remote } from "@sampan/oci/remote";
+import { environmentPassword } from "../admin/client/credentials.ts";
+import { lastServer } from "../admin/client/known-server.ts";
+import { withScheme } from "../admin/client/server-client.ts";
 import { CommandFailure } from "../failure.ts";
 import { readPem } from "../input.ts";
 import { printable } from "../output.ts";
+import { findLogin } from "../saved-login.ts";
+import type { Terminal } from "../terminal.ts";
 import type { Location } from "./location.ts";
 
 /** A transfer fails if it makes no progress for this long. */
@@ -32,6 +37,22 @@ export async function checkCertDir(flag: string, path: string | undefined): Prom
 export interface Login {
   readonly location: Location;
   readonly credentials: Credentials | null;
+}
+
+/**
+ * Returns the credentials from the environment, or else the saved login. SAMPAN_PASSWORD is meant for
+ * SAMPAN_URL, so a registry with another scheme, host or port never gets it.
+ */
+export async function credentialsFor(
+  terminal: Terminal,
+  location: Location,
+): Promise<Credentials | null> {
+  const { environment } = terminal;
+  const url = withScheme(environment["SAMPAN_URL"]?.trim() ?? "", lastServer(environment));
+  const isMeant = URL.parse(url)?.origin === location.registry.origin;
+  const given = isMeant ? await environmentPassword(terminal) : null;
+  if (given === null) return await findLogin(terminal, { ...location, defaultHelper: "always" });
+  return { username: environment["SAMPAN_USER"]?.trim() || "admin", password: given.password };
 }
 
 export function readPair(line: string | undefined): Credentials {

@@ -152,3 +152,28 @@ test("an interrupted copy reports that the tag was not written", async (context)
   assert.equal(code, 130);
   assert.equal(terminal.errors(), `sampan: interrupted: ${to} was not written\n`);
 });
+
+test("SAMPAN_PASSWORD goes only to the registry at SAMPAN_URL", async (context) => {
+  const own = await source(context, empty, basic("alice:secret"));
+  const other = await startScriptedServer(context, () => challenge);
+  const open = await target(context);
+  const copyTo = (to: ScriptedServer, SAMPAN_URL: string) =>
+    run([`${hostOf(own)}/a:1.0`, `${hostOf(to)}/b`], {
+      environment: {
+        HOME: "/nonexistent",
+        SAMPAN_URL,
+        SAMPAN_USER: "alice",
+        SAMPAN_PASSWORD: "secret",
+      },
+    });
+  const gotLogin = ({ asked }: ScriptedServer) =>
+    asked.some(({ headers }) => headers.authorization);
+
+  for (const url of ["", "not a URL", other.url, `https://${hostOf(own)}`]) {
+    assert.match((await copyTo(open, url)).err, /not logged in/);
+  }
+  assert.ok(!gotLogin(own));
+  for (const url of [own.url, hostOf(own)]) assert.equal((await copyTo(open, url)).code, 0);
+  assert.equal((await copyTo(other, own.url)).code, 1);
+  assert.ok(other.asked.length > 0 && !gotLogin(other));
+});

@@ -7,9 +7,16 @@ import { CommandFailure } from "../failure.ts";
 import { warnUnused } from "../ignored-flags.ts";
 import { readSecretLine, rejectUnused } from "../input.ts";
 import { printable, printJson } from "../output.ts";
-import { findLogin } from "../saved-login.ts";
 import type { Terminal } from "../terminal.ts";
-import { checkCertDir, connect, explained, type Login, readCa, readPair } from "./connection.ts";
+import {
+  checkCertDir,
+  connect,
+  credentialsFor,
+  explained,
+  type Login,
+  readCa,
+  readPair,
+} from "./connection.ts";
 import { type Location, parseLocation } from "./location.ts";
 import { createProgress, formatBytes, type Progress, silent } from "./progress.ts";
 
@@ -156,11 +163,10 @@ async function findLogins(
 ): Promise<Logins> {
   let nextLine = 0;
   const login = async (location: Location, stdin: boolean | undefined): Promise<Login> => {
-    const query = { ...location, defaultHelper: "always" as const };
     const credentials =
       stdin === true
         ? readPair(await readSecretLine(terminal, nextLine++))
-        : await findLogin(terminal, query);
+        : await credentialsFor(terminal, location);
     return { location, credentials };
   };
   const sourceLogin = await login(source, options.srcCredsStdin);

@@ -8,9 +8,15 @@ import { TrustError } from "@sampan/trust/model";
 import { CommandFailure } from "../failure.ts";
 import { readPem, readSecretLine, rejectUnused } from "../input.ts";
 import { printable } from "../output.ts";
-import { findLogin } from "../saved-login.ts";
 import type { Terminal } from "../terminal.ts";
-import { checkCertDir, connect, explained, readCa, readPair } from "./connection.ts";
+import {
+  checkCertDir,
+  connect,
+  credentialsFor,
+  explained,
+  readCa,
+  readPair,
+} from "./connection.ts";
 import { type Location, parseLocation } from "./location.ts";
 
 export interface SigningOptions {
@@ -79,7 +85,7 @@ export async function withImage(
   const credentials =
     options.credsStdin === true
       ? readPair(await readSecretLine(terminal, 0))
-      : await findLogin(terminal, { ...location, defaultHelper: "always" });
+      : await credentialsFor(terminal, location);
   const { createNodeEnv } = await import("@sampan/env/node");
   const env = createNodeEnv({ service: "cli", log: { level: "error", format: "pretty" } });
   const signal = terminal.stopSignal(null);
