@@ -6,7 +6,7 @@ import { filesBelow } from "./files.ts";
 import type { Release } from "./release.ts";
 import { platform, type Toolchain } from "./toolchain.ts";
 
-const introduction = `Sampan's licence is ../LICENSE. Each npm library has its licence in its folder in
+const introduction = `Sampan's licence is ../LICENSE. Each npm library states its licence in its folder in
 ../lib/sampan/node_modules, and those of the portal are in portal.txt.
 
 The native components are conda-forge's builds. Their recipes, which name the source code, are at

@@ -6,8 +6,8 @@ import { stagePackage } from "../package/stage.mjs";
 import { filesBelow } from "./files.ts";
 import { run } from "./run.ts";
 
-/** Types, source maps, and binaries for the Bare runtime. */
-const unusedFile = /\.(d\.[cm]?ts|[cm]?[jt]s\.map|bare)$/;
+/** Types, source maps, binaries for the Bare runtime, and CI workflows. */
+const unusedFile = /\.(d\.[cm]?ts|[cm]?[jt]s\.map|bare)$|\/node_modules\/.*\/\.github\//;
 
 /** Returns the path of the package. The clone must be built. */
 export function packNpm(root: string, output: string, version: string): string {

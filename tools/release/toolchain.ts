@@ -70,8 +70,6 @@ export interface Toolchain {
   readonly prefix: string;
   /** Node, in a folder of its own that can lead a PATH. */
   readonly node: string;
-  /** A root filesystem with the oldest glibc. */
-  readonly sysroot: string;
 }
 
 /** Returns null if the toolchain is installed, or can be. */
@@ -91,7 +89,6 @@ export function installToolchain(): Toolchain {
   return {
     prefix,
     node: join(prefix, "libexec", "node", "node"),
-    sysroot: join(prefix, target, "sysroot"),
   };
 }
 

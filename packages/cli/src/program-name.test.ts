@@ -43,6 +43,15 @@ test("an installed program is called sampan only if the shell finds it", async (
   equal(detect("/opt/jo's apps/sampan"), "'/opt/jo'\\''s apps/sampan'");
 });
 
+test("the release archive is called by its launcher, because there may be no node", async (context) => {
+  const { root, global } = await createFiles(context);
+  const script = join(root, "lib/sampan/packages/cli/bin/dfget.cjs");
+  const launch = { script, workingDirectory: "/", environment: {}, clone: null };
+  equal(detectProgram(launch), global);
+  equal(detectProgram({ ...launch, environment: { PATH: dirname(global) } }), "sampan");
+  equal(detectProgram({ ...launch, clone: join(root, "lib/sampan") }), `node ${script}`);
+});
+
 test("commands in backticks are rewritten, and other words are not", () => {
   const text = "make a new one with `sampan supernode token`; sampan is its name";
   equal(asCalledHere(text, {}), text);

@@ -45,7 +45,7 @@ export async function checkPushAndPull(
   return output;
 }
 
-async function openPortal(host: string): Promise<void> {
+export async function openPortal(host: string): Promise<void> {
   const page = await (await fetch(`http://${host}/`)).text();
   const script = /<script [^>]*src="(\/assets\/[^"]+)"/.exec(page)?.[1];
   ok(script !== undefined, page);
