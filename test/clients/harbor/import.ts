@@ -21,6 +21,12 @@ import { apiOf, type Server, type Site, startSampan } from "./servers.ts";
 export async function importChecks(site: Site): Promise<Check[]> {
   if (process.env["HARBOR_RECORD"]) return [{ name: "is recorded", run: () => recordImport(site) }];
   const { harbor } = site;
+  const { database, secretKeyFile } = harbor;
+  if (!database || !secretKeyFile) {
+    console.log("skip Harbor (import): HARBOR_DATABASE or HARBOR_SECRET_KEY_FILE is not set");
+    return [];
+  }
+  const databaseFlags = ["--database", database, "--secret-key-file", secretKeyFile];
   const artifacts = Number(process.env["HARBOR_ARTIFACTS"] || 2000);
   ok(artifacts >= 100, "HARBOR_ARTIFACTS must be at least 100");
   const { prefix, projects, users, robots, disabledRobot, secrets, stub } =
@@ -29,19 +35,14 @@ export async function importChecks(site: Site): Promise<Check[]> {
   const filled = await fillContent(harbor, { projects: [team, open], artifacts });
   const repository = filled[0]?.repository ?? "";
   const sampan = await startSampan(site);
-  const { database, secretKeyFile } = harbor;
-  const databaseFlags =
-    database && secretKeyFile ? ["--database", database, "--secret-key-file", secretKeyFile] : [];
-  const hasDatabase = databaseFlags.length > 0;
   const command = importCommand(harbor, sampan, databaseFlags);
   const random = seededRandom(4);
   const image = () => randomImage(random, { layers: 1, layerBytes: 100 });
 
   // Other parts of the suite leave objects in Harbor whose endpoints are gone.
-  const harmless = hasDatabase ? ["changed"] : ["changed", "secret"];
   const expectComplete = ({ findings }: ImportReport) =>
     deepEqual(
-      findings.filter(({ type, subject }) => subject.includes(prefix) && !harmless.includes(type)),
+      findings.filter(({ type, subject }) => subject.includes(prefix) && type !== "changed"),
       [],
     );
   const inspect = ({ username, password }: Login) => [
@@ -87,30 +88,28 @@ export async function importChecks(site: Site): Promise<Check[]> {
       const { changes, content } = await command.report();
       deepEqual([changes, content.copied], [[], 0]);
     },
-    ...(hasDatabase && {
-      async "selects the same artifacts in a dry run of retention"() {
-        const [expected = [], found] = await Promise.all(
-          [harbor, sampan].map((each) => verdictsOf(each, team)),
-        );
-        ok(["DEL", "RETAIN"].every((verdict) => expected.some((row) => row.endsWith(verdict))));
-        deepEqual(found, expected);
-      },
-      async "has passwords and robot secrets that work with skopeo"() {
-        for (const login of [...users, ...robots]) {
-          await run("skopeo", inspect(login));
-          await expectDenied({ ...login, password: `${login.password}x` });
-        }
-        await expectDenied(disabledRobot);
-      },
-      async "has its untagged accessory without a subject copied"() {
-        const layer = content("text/plain", random.bytes(9));
-        const detached = buildArtifact("text/plain", layer, image().manifest);
-        const { digest } = detached.manifest;
-        await harbor.registry.push(`${open}/signatures`, detached, digest);
-        expectComplete(await command.report());
-        await sampan.registry.expectImage(`${open}/signatures`, digest, detached);
-      },
-    }),
+    async "selects the same artifacts in a dry run of retention"() {
+      const [expected = [], found] = await Promise.all(
+        [harbor, sampan].map((each) => verdictsOf(each, team)),
+      );
+      ok(["DEL", "RETAIN"].every((verdict) => expected.some((row) => row.endsWith(verdict))));
+      deepEqual(found, expected);
+    },
+    async "has passwords and robot secrets that work with skopeo"() {
+      for (const login of [...users, ...robots]) {
+        await run("skopeo", inspect(login));
+        await expectDenied({ ...login, password: `${login.password}x` });
+      }
+      await expectDenied(disabledRobot);
+    },
+    async "has its untagged accessory without a subject copied"() {
+      const layer = content("text/plain", random.bytes(9));
+      const detached = buildArtifact("text/plain", layer, image().manifest);
+      const { digest } = detached.manifest;
+      await harbor.registry.push(`${open}/signatures`, detached, digest);
+      expectComplete(await command.report());
+      await sampan.registry.expectImage(`${open}/signatures`, digest, detached);
+    },
     "has a pull policy lifted for one run, which stays on in Sampan": () =>
       liftPolicies(harbor, sampan, command, projects.strict),
     "has no digest that cannot be pulled": () => expectPulls(sampan, filled),

@@ -42,8 +42,8 @@ ${Object.entries(parts)
   HARBOR_PASSWORD         the password of admin
   HARBOR_ARTIFACTS        the number of artifacts for the part import (default: 2000)
   HARBOR_RECORD           if set, the parts record the replies that npm test replays
-  HARBOR_DATABASE         the URL of Harbor's PostgreSQL database, to import passwords and secrets
-  HARBOR_SECRET_KEY_FILE  the file with Harbor's secret key, for the same purpose`;
+  HARBOR_DATABASE         the URL of Harbor's PostgreSQL database, for the parts accounts and import
+  HARBOR_SECRET_KEY_FILE  the file with Harbor's secret key, for the same parts`;
 
 process.exitCode = await main(process.argv.slice(2));
 
