@@ -1,6 +1,7 @@
 // Builds the Containerfile from the archive, into an OCI layout in a tar file. The base comes from
 // Debian's packages, so this needs neither a container engine nor a registry.
 
+import { createHash } from "node:crypto";
 import { mkdirSync, renameSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
@@ -62,12 +63,6 @@ export function buildImage(release: Release): void {
 
 /** Returns a tar of a minimal Debian, from the user's cache. */
 function buildBase(arch: string): string {
-  const cache = process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache");
-  const tar = resolve(cache, "sampan", `image-base-${suite}-${arch}.tar`);
-  if (Date.now() - (statSync(tar, { throwIfNoEntry: false })?.mtimeMs ?? 0) < baseAgeMsMax)
-    return tar;
-  mkdirSync(dirname(tar), { recursive: true });
-  const partial = `${tar}.${process.pid}`;
   const cleanUp = [
     'cd "$1"',
     // mmdebstrap copies these two from the machine that runs it.
@@ -76,14 +71,21 @@ function buildBase(arch: string): string {
     "rm -rf usr/share/info/* usr/share/locale/* var/cache/debconf/*-old",
     "find usr/share/doc usr/share/man ! -xtype d ! -name copyright -delete",
   ];
-  const contents = ["--variant=minbase", "--include=ca-certificates", "--skip=output/dev"];
-  run("mmdebstrap", [
-    ...contents,
+  const args = [
+    ...["--variant=minbase", "--include=ca-certificates", "--skip=output/dev", "--format=tar"],
+    // Without this hook, Debian installs all of Perl to merge /bin into /usr.
+    "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr",
     `--customize-hook=${cleanUp.join(" && ")}`,
-    "--format=tar",
     suite,
-    partial,
-  ]);
+  ];
+  const key = createHash("sha256").update(args.join()).digest("hex").slice(0, 12);
+  const cache = process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache");
+  const tar = resolve(cache, "sampan", `image-base-${arch}-${key}.tar`);
+  const builtMs = statSync(tar, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  if (Date.now() - builtMs < baseAgeMsMax) return tar;
+  mkdirSync(dirname(tar), { recursive: true });
+  const partial = `${tar}.${process.pid}`;
+  run("mmdebstrap", [...args, partial]);
   renameSync(partial, tar);
   return tar;
 }
