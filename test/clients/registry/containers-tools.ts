@@ -12,7 +12,9 @@ export const containersNeeds: readonly DebianNeed[] = [
   { command: "busybox", packages: ["busybox-static"] },
 ];
 
-export async function containersEnvironment(bench: Bench): Promise<Record<string, string>> {
+export async function containersEnvironment(
+  bench: Pick<Bench, "folder"> & Partial<Bench>,
+): Promise<Record<string, string>> {
   const { folder } = bench;
   const at = (name: string) => join(folder, name);
   for (const name of ["home", "run", "tmp"])
@@ -20,7 +22,7 @@ export async function containersEnvironment(bench: Bench): Promise<Record<string
   await writeFile(at("auth.json"), JSON.stringify({ auths: {} }));
   await writeFile(at("storage.conf"), storageConf(folder));
   await writeFile(at("containers.conf"), containersConf(folder));
-  await writeFile(at("registries.conf"), registriesConf(bench));
+  await writeFile(at("registries.conf"), bench.registry ? registriesConf(bench.registry) : "");
   return {
     HOME: at("home"),
     XDG_RUNTIME_DIR: at("run"),
@@ -57,7 +59,7 @@ network_config_dir = "${join(folder, "networks")}"
 }
 
 // For the commands that have no option for plain HTTP.
-function registriesConf({ registry }: Bench): string {
+function registriesConf(registry: Bench["registry"]): string {
   return `[[registry]]
 location = "${registry.host}"
 insecure = ${registry.authority === null}

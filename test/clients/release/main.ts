@@ -13,8 +13,10 @@ import { rootFolder } from "../registry/registry-under-test.ts";
 import { timed } from "../suite.ts";
 import { asInstallation, checkContents, checkDataExchange, checkTls } from "./archive.ts";
 import { checkInRoot } from "./archive-root.ts";
+import { checkDebServices, checkDebTakesOver } from "./deb.ts";
 import type { ReleaseUnderTest } from "./release.ts";
 import { createOldGlibcRoot, createRoot } from "./root.ts";
+import { checkSboms } from "./sbom.ts";
 
 interface Check {
   readonly name: string;
@@ -52,6 +54,21 @@ const checks: readonly Check[] = [
   },
   { name: "archive: scans an image", run: (release) => checkScan(asInstallation(release)) },
   { name: "archive: trusts the public CAs, and a private one if told to", run: checkTls },
+  {
+    name: "deb: takes over the user, settings and data of 0.2.0",
+    needsRoot: true,
+    run: checkDebTakesOver,
+  },
+  {
+    name: "deb: installs, upgrades and uninstalls under systemd, and leaves the data",
+    needsRoot: true,
+    run: checkDebServices,
+  },
+  {
+    name: "sbom: the checksums match, and each SBOM lists what Syft finds",
+    needsRoot: true,
+    run: checkSboms,
+  },
 ];
 
 const usage = `usage: npm run clients -- release [TEXT…] [--short]
