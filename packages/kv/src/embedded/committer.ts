@@ -15,6 +15,7 @@ import { createWriteBatch } from "../engine/write-batch.ts";
 import type { TimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import type { Mutation } from "../txn/write-buffer.ts";
 import type { CountedRanges } from "./counted-ranges.ts";
+import type { EmptyRanges } from "./empty-ranges.ts";
 import type { EngineWriter } from "./engine-writer.ts";
 import { appendModifies } from "./modify-batch.ts";
 import type { NewestValues } from "./newest-values.ts";
@@ -38,6 +39,7 @@ export interface CommitterDeps {
   readonly recent: RecentCommits;
   readonly newest: NewestValues;
   readonly counts: CountedRanges;
+  readonly empties: EmptyRanges;
   readonly writer: EngineWriter;
 }
 
@@ -55,7 +57,7 @@ export class Committer {
 
   /** `mutations` must be non-empty and sorted by key, with no key twice. */
   async commit(startTs: Timestamp, mutations: readonly Mutation[]): Promise<CommitResult> {
-    const { oracle, recent, newest, counts, writer } = this.#deps;
+    const { oracle, recent, newest, counts, empties, writer } = this.#deps;
     if (recent.conflicts(mutations, startTs)) return { type: "conflict" };
     writer.check();
     const commitTs = oracle.next();
@@ -63,7 +65,10 @@ export class Committer {
     const { bytes } = batch;
     const commit = recent.begin(commitTs, mutations);
     counts.note(commit);
-    for (const { name } of mutations) newest.forget(name);
+    for (const { type, name } of mutations) {
+      if (type !== "lock") newest.forget(name);
+      if (type === "put") empties.notePut(name);
+    }
     try {
       if (batch.count > 0) await writer.write(batch, { sync: true });
     } catch (error) {

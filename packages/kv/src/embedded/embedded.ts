@@ -30,6 +30,7 @@ import { type Collection, Collector } from "./collector.ts";
 import { CommitBudget } from "./commit-budget.ts";
 import { Committer } from "./committer.ts";
 import { CountedRanges } from "./counted-ranges.ts";
+import { EmptyRanges } from "./empty-ranges.ts";
 import { EngineWriter, leaveToWriter } from "./engine-writer.ts";
 import { Eras } from "./eras.ts";
 import { LiveReaders } from "./live-readers.ts";
@@ -165,11 +166,12 @@ class OpenStore implements EmbeddedStore {
     this.#recent = new RecentCommits(parts.oracle.last);
     const { engine, writer, newest, counts } = parts;
     const points = new PointReader(engine, writer);
-    const shared = { clock: env.clock, newest, counts, recent: this.#recent, points };
+    const empties = new EmptyRanges();
+    const shared = { clock: env.clock, newest, counts, empties, recent: this.#recent, points };
     const bulk = engine.bulkReader?.() ?? engine;
     this.#sources = { ...shared, engine, scans: new VisibleScans(engine, writer) };
     this.#bulkSources = { ...shared, engine: bulk, scans: new VisibleScans(bulk, writer) };
-    this.#committer = new Committer({ ...parts, recent: this.#recent });
+    this.#committer = new Committer({ ...parts, empties, recent: this.#recent });
     this.#metrics = createMetrics(env);
     this.#transactionParts = {
       clock: env.clock,

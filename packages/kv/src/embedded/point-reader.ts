@@ -6,6 +6,7 @@ import {
   type Timestamp,
   timestampBytes,
   type VisibleRow,
+  versionKey,
 } from "../core/index.ts";
 import type { Engine, EngineIterator, Maybe } from "../engine/engine.ts";
 import type { Key } from "../txn/txn.ts";
@@ -27,10 +28,20 @@ export class PointReader {
   /** Returns the key's visible row at `readTs`, or null if it has no value. */
   read(key: Key, readTs: Timestamp): Maybe<VisibleRow | null> {
     const opened = this.#take();
-    const search = new PointGet(key, readTs, {});
+    const { iterator } = opened;
+    const newest = versionKey(key, readTs);
+    // Most keys that miss the value cache have no record, and need no search.
+    let search: PointGet | undefined;
+    const visit = (): boolean => {
+      if (!isVersionOfSameKey(iterator.key, newest)) return false;
+      search ??= new PointGet(key, readTs, {});
+      const step = search.step(iterator.value);
+      if (step === "malformed") throw malformed(iterator.key);
+      return step === "next";
+    };
     const end = (): VisibleRow | null => {
       this.#cached.give(opened, false);
-      return search.row;
+      return search?.row ?? null;
     };
     const fail = (error: unknown): never => {
       this.#cached.give(opened, true);
@@ -38,7 +49,8 @@ export class PointReader {
     };
     let walking: Maybe<void>;
     try {
-      walking = findRow(opened.iterator, search);
+      iterator.seek(newest);
+      walking = walkRows(iterator, visit);
     } catch (error) {
       return fail(error);
     }
@@ -56,17 +68,6 @@ export class PointReader {
     const bounds = { ...all, reverse: false, snapshot: null };
     return this.#cached.opened(this.#engine.iterate("write", bounds));
   }
-}
-
-function findRow(iterator: EngineIterator, search: PointGet): Maybe<void> {
-  const newest = search.range.lower;
-  iterator.seek(newest);
-  return walkRows(iterator, () => {
-    if (!isVersionOfSameKey(iterator.key, newest)) return false;
-    const step = search.step(iterator.value);
-    if (step === "malformed") throw malformed(iterator.key);
-    return step === "next";
-  });
 }
 
 function isVersionOfSameKey(a: Buffer, b: Buffer): boolean {

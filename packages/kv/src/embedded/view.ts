@@ -20,6 +20,7 @@ import type {
 } from "../txn/txn.ts";
 import { keyName } from "../txn/write-buffer.ts";
 import type { CountedRanges } from "./counted-ranges.ts";
+import type { EmptyRanges } from "./empty-ranges.ts";
 import type { NewestValues } from "./newest-values.ts";
 import type { PointReader } from "./point-reader.ts";
 import type { Commit, RecentCommits } from "./recent-commits.ts";
@@ -38,11 +39,14 @@ export interface ViewSources {
   readonly recent: RecentCommits;
   readonly newest: NewestValues;
   readonly counts: CountedRanges;
+  readonly empties: EmptyRanges;
   readonly points: PointReader;
   readonly scans: VisibleScans;
 }
 
 const empty = Buffer.alloc(0);
+/** Queues have short keys. A longer start belongs to one object, whose range is not worth caching. */
+const queueKeyBytesMax = 16;
 
 export class View {
   readonly #sources: ViewSources;
@@ -69,25 +73,54 @@ export class View {
   }
 
   async getMany(keys: readonly Key[]): Promise<(Buffer | null)[]> {
-    const { recent, newest } = this.#sources;
-    const names = keys.map(keyName);
-    for (const name of names) {
+    const { recent, newest, points } = this.#sources;
+    const values: (Buffer | null)[] = [];
+    const missed: { readonly index: number; readonly name: string }[] = [];
+    const rows: (VisibleRow | null)[] = [];
+    for (const key of keys) {
+      const name = keyName(key);
       if (recent.pendingOf(name, this.readTs) !== null) await this.#waitForKey(name);
+      const known = newest.get(name, this.readTs);
+      const index = values.push(known ?? null) - 1;
+      if (known !== undefined) continue;
+      const row = points.read(key, this.readTs);
+      rows.push(isPending(row) ? await row : row);
+      missed.push({ index, name });
     }
-    const known = names.map((name) => newest.get(name, this.readTs));
-    const unknown = keys.filter((_, index) => known[index] === undefined);
-    if (unknown.length === 0) return known.map((value) => value ?? null);
-    const values = await this.#readMany(unknown);
-    let next = 0;
-    return known.map((value, index) => {
-      if (value !== undefined) return value;
-      const read = values[next++] ?? null;
-      this.#cache(names[index] ?? "", read);
-      return read;
+    const looked = this.#values(rows);
+    const read = isPending(looked) ? await looked : looked;
+    missed.forEach(({ index, name }, at) => {
+      values[index] = read[at] ?? null;
+      this.#cache(name, values[index]);
     });
+    return values;
   }
 
-  async scan(range: Range, options: ScanOptions): Promise<Entry[]> {
+  scan(range: Range, options: ScanOptions): Promise<Entry[]> {
+    const { start, end } = range;
+    const mayBeQueue = start.length <= queueKeyBytesMax && end !== null && !options.reverse;
+    return mayBeQueue ? this.#scanQueue(start, end, options) : this.#scan(range, options);
+  }
+
+  /** Skips the part that is known to be empty, and records how far it now extends. */
+  async #scanQueue(start: Key, end: Key, options: ScanOptions): Promise<Entry[]> {
+    const { empties, recent } = this.#sources;
+    const range = { start: keyName(start), end: keyName(end), asOf: this.readTs };
+    let first = empties.skip(range.start, this.readTs);
+    if (first >= range.end) return [];
+    const rest = { start: Buffer.from(first, "latin1"), end };
+    if (recent.newestTs > this.readTs) return this.#scan(rest, options);
+    empties.beginScan(range);
+    try {
+      const entries = await this.#scan(rest, options);
+      first = keyName(entries[0]?.key ?? end);
+      return entries;
+    } finally {
+      empties.endScan(range, first);
+    }
+  }
+
+  async #scan(range: Range, options: ScanOptions): Promise<Entry[]> {
     if (this.#sources.recent.pending > 0) await this.#waitForRange(range);
     const read = { readTs: this.readTs, options };
     const pending = scanRows(this.#sources, range, read);
@@ -138,15 +171,6 @@ export class View {
       }),
     );
     for (const [index, place] of indexes.entries()) values[place] = latin1(found[index] ?? empty);
-  }
-
-  async #readMany(keys: readonly Key[]): Promise<(Buffer | null)[]> {
-    const rows: (VisibleRow | null)[] = [];
-    for (const key of keys) {
-      const row = this.#sources.points.read(key, this.readTs);
-      rows.push(isPending(row) ? await row : row);
-    }
-    return this.#values(rows);
   }
 
   /** Fetches all the long values in one batch. */

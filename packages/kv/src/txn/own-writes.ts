@@ -30,7 +30,7 @@ export async function scanOver(
   range: Range,
   options: ScanOptions,
 ): Promise<Entry[]> {
-  if (writes.count === 0) return stored.scan(range, options);
+  if (!writes.hasAnyIn(range)) return stored.scan(range, options);
   const limit = writes.storeLimit(range, options.limit);
   return writes.overlay(await stored.scan(range, { ...options, limit }), range, options);
 }

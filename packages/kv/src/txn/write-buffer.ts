@@ -90,6 +90,11 @@ export class WriteBuffer {
     return this.#mutationsOf(this.#sortedNames());
   }
 
+  /** Returns true if a put or a delete is in the range. */
+  hasAnyIn(range: Range): boolean {
+    return this.#within(range).length > 0;
+  }
+
   /**
    * Returns how many entries to read from the store, so that `limit` remain after the buffered
    * deletes are applied.
@@ -142,7 +147,7 @@ export class WriteBuffer {
    */
   #sortedNames(): readonly string[] {
     if (this.#newNames.length > insertedMax) {
-      this.#names = [...this.#names, ...this.#newNames].sort(byOrder);
+      this.#names = [...this.#names, ...this.#newNames].sort();
     } else {
       for (const name of this.#newNames) this.#names.splice(positionOf(this.#names, name), 0, name);
     }
@@ -183,11 +188,6 @@ function checkedName(key: Key): string {
 
 function bytesOf(mutation: Mutation): number {
   return mutation.key.length + mutation.value.length;
-}
-
-function byOrder(a: string, b: string): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
 }
 
 /** Returns the index of the first name at or after `name`. */
