@@ -1,7 +1,7 @@
 // Event consumers: features react to the event log through a named, durable cursor. A handler's
 // writes commit in the transaction that moves its cursor, so each event takes effect exactly once.
 // Every process runs every consumer. No lease is needed, because two processes that handle the same
-// events conflict on the cursor.
+// events conflict on the cursor. The cursors of handlers that wrote nothing move in one shared commit.
 
 import type { Env } from "@sampan/env";
 import { errorMessage } from "@sampan/env";
@@ -67,6 +67,7 @@ const pageEvents = 500;
 const pollMs = 2_000;
 /** How long the stored cursor may stay behind events that the consumer does not want. */
 const flushMs = 2_000;
+const flushedTogetherMax = 64;
 /** A cursor that was created while the log grew starts behind it, and is found within this time. */
 const recheckMs = 30_000;
 const retryMsMin = 250;
@@ -154,6 +155,7 @@ class ConsumerLoop implements EventConsumers {
     for (const { consumer, progress, span } of found.work) {
       await this.advance(consumer, progress, span);
     }
+    await this.flush();
     const nowMs = this.env.clock.monotonic();
     const dueTimes = [...this.progress.values()].flatMap(({ seq, flushAtMs, retryAtMs }) => {
       const dueMs = seq < found.head ? nowMs : flushAtMs;
@@ -202,7 +204,7 @@ class ConsumerLoop implements EventConsumers {
       if (wanted.length === 0 && !hasGap(span)) {
         progress.seq = span.last;
         progress.flushAtMs ??= nowMs + flushMs;
-        if (nowMs < progress.flushAtMs) return;
+        return;
       }
       const outcome = await this.deps.store.transact((transaction) =>
         consume(transaction, consumer, span),
@@ -213,7 +215,7 @@ class ConsumerLoop implements EventConsumers {
         return;
       }
       progress.seq = span.last;
-      progress.flushAtMs = null;
+      progress.flushAtMs = outcome.value === "unchanged" ? nowMs : null;
       progress.retryMs = retryMsMin;
       progress.batchEvents = Math.min(batchEventsMax, progress.batchEvents * 2);
       if (outcome.value === "gap") {
@@ -223,7 +225,7 @@ class ConsumerLoop implements EventConsumers {
       }
       if (outcome.value === "nothing") return;
       consumer.onCommitted?.();
-      this.deps.onHandled?.();
+      if (outcome.value !== "unchanged") this.deps.onHandled?.();
     } catch (error) {
       const isTooLarge = error instanceof StoreError && error.code === "too-large";
       if (isTooLarge && batchEvents > 1) {
@@ -239,6 +241,24 @@ class ConsumerLoop implements EventConsumers {
       progress.batchEvents = Math.max(1, progress.batchEvents >> 1);
       progress.retryAtMs = this.env.clock.monotonic() + progress.retryMs;
       progress.retryMs = Math.min(retryMsMax, progress.retryMs * 2);
+    }
+  }
+
+  /** If one cursor is due to be stored, stores all that are behind. */
+  private async flush(): Promise<void> {
+    const nowMs = this.env.clock.monotonic();
+    const behind = [...this.progress].filter(([, { flushAtMs }]) => flushAtMs !== null);
+    if (!behind.some(([, { flushAtMs }]) => (flushAtMs ?? nowMs) <= nowMs)) return;
+    while (behind.length > 0) {
+      const page = behind.splice(0, flushedTogetherMax);
+      const outcome = await this.deps.store.transact(async (transaction) => {
+        for (const [name, { seq }] of page) {
+          const stored = await findCursor(transaction, name);
+          if (stored !== null && stored < seq) putCursor(transaction, name, seq);
+        }
+      });
+      const flushAtMs = outcome.type === "committed" ? null : nowMs + retryMsMin;
+      for (const [, progress] of page) progress.flushAtMs = flushAtMs;
     }
   }
 
@@ -275,19 +295,43 @@ function hasGap({ after, last, events }: Span): boolean {
   return events.length < last - after;
 }
 
-/** Handles the part of the span that no other process has handled, and moves the cursor. */
+/** Handles the part of the span that no other process has handled, and moves the cursor with any writes. */
 async function consume(
   transaction: Transaction,
   consumer: EventConsumer,
   span: Span,
-): Promise<"nothing" | "handled" | "gap"> {
+): Promise<"nothing" | "unchanged" | "handled" | "gap"> {
   const stored = await findCursor(transaction, consumer.name);
   if (stored === null || stored >= span.last) return "nothing";
   const rest = slice(span, Math.max(stored, span.after), span.last);
   const wanted = rest.events.filter((event) => consumer.wants(event));
   if (hasGap(rest)) await consumer.resynchronise?.(transaction);
-  if (wanted.length > 0) await consumer.handle(transaction, wanted);
+  let hasWritten = false;
+  const watched = onWrite(transaction, () => {
+    hasWritten = true;
+  });
+  if (wanted.length > 0) await consumer.handle(watched, wanted);
+  if (wanted.length > 0 && !hasWritten && !hasGap(rest)) return "unchanged";
   putCursor(transaction, consumer.name, span.last);
   if (hasGap(rest)) return "gap";
   return wanted.length > 0 ? "handled" : "nothing";
+}
+
+/** A lock counts as a write. */
+function onWrite(transaction: Transaction, notify: () => void): Transaction {
+  const written = () => {
+    notify();
+    return transaction;
+  };
+  return {
+    get startTs() {
+      return transaction.startTs;
+    },
+    get: (key) => transaction.get(key),
+    getMany: (keys) => transaction.getMany(keys),
+    scan: (range, options) => transaction.scan(range, options),
+    put: (key, value) => written().put(key, value),
+    delete: (key) => written().delete(key),
+    lock: (keys, options) => written().lock(keys, options),
+  };
 }

@@ -102,12 +102,17 @@ export function createSbomOnPush(env: Env, { reports }: SbomRequestDeps): EventC
     name: "sbom-on-push",
     wants: (event) => event.type === "artifact.pushed",
     async handle(transaction, events) {
+      const disabled = new Set<string>();
       for (const event of events) {
         if (event.type !== "artifact.pushed") continue;
         const { repository, digest } = event;
         const name = projectOf(repository);
-        const project = name === null ? null : await findProject(transaction, name);
-        if (!(await isOnFor(transaction, project, "auto_sbom_generation"))) continue;
+        if (name === null || disabled.has(name)) continue;
+        const project = await findProject(transaction, name);
+        if (!(await isOnFor(transaction, project, "auto_sbom_generation"))) {
+          disabled.add(name);
+          continue;
+        }
         const manifest = { repository, digest };
         const images = await imagesOf(reports, transaction, manifest);
         if (images.length === 0) continue;
