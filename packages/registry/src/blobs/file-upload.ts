@@ -54,7 +54,7 @@ export interface FileUploadDeps {
   readonly syncNames: (location: BlobLocation) => Promise<void>;
   /** Returns the file's state now, including what other processes did to it. */
   readonly inspect: () => Promise<{ readonly bytes: number; readonly isSealed: boolean }>;
-  /** Marks the file as committed, so that no writer appends to it any more. */
+  /** Marks the file as committed, so that no writer appends to it any more. It follows an `inspect`. */
   readonly seal: () => Promise<void>;
 }
 

@@ -6,9 +6,10 @@
 // Files are opened with O_APPEND, so a second writer can never replace stored bytes. `commit` seals
 // a file, and writers check the seal and the length before each append (file-upload.ts).
 
-import { constants } from "node:fs";
+import fs, { constants } from "node:fs";
 import { type FileHandle, mkdir, open, readdir, stat, statfs, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { promisify } from "node:util";
 import { type Env, errorCode } from "@sampan/env";
 import type {
   BlobBody,
@@ -26,8 +27,17 @@ import { blobShard, checkBlobLocation, newBlobLocation, parseBlobLocation } from
 const appendFlags = constants.O_WRONLY | constants.O_APPEND;
 const writeFlags = appendFlags | constants.O_CREAT | constants.O_EXCL;
 const directFlags = appendFlags | constants.O_DIRECT;
+const fileMode = 0o640;
 /** The sticky bit marks a committed file. It has no other effect on a regular file. */
 const sealBit = 0o1000;
+
+/** A small upload is mostly such calls, and those of a `FileHandle` allocate far more. */
+const descriptors = {
+  open: promisify(fs.open),
+  stat: promisify(fs.fstat),
+  sync: promisify(fs.fsync),
+  close: promisify(fs.close),
+};
 
 export interface FilesystemBlobsOptions {
   /** Created with the first blob if it is missing. Its parent directory must exist. */
@@ -62,6 +72,7 @@ export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions)
 
   function upload(location: BlobLocation, file: FileHandle, bytes: number): BlobUpload {
     const path = pathOf(location);
+    let mode = fileMode;
     return new FileUpload({
       location,
       file,
@@ -72,10 +83,11 @@ export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions)
       directWrites,
       syncNames,
       async inspect() {
-        const { size, mode } = await file.stat();
-        return { bytes: size, isSealed: (mode & sealBit) !== 0 };
+        const found = await descriptors.stat(file.fd);
+        mode = found.mode;
+        return { bytes: found.size, isSealed: (mode & sealBit) !== 0 };
       },
-      seal: () => seal(file),
+      seal: () => seal(file, mode),
     });
   }
 
@@ -96,7 +108,7 @@ export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions)
       return await explained(`open blob ${location}`, async () => {
         const file = await absentAsNull(open(path, appendFlags));
         if (file === null) return null;
-        const { size } = await file.stat();
+        const { size } = await descriptors.stat(file.fd);
         return upload(location, file, size);
       });
     },
@@ -143,18 +155,17 @@ export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions)
  * Network and FUSE filesystems reject chmod with various codes, so any failure is ignored. O_APPEND still
  * protects the stored bytes there, and the sync that follows reports a failing disk.
  */
-async function seal(file: FileHandle): Promise<void> {
-  const { mode } = await file.stat();
+async function seal(file: FileHandle, mode: number): Promise<void> {
   await file.chmod((mode & 0o777) | sealBit).catch(() => {});
 }
 
 /** Creates the parent directories only if they turn out to be missing. */
 async function openNew(path: string, directory: string): Promise<FileHandle> {
-  const file = await absentAsNull(open(path, writeFlags, 0o640));
+  const file = await absentAsNull(open(path, writeFlags, fileMode));
   if (file !== null) return file;
   await makeDirectory(directory);
   await makeDirectory(dirname(path));
-  return await open(path, writeFlags, 0o640);
+  return await open(path, writeFlags, fileMode);
 }
 
 /** A malformed location does not prevent the others from being deleted. */
@@ -179,11 +190,11 @@ async function makeDirectory(path: string): Promise<void> {
 }
 
 async function syncDirectory(path: string): Promise<void> {
-  const handle = await open(path, constants.O_RDONLY | constants.O_DIRECTORY);
+  const fd = await descriptors.open(path, constants.O_RDONLY | constants.O_DIRECTORY);
   try {
-    await handle.sync();
+    await descriptors.sync(fd);
   } finally {
-    await handle.close();
+    await descriptors.close(fd);
   }
 }
 
