@@ -69,9 +69,14 @@ export interface Floor {
 export const bottom: Floor = { fromTs: 0n, mark: null };
 
 /** Call it after a scan at `startTs` has found and moved all rows above the floor. */
-export function raiseFloor(floor: Floor, startTs: bigint, nowMs: number): Floor {
+export function raiseFloor(
+  floor: Floor,
+  startTs: bigint,
+  nowMs: number,
+  lateMs = lateCommitMs,
+): Floor {
   const { mark } = floor;
   if (mark === null) return { ...floor, mark: { startTs, atMs: nowMs } };
-  if (nowMs - mark.atMs < lateCommitMs) return floor;
+  if (nowMs - mark.atMs < lateMs) return floor;
   return { fromTs: mark.startTs, mark: { startTs, atMs: nowMs } };
 }

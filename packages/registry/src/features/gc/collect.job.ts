@@ -14,7 +14,9 @@ import type { Store } from "@sampan/kv/txn";
 import { transactionGoneMs } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { listWork, listWorkKeys, readWork, type WorkRow } from "../../content/gc/work-queue.ts";
+import { bottom, fullScanMs, raiseFloor } from "../../events/sequencing.core.ts";
 import { isPaused } from "../../jobs/queues.ts";
+import { collectionKey } from "../../meta/keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { isUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -112,7 +114,10 @@ class QueueCollector implements Collector {
   readonly #freedBytes: Counter;
   readonly #agendas = { freed: new CollectionAgenda(), linked: new CollectionAgenda() };
   /** Condemned rows by key. */
-  #seen = new Map<string, SeenRow>();
+  readonly #seen = new Map<string, SeenRow>();
+  /** All rows below it have been seen, so those that wait for their grace period cost no scans. */
+  #floor = bottom;
+  #fullScanAtMs = Number.NEGATIVE_INFINITY;
   #resumeAtMs = Number.NEGATIVE_INFINITY;
   #watchedMs = Number.NEGATIVE_INFINITY;
   /** Serializes rounds, which share the agendas and `#seen`. */
@@ -309,29 +314,30 @@ class QueueCollector implements Collector {
     return bytes;
   }
 
-  /** Records when each condemned row was first seen. Rate-limited, because there may be many. */
+  /** Records when each new condemned row was first seen. Rate-limited, because there may be many. */
   async #watch(signal: AbortSignal): Promise<void> {
     const nowMs = this.#env.clock.monotonic();
     if (nowMs - this.#watchedMs < idleMs) return;
     this.#watchedMs = nowMs;
-    const seen = new Map<string, SeenRow>();
-    let after: Uint8Array | null = null;
-    while (!signal.aborted && seen.size < watchedMax) {
-      const page: { readonly after: Uint8Array | null; readonly limit: number } = {
-        after,
-        limit: keysPage,
-      };
-      const keys: Uint8Array[] = await withSnapshot(this.#store, (reader) =>
-        listWorkKeys(reader, "condemned", page),
+    const isFull = nowMs >= this.#fullScanAtMs;
+    if (isFull) this.#fullScanAtMs = nowMs + fullScanMs;
+    const added: string[] = [];
+    await withSnapshot(this.#store, async (reader) => {
+      let after: Uint8Array | undefined = collectionKey(
+        "condemned",
+        isFull ? 0n : this.#floor.fromTs,
       );
-      for (const name of keys.map(nameOf)) {
-        seen.set(name, this.#seen.get(name) ?? { sinceMs: nowMs, dueMs: nowMs });
+      while (after !== undefined) {
+        if (signal.aborted || this.#seen.size >= watchedMax) return;
+        const keys = await listWorkKeys(reader, "condemned", { after, limit: keysPage });
+        for (const name of keys.map(nameOf).filter((each) => !this.#seen.has(each))) {
+          this.#seen.set(name, { sinceMs: nowMs, dueMs: nowMs });
+          added.push(name);
+        }
+        after = keys[keysPage - 1];
       }
-      after = keys.at(-1) ?? null;
-      if (keys.length < keysPage) break;
-    }
-    const added = [...seen.keys()].filter((name) => !this.#seen.has(name));
-    this.#seen = seen;
+      this.#floor = raiseFloor(this.#floor, reader.startTs, nowMs, seenMsMin);
+    });
     if (added.length > 0) await this.#hastenUrgent(added.slice(-dueMax));
   }
 

@@ -4,6 +4,7 @@
 import { type Env, errorMessage } from "@sampan/env";
 import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
+import { readHead } from "../../../events/log.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { entriesRange } from "../entries/keys.store.ts";
 import { measure, noUsage, type Usage } from "./usage.store.ts";
@@ -15,6 +16,8 @@ interface Cached {
   isComplete: boolean;
   /** Monotonic. Infinity while the bin is being measured. */
   freshUntilMs: number;
+  /** The result of `readRevision` before the last complete measurement. */
+  revision?: string;
 }
 
 const smallEntriesMax = 200;
@@ -23,20 +26,34 @@ const freshTimes = 50;
 /** After this, a request gets the previous size, or what is counted so far. */
 const waitMsMax = 3_000;
 const binsMax = 1_000;
+/** A bin that seems unchanged is still measured this often. */
+const unchangedMsMax = 60 * 60_000;
 
 export function createUsageCache(env: Env, store: Store, closed: AbortSignal): ReadUsage {
   const bins = new Map<number | null, Cached>();
   const measuring = new Mutex();
 
+  /** Pushes and deletions log an event, and expiry lowers the number of entries. */
+  function readRevision(projectId: number | null): Promise<string> {
+    return withSnapshot(store, async (reader) => {
+      const { total } = await reader.count(entriesRange(projectId), { skip: 0, limit: 0 });
+      const period = Math.floor(env.clock.monotonic() / unchangedMsMax);
+      return `${(await readHead(reader)).seq} ${total} ${period}`;
+    });
+  }
+
   async function refresh(projectId: number | null, cached: Cached): Promise<void> {
     const startMs = env.clock.monotonic();
     try {
-      let usage = noUsage();
-      for await (usage of measure(store, projectId)) {
-        if (!cached.isComplete) cached.usage = usage;
-        if (!(await sleepUnlessAborted(env.clock, 0, closed))) return;
+      const revision = await readRevision(projectId);
+      if (revision !== cached.revision) {
+        let usage = noUsage();
+        for await (usage of measure(store, projectId)) {
+          if (!cached.isComplete) cached.usage = usage;
+          if (!(await sleepUnlessAborted(env.clock, 0, closed))) return;
+        }
+        Object.assign(cached, { usage, revision, isComplete: true });
       }
-      Object.assign(cached, { usage, isComplete: true });
     } catch (error) {
       if (closed.aborted) return;
       env.log.warn("cannot measure the recycle bin", { error: errorMessage(error) });
@@ -47,7 +64,11 @@ export function createUsageCache(env: Env, store: Store, closed: AbortSignal): R
   return async (projectId) => {
     const page = { limit: smallEntriesMax + 1, keysOnly: true };
     const keys = await withSnapshot(store, (reader) => reader.scan(entriesRange(projectId), page));
-    const cached = bins.get(projectId) ?? { usage: noUsage(), isComplete: false, freshUntilMs: 0 };
+    const cached: Cached = bins.get(projectId) ?? {
+      usage: noUsage(),
+      isComplete: false,
+      freshUntilMs: 0,
+    };
     bins.delete(projectId);
     if (keys.length <= smallEntriesMax) {
       let total = noUsage();
