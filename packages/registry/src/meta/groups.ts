@@ -10,7 +10,9 @@ export async function getGroups<Name extends string>(
   groups: Readonly<Record<Name, readonly Key[]>>,
 ): Promise<Record<Name, Values>> {
   const names = Object.keys(groups) as Name[];
-  const values = await reader.getMany(names.flatMap((name) => groups[name]));
+  const keys: Key[] = [];
+  for (const name of names) for (const key of groups[name]) keys.push(key);
+  const values = await reader.getMany(keys);
   const found: Partial<Record<Name, Values>> = {};
   let offset = 0;
   for (const name of names) {

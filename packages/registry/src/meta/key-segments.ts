@@ -24,10 +24,19 @@ const sha256Byte = "\x01";
 const sha512Byte = "\x02";
 const hexOffset = "sha256:".length;
 
+/** A push or a deletion builds dozens of keys from a few digests. A full cache starts again. */
+const digestSegments = new Map<Digest, Segment>();
+const digestSegmentsMax = 256;
+
 /** One byte for the algorithm, then the 32 or 64 bytes of the hash. */
 export function digestSegment(digest: Digest): Segment {
+  let segment = digestSegments.get(digest);
+  if (segment !== undefined) return segment;
   const algorithm = digest.startsWith("sha256:") ? sha256Byte : sha512Byte;
-  return (algorithm + Buffer.from(digest.slice(hexOffset), "hex").toString("latin1")) as Segment;
+  segment = (algorithm + Buffer.from(digest.slice(hexOffset), "hex").toString("latin1")) as Segment;
+  if (digestSegments.size === digestSegmentsMax) digestSegments.clear();
+  digestSegments.set(digest, segment);
+  return segment;
 }
 
 /** Eight bytes, most significant first. */

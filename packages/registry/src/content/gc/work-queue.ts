@@ -23,9 +23,13 @@ const workVersion = 1;
 
 const itemNumbers = { link: 1, blob: 2, content: 3 } as const;
 
-export type WorkItem =
-  | { readonly kind: "link"; readonly repository: RepositoryName; readonly digest: Digest }
-  | { readonly kind: "blob" | "content"; readonly digest: Digest };
+export interface LinkItem {
+  readonly kind: "link";
+  readonly repository: RepositoryName;
+  readonly digest: Digest;
+}
+
+export type WorkItem = LinkItem | { readonly kind: "blob" | "content"; readonly digest: Digest };
 
 export interface WorkRow {
   readonly key: Uint8Array;

@@ -10,6 +10,7 @@ import { isNewerTagState } from "@sampan/oci/model";
 import { byUser, type Cause } from "../../core/cause.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
+import { markHeldLinks } from "../../features/gc/mark-phase.store.ts";
 import { immutableTagsKey } from "../../features/immutability/immutable-keys.store.ts";
 import {
   findImmutable,
@@ -25,6 +26,7 @@ import { minimumsKey } from "../../features/system-policy/policy.store.ts";
 import { recordTagChange } from "../../features/tag-history/changes.store.ts";
 import {
   type Capture,
+  type Captured,
   capture,
   type DeletingProject,
   findProjectOf,
@@ -43,7 +45,7 @@ import { heldBlobs } from "../blobs/manifest-blobs.ts";
 import { adoptBlobs } from "../blobs/optional-blobs.ts";
 import { manifestCleanups } from "../cleanup.ts";
 import { awaitedBlobKey, childBucketKey, repushKey } from "../gc/gc-keys.ts";
-import { addWork, type WorkItem } from "../gc/work-queue.ts";
+import { addWork, type LinkItem, type WorkItem } from "../gc/work-queue.ts";
 import { forgetFormerSubjects, recordTagLoss } from "../tags/accessory-tags.ts";
 import {
   deletionVersion,
@@ -81,6 +83,8 @@ export interface ManifestDeletion extends DeletionStep {
   readonly evenImmutable?: boolean;
   /** Runs in the transaction that removes the manifest. */
   readonly onUnlink?: (transaction: Transaction, outline: Outline) => Promise<void>;
+  /** Runs in that transaction if it leaves work to the mark phase of garbage collection. */
+  readonly onQueue?: (transaction: Transaction) => Promise<void>;
 }
 
 export type ManifestDeletionFailure = { readonly code: "manifest-unknown" } | TagImmutable;
@@ -91,7 +95,7 @@ export type ManifestDeletionFailure = { readonly code: "manifest-unknown" } | Ta
  */
 export const tagsTogetherMax = 256;
 /** The keys of a transaction that are left for references, tags and the recycle bin. */
-const keysMax = transactionKeysMax - 600;
+const keysMax = transactionKeysMax - 670;
 /** A tag's records, tombstones, history, event and copy in the recycle bin. */
 const keysPerTag = 10;
 
@@ -144,7 +148,13 @@ async function deleteStep(
 ): Promise<StepResult> {
   if (attempt.isRetry) await transaction.lock(what.met.contested, { hot: true });
   const freed: WorkItem[] = [];
-  const step = await deleteManifestIn(transaction, { ...what, freed });
+  const heldLinks: LinkItem[] = [];
+  const step = await deleteManifestIn(transaction, what, { freed, heldLinks });
+  // A mark conflicts with uploads of the blob, so a retry leaves it to a later transaction.
+  freed.push(
+    ...(attempt.isRetry ? heldLinks : await markHeldLinks(transaction, heldLinks, what.nowMs)),
+  );
+  if (freed.length > 0) await what.onQueue?.(transaction);
   addWork(transaction, "freed", {
     atMs: what.nowMs,
     items: freed,
@@ -154,17 +164,19 @@ async function deleteStep(
   return isGone && attempt.mayBeDone ? ok("done") : step;
 }
 
-/**
- * Deletes a manifest in the caller's transaction, which may delete several. Appends to `freed` what the
- * caller must queue for garbage collection.
- */
+/** What deleted manifests referenced. */
+export interface Released {
+  /** The caller must queue these for garbage collection. */
+  readonly freed: WorkItem[];
+  /** Links to blobs that the recycle bin holds. The removal of the entry queues the blobs. */
+  readonly heldLinks: LinkItem[];
+}
+
+/** Deletes a manifest in the caller's transaction, which may delete several. Appends to `released`. */
 export async function deleteManifestIn(
   transaction: Transaction,
-  what: ManifestDeletion & {
-    readonly isNeeded: IsNeeded;
-    readonly freed: WorkItem[];
-    readonly met?: Met;
-  },
+  what: ManifestDeletion & { readonly isNeeded: IsNeeded; readonly met?: Met },
+  released: Released,
 ): Promise<StepResult> {
   const { repository, digest, met = { contested: [] } } = what;
   const project = projectOf(repository);
@@ -197,8 +209,8 @@ export async function deleteManifestIn(
   const onlyTags = tags.length === limit || (tags.length > 0 && spareKeys < 0);
   const step = { ...what, project: await findProjectOf(transaction, repository) };
   const kind = onlyTags ? "tag" : "artifact";
-  if (!(await keep(transaction, step, { kind, tags, spareKeys: Math.max(0, spareKeys) })))
-    return ok("more");
+  const kept = await keep(transaction, step, { kind, tags, spareKeys: Math.max(0, spareKeys) });
+  if (kept === "unfinished") return ok("more");
   await removeTags(transaction, step, tags);
   const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: what.nowMs });
   if (onlyTags) {
@@ -211,8 +223,9 @@ export async function deleteManifestIn(
   await what.onUnlink?.(transaction, references);
   const held = await heldBlobs(transaction, what, references);
   await unlinkManifest(transaction, what, { outline: references, held });
-  what.freed.push({ kind: "content", digest });
-  for (const blob of held) what.freed.push({ kind: "link", repository, digest: blob });
+  const links = held.map((blob): LinkItem => ({ kind: "link", repository, digest: blob }));
+  if (kept === "held") released.heldLinks.push(...links);
+  else released.freed.push({ kind: "content", digest }, ...links);
   await relistChildren(transaction, repository, references.children);
   await forgetFormerSubjects(transaction, what);
   for (const cleanup of manifestCleanups) await cleanup(transaction, what);
@@ -223,10 +236,7 @@ export async function deleteManifestIn(
     await refundQuota(transaction, { project, repository, value: quota, named, nowMs: what.nowMs });
   }
   // After the refund, because a manifest that takes over a blob is charged for it.
-  await adoptBlobs(
-    transaction,
-    held.map((blob) => ({ repository, digest: blob })),
-  );
+  await adoptBlobs(transaction, links);
   deletePushTime(transaction, { repository, digest, pushedMs: decodeManifest(link).pushedMs });
   outbox.add({ type: "artifact.deleted", repository, digest, tags });
   return ok("done");
@@ -243,14 +253,13 @@ type InProject = DeletionStep & {
   readonly project: DeletingProject | null;
 };
 
-/** Returns false if the recycle bin needs another transaction before anything is deleted. */
 async function keep(
   transaction: Transaction,
   what: InProject,
   removed: Pick<Capture, "kind" | "tags" | "spareKeys">,
-): Promise<boolean> {
+): Promise<Captured> {
   const { project, cause = byUser } = what;
-  if (!project?.hasTrash || what.isPermanent === true) return true;
+  if (!project?.hasTrash || what.isPermanent === true) return "done";
   return capture(transaction, { ...what, ...project, ...removed, cause });
 }
 
@@ -375,8 +384,8 @@ export async function deleteTagUnless(
     if (immutable.has(tag)) return err({ code: "tag-immutable", tag });
     if (await isNeeded(transaction)) return ok(null);
     const step = { ...what, digest, project: await findProjectOf(transaction, repository) };
-    if (!(await keep(transaction, step, { kind: "tag", tags: [tag], spareKeys: keysMax })))
-      return ok("more");
+    const kept = await keep(transaction, step, { kind: "tag", tags: [tag], spareKeys: keysMax });
+    if (kept === "unfinished") return ok("more");
     recordTagDeletion(transaction, step, tag, record);
     removeTag(transaction, { repository, digest, tag });
     if (!isEviction(actor)) {

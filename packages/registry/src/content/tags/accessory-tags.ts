@@ -26,6 +26,12 @@ export async function accessoryTagsOf(
 ): Promise<AccessoryTag[]> {
   // The specification truncates the hash to 64 characters.
   const start = `${digestAlgorithm(subject)}-${digestHex(subject).slice(0, 64)}`;
+  // Most manifests have none, which one scan shows. The slash sorts right after the dot.
+  const all = {
+    start: tagKey(repository, start as Tag),
+    end: tagKey(repository, `${start}/` as Tag),
+  };
+  if ((await reader.scan(all, { limit: 1, keysOnly: true })).length === 0) return [];
   const tags = ["", ".sig", ".att", ".sbom"].map((suffix) => `${start}${suffix}` as Tag);
   const values = await reader.getMany(tags.map((tag) => tagKey(repository, tag)));
   const found: AccessoryTag[] = [];

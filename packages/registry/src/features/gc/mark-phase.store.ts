@@ -3,19 +3,27 @@
 
 import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
-import type { Key, Store, Transaction } from "@sampan/kv/txn";
+import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { type BlobOf, putLink } from "../../content/blobs/blob-links.ts";
+import { type BlobOf, isNamed, putLink } from "../../content/blobs/blob-links.ts";
 import {
   type BlobLinkRecord,
   type BlobRecord,
+  decodeBlobLink,
   encodeBlob,
 } from "../../content/blobs/blob-records.ts";
 import { isBlobNeeded, isNamedBy } from "../../content/blobs/blob-uses.ts";
-import { addWork, readWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
+import {
+  addWork,
+  type LinkItem,
+  readWork,
+  type WorkItem,
+  type WorkRow,
+} from "../../content/gc/work-queue.ts";
 import { type ContentRecord, encodeContent } from "../../content/manifests/content-records.ts";
-import { blobKey, contentKey } from "../../meta/keys.ts";
+import { blobKey, blobLinkKey, contentKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { unlessUnreadable } from "../../meta/record-bytes.ts";
 import type { RecordState } from "../../meta/record-state.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { shouldCondemn } from "./collection.core.ts";
@@ -61,10 +69,49 @@ export function condemnUnneeded(
 export async function markNow(store: Store, keys: readonly Key[], nowMs: number): Promise<void> {
   for (let isDone = keys.length === 0; !isDone; ) {
     const rows = await withSnapshot(store, (reader) => readWork(reader, "freed", keys));
-    if (rows.length === 0) return;
+    if (await withSnapshot(store, (reader) => hasOnlyUsedLinks(reader, rows))) return;
     const marked = await condemnUnneeded(store, rows, { nowMs, itemsMax: itemsTogetherMax });
     isDone = !marked.ok || rows.flatMap(({ items }) => items).length <= itemsTogetherMax;
   }
+}
+
+/** Such rows, from images with shared layers, are left to the collector, which takes many at once. */
+async function hasOnlyUsedLinks(reader: Reader, rows: readonly WorkRow[]): Promise<boolean> {
+  for (const item of rows.flatMap(({ items }) => items)) {
+    if (item.kind !== "link" || !(await isNamed(reader, item))) return false;
+  }
+  return true;
+}
+
+/** Each takes two of the keys that a deletion keeps spare. */
+const heldLinksMax = 32;
+
+/**
+ * Marks the links that a deletion leaves unused in its own transaction, which saves a commit. The recycle
+ * bin must hold their blobs. Returns the links to queue: two concurrent deletions may each see the
+ * other's reference, so only a later transaction can tell that a link is still needed.
+ */
+export async function markHeldLinks(
+  transaction: Transaction,
+  items: readonly LinkItem[],
+  nowMs: number,
+): Promise<readonly LinkItem[]> {
+  if (items.length > heldLinksMax) return items;
+  const marked: LinkItem[] = [];
+  const named = await Promise.all(items.map((of) => isNamed(transaction, of)));
+  const unused = items.filter((_, index) => !named[index]);
+  const values = await transaction.getMany(
+    unused.map((of) => blobLinkKey(of.repository, of.digest)),
+  );
+  for (const [index, of] of unused.entries()) {
+    const value = values[index];
+    const link = value && unlessUnreadable(() => decodeBlobLink(value));
+    if (link?.state.type !== "live" || link.linkedMs > nowMs) continue;
+    putLink(transaction, of, { ...link, state: { type: "unused", atTs: transaction.startTs } });
+    marked.push(of);
+  }
+  addWork(transaction, "condemned", { atMs: nowMs, items: marked });
+  return items.filter((item) => !marked.includes(item));
 }
 
 interface FoundLink {

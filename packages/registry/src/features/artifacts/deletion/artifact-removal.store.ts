@@ -185,12 +185,14 @@ async function deleteOne(
   let blobs: readonly Digest[] = [];
   // Each attempt has its own row of work, and an undetermined one may have committed.
   const work: Key[] = [];
-  const onUnlink = async (transaction: Transaction, outline: Outline): Promise<void> => {
-    const { children, optionalBlobs = [] } = outline;
-    blobs = [...outline.blobs, ...optionalBlobs];
+  const onQueue = async (transaction: Transaction): Promise<void> => {
     if (blobs.length > 0 && (origin.isPermanent || (await hasTrash(transaction, repository)))) {
       work.push(collectionKey("freed", transaction.startTs));
     }
+  };
+  const onUnlink = async (transaction: Transaction, outline: Outline): Promise<void> => {
+    const { children, optionalBlobs = [] } = outline;
+    blobs = [...outline.blobs, ...optionalBlobs];
     if (origin.isPermanent && !isDependant)
       auditPurge(transaction, origin, { resource: "artifact", name: `${repository}@${digest}` });
     if (children.length === 0 && !(await hasAccessories(transaction, of))) return;
@@ -200,7 +202,7 @@ async function deleteOne(
   };
   const deleted = await deleteManifestUnless(
     store,
-    { ...of, ...origin, isDependant, onUnlink },
+    { ...of, ...origin, isDependant, onUnlink, onQueue },
     isNeeded,
   );
   if (deleted.ok && deleted.value) {

@@ -37,6 +37,7 @@ import {
   putRecord,
   rowsIn,
   type TrashEntry,
+  type TrashManifest,
   type UnlistedEntry,
 } from "./records.store.ts";
 import { unlistEntry } from "./removal.store.ts";
@@ -88,28 +89,37 @@ export interface Capture extends ManifestOf, PathOf {
 
 const first = { limit: 1, keysOnly: true };
 
-/**
- * Call it before the records are deleted. If it returns false, the caller must commit without deleting
- * anything, and call it again in a new transaction.
- */
-export async function capture(transaction: Transaction, what: Capture): Promise<boolean> {
-  if (what.cause.type === "replication" && (await isJustCopied(transaction, what))) return true;
+export type Captured =
+  /** The caller must commit without deleting anything, and capture again in a new transaction. */
+  | "unfinished"
+  /** This transaction wrote the references that hold the manifest's content and blobs. */
+  | "held"
+  | "done";
+
+/** Call it before the records are deleted. */
+export async function capture(transaction: Transaction, what: Capture): Promise<Captured> {
+  if (what.cause.type === "replication" && (await isJustCopied(transaction, what))) return "done";
   const begun = await findBegun(transaction, what);
-  if (begun === "copied") return true;
-  let entry = begun?.entry ?? (await createEntry(transaction, what));
+  if (begun === "copied") return "done";
+  let entry = begun?.entry;
+  let root: TrashManifest | undefined;
+  if (entry === undefined) {
+    root = await readTrashManifest(transaction, what);
+    entry = createEntry(transaction, what, root);
+  }
   const writer = { transaction, repository: what.repository, entry };
   const walk = begun === null ? startWalk(what.digest) : (begun.walk as Walk | undefined);
   let { spareKeys } = what;
   if (walk !== undefined) {
-    spareKeys -= await advanceWalk({ ...writer, walk });
+    spareKeys -= await advanceWalk({ ...writer, walk, root });
     if (!isWalkDone(walk) || spareKeys < 0) {
       putRecord(transaction, unlistedKey(entry), { entry, walk });
-      return false;
+      return "unfinished";
     }
     if (walk.members.root === 0) {
       // The artifact's own records are damaged.
       unlistEntry(transaction, entry);
-      return true;
+      return "done";
     }
     if (begun !== null) transaction.delete(unlistedKey(entry));
     entry = { ...entry, childCount: walk.members.child, accessoryCount: walk.members.accessory };
@@ -120,7 +130,7 @@ export async function capture(transaction: Transaction, what: Capture): Promise<
     tagCount += await mergeTagEntries({ ...writer, entry }, spareKeys);
   }
   putRecord(transaction, entryKey(entry), { ...entry, kind: what.kind, tagCount });
-  return true;
+  return begun === null ? "held" : "done";
 }
 
 /** Returns the entry that an earlier step began, or `copied` if another artifact's entry has it all. */
@@ -151,13 +161,12 @@ function isSameOrigin(entry: TrashEntry, { actor, cause }: Pick<Capture, "actor"
   return entry.actor === actor && type === cause.type && executionId === cause.executionId;
 }
 
-async function createEntry(transaction: Transaction, what: Capture): Promise<TrashEntry> {
+function createEntry(transaction: Transaction, what: Capture, manifest: TrashManifest): TrashEntry {
   const { projectId, path, kind, actor, cause, nowMs: deletedMs } = what;
   // The hash distinguishes the manifests that one transaction deletes.
   const started = transaction.startTs.toString(16).padStart(16, "0");
   const hash = createHash("sha256").update(`${started}${what.digest}`).digest("hex");
   const id = idPrefixAt(deletedMs) + started + hash.slice(0, 12);
-  const manifest = await readTrashManifest(transaction, what);
   const counts = { tagCount: 0, childCount: 0, accessoryCount: 0 };
   return { projectId, id, path, kind, deletedMs, actor, cause, ...manifest, ...counts };
 }

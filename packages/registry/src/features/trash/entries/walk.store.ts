@@ -74,7 +74,11 @@ export interface EntryWriter {
   readonly entry: TrashEntry;
 }
 
-type Walker = EntryWriter & { readonly walk: Walk };
+interface Walker extends EntryWriter {
+  readonly walk: Walk;
+  /** The artifact's own manifest, if this transaction has read it already. */
+  readonly root?: TrashManifest | undefined;
+}
 
 const page = 64;
 const noBytes = Buffer.alloc(0);
@@ -197,7 +201,7 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
     return 0;
   }
   const [manifest, blobs, sbom, scan] = await Promise.all([
-    readTrashManifest(transaction, of),
+    (role === "root" && walker.root) || readTrashManifest(transaction, of),
     heldBlobs(transaction, of, outline),
     findSbomRecord(transaction, of),
     transaction.get(scanKey("record", of)),

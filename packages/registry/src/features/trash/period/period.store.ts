@@ -43,16 +43,20 @@ export async function readTrashPeriod(
   project: ProjectSettings | null,
 ): Promise<TrashPeriod> {
   if (project?.registryId !== undefined) return { periodMs: 0, source: "proxy_cache" };
-  const own = parseTrashPeriod(project?.metadata["trash_retention"] ?? "");
-  if (own.ok) return { periodMs: own.value, source: "project" };
-  const system = parseTrashPeriod((await readConfiguration(reader)).trash_retention);
-  if (system.ok) return { periodMs: system.value, source: "system" };
+  const own = parseIfSet(project?.metadata["trash_retention"]);
+  if (own?.ok) return { periodMs: own.value, source: "project" };
+  const system = parseIfSet((await readConfiguration(reader)).trash_retention);
+  if (system?.ok) return { periodMs: system.value, source: "system" };
   const server = await readSettings(reader);
   if (server.retentionMs !== null) return { periodMs: server.retentionMs, source: "server" };
   const { former } = server;
   if (!server.isNew) return { periodMs: 0, source: "upgrade", former };
   if (server.setsGcGrace) return { periodMs: 0, source: "gc_grace", former };
   return { periodMs: defaultTrashPeriodMs, source: "default", former };
+}
+
+function parseIfSet(text = "default") {
+  return text === "default" ? null : parseTrashPeriod(text);
 }
 
 /**

@@ -1,0 +1,176 @@
+// Counts what pushes and deletions ask of the store, in a project without policies. Each commit is one
+// sync. If a count must rise, check its cost with `npm run bench -- undo --only cost`.
+
+import assert from "node:assert/strict";
+import { setMaxListeners } from "node:events";
+import { test } from "node:test";
+import type { Env } from "@sampan/env";
+import { createSimulatedWorld } from "@sampan/env/simulated";
+import { openEmbeddedStore } from "@sampan/kv/embedded";
+import { createMemoryEngine } from "@sampan/kv/engine/memory";
+import type { Reader, Store } from "@sampan/kv/txn";
+import { computeDigest } from "@sampan/oci/model";
+import { createMemoryBlobs } from "./blobs/memory.ts";
+import { overriding } from "./blobs/overriding.ts";
+import { manifestOf, ociManifest } from "./distribution/testing/registry-world.ts";
+import { install } from "./features/system/installation.store.ts";
+import { createRegistry } from "./registry.ts";
+
+const noCounts = { gets: 0, scans: 0, rows: 0, writes: 0, commits: 0 };
+
+function counting(store: Store, counts: typeof noCounts): Store {
+  function add<T>(name: keyof typeof counts, amount: number, result: T): T {
+    counts[name] += amount;
+    return result;
+  }
+  const readsOf = (reader: Reader): Omit<Reader, "startTs"> => ({
+    get: (key) => add("gets", 1, reader.get(key)),
+    getMany: (keys) => add("gets", keys.length, reader.getMany(keys)),
+    scan: (...what) =>
+      add("scans", 1, reader.scan(...what)).then((rows) => add("rows", rows.length, rows)),
+  });
+  return overriding(store, {
+    snapshot: (at) => store.snapshot(at).then((reader) => overriding(reader, readsOf(reader))),
+    async transact(body) {
+      const outcome = await store.transact((inner) =>
+        body(
+          overriding(inner, {
+            ...readsOf(inner),
+            put: (key, value) => add("writes", 1, inner.put(key, value)),
+            delete: (key) => add("writes", 1, inner.delete(key)),
+          }),
+        ),
+      );
+      return add(
+        "commits",
+        outcome.type === "committed" && outcome.commitTs !== null ? 1 : 0,
+        outcome,
+      );
+    },
+  });
+}
+
+async function createScene(env: Env, signal: AbortSignal) {
+  const counts = { ...noCounts };
+  const store = counting(
+    await openEmbeddedStore(env, { engine: createMemoryEngine(env, {}) }, {}),
+    counts,
+  );
+  assert.ok(
+    (
+      await install(store, {
+        adminPasswordHash: "none",
+        nowMs: env.clock.now(),
+        trash: { retentionMs: null },
+      })
+    ).ok,
+  );
+  const times = { uploadExpiryMs: 3_600_000, graceMs: 3_600_000 };
+  const { distribution, run } = createRegistry(
+    env,
+    { store, blobs: createMemoryBlobs(env) },
+    { ...times, version: "1", externalUrl: null, auth: "none", instance: "a", hashWorkers: 0 },
+  );
+  async function send(method: string, target: string, bytes: Buffer = Buffer.alloc(0)) {
+    const [path = "", query = ""] = `/v2/library/app/${target}`.split("?");
+    const reply = await distribution.answer(distribution.match(method, path), {
+      method,
+      path,
+      query,
+      origin: "",
+      clientAddress: null,
+      headers: { "content-type": ociManifest },
+      body: { bytes: bytes.length, drain: async (take) => void (await take(bytes)) },
+    });
+    return reply.status;
+  }
+  return {
+    send,
+    pass: (ms: number) => env.clock.sleep(ms),
+    startBackground: () => void run(signal),
+    async push(tag: string, layer = Buffer.from(`layer of ${tag}`)) {
+      const config = Buffer.from(JSON.stringify({ tag }));
+      for (const blob of [config, layer])
+        await send("POST", `blobs/uploads/?digest=${computeDigest(blob)}`, blob);
+      const manifest = manifestOf(config, [layer]);
+      assert.equal(await send("PUT", `manifests/${tag}`, manifest), 201);
+      return {
+        remove: async () =>
+          assert.equal(await send("DELETE", `manifests/${computeDigest(manifest)}`), 202),
+      };
+    },
+    async count(work: () => Promise<unknown>) {
+      Object.assign(counts, noCounts);
+      await work();
+      return { ...counts };
+    },
+  };
+}
+
+function check(
+  name: string,
+  body: (scene: Awaited<ReturnType<typeof createScene>>) => Promise<void>,
+) {
+  test(name, async () => {
+    const world = createSimulatedWorld(1);
+    const end = new AbortController();
+    setMaxListeners(0, end.signal);
+    await world.drive(
+      createScene(world.env, end.signal)
+        .then(body)
+        .finally(() => end.abort()),
+    );
+  });
+}
+
+check("a push and a deletion read and write a fixed number of keys", async ({ push, count }) => {
+  const image = await push("v1");
+  assert.deepEqual(
+    [await count(() => push("v2")), await count(image.remove)],
+    [
+      { gets: 31, scans: 2, rows: 0, writes: 28, commits: 5 },
+      { gets: 28, scans: 17, rows: 2, writes: 29, commits: 1 },
+    ],
+  );
+});
+
+check(
+  "a shared layer adds no commit, and goes with its last images",
+  async ({ push, count, send }) => {
+    const layer = Buffer.from("shared");
+    const [first, second, third] = [
+      await push("v1", layer),
+      await push("v2", layer),
+      await push("v3", layer),
+    ];
+    assert.equal((await count(first.remove)).commits, 1);
+    assert.equal(await send("HEAD", `blobs/${computeDigest(layer)}`), 200);
+    await Promise.all([second.remove(), third.remove()]);
+    assert.equal(await send("HEAD", `blobs/${computeDigest(layer)}`), 404);
+  },
+);
+
+check(
+  "the event consumers share one commit after a push",
+  async ({ push, count, pass, startBackground }) => {
+    startBackground();
+    await pass(10_000);
+    await push("v1");
+    // The others log the event, request a count of the project's usage, and store it.
+    assert.equal((await count(() => pass(5_000))).commits, 4);
+  },
+);
+
+check(
+  "an idle registry does not reread what was deleted",
+  async ({ push, count, pass, startBackground }) => {
+    // Their links fill whole pages of the collector's queue. It would reread a last, partial page.
+  const images = 224;
+    for (let index = 0; index < images; index += 1) await (await push(`v${index}`)).remove();
+    startBackground();
+    await pass(70_000);
+    const { rows } = await count(() => pass(30_000));
+    // One page of keys shows that the recycle bin is large.
+    assert.ok(rows < 2 * images, `${rows} rows`);
+  },
+);
