@@ -115,6 +115,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   tidb           sysbench and an aggregate through TiDB, compared with unistore (needs sysbench, TiDB)
   trust          manifest GETs with the signature gate on and off
   undo           manifest GETs and small pushes compared with 0.2.0; restoring 10,000 artifacts
+                 (--only cost: CPU time of pushes and deletions, beside 0.1.0)
 
   --peers a,b  also measure these programs, in the same rounds
   --rounds N   number of rounds; the results are medians (3)

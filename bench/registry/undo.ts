@@ -19,6 +19,7 @@ import { createPolicy, oneRepositoryOf, ruleOf } from "./retention.ts";
 import { contender, seedOnce, withClient } from "./seeded-registry.ts";
 import { repository, storeWorks } from "./stores.ts";
 import type { Work } from "./works.ts";
+import { compareWriteCost } from "./write-cost.ts";
 
 const release = "0.2.0";
 const secondsTarget = 60;
@@ -30,6 +31,7 @@ export async function benchUndo(options: BenchOptions): Promise<Row[]> {
   const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
   try {
     const rows = await compareWithRelease(directory, options);
+    if ("cost".includes(options.only)) rows.push(...(await compareWriteCost(directory, options)));
     if ("restore".includes(options.only))
       rows.push(...(await measureRestore(directory, options.artifacts)));
     return rows;

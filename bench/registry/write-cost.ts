@@ -1,0 +1,98 @@
+// Measures the CPU time of small pushes and of deletions, with the background work that follows them,
+// beside the first release. That release has no scanning, tag history or recycle bin.
+
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { prepareReleasedNodes, releasedProgram } from "#clients/swarm/released";
+import { createSampan, sampanProgram } from "../contenders/sampan.ts";
+import { type Running, untilQuiet } from "../harness/process.ts";
+import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
+import { digestOf } from "./push.ts";
+import { type Client, callApi, eachAtOnce } from "./requests.ts";
+import { withClient } from "./seeded-registry.ts";
+import { pushSmallImage, smallImage } from "./small-images.ts";
+
+const release = "0.1.0";
+/** A round pushes twice as many. It deletes one half one by one, and the other with its repository. */
+const images = 1_000;
+/** The registries take turns, so that a change in the machine's speed affects both. */
+const imagesPerTurn = 100;
+const clientsCount = 8;
+const settleMs = 3_000;
+const idleSeconds = 60;
+
+export async function compareWriteCost(
+  directory: string,
+  { rounds }: BenchOptions,
+): Promise<Row[]> {
+  const missing = await prepareReleasedNodes(release);
+  if (missing !== null) throw new BenchRefusal(missing);
+  const servers: Running[] = [];
+  const measured = new Map<string, number[][]>();
+
+  async function measure(work: string, count: number, run: () => Promise<unknown>): Promise<void> {
+    const before = servers.map((server) => server.cpuSeconds());
+    await run();
+    const spent = servers.map((server, at) => server.cpuSeconds() - (before[at] ?? 0));
+    measured.set(work, [...(measured.get(work) ?? []), spent.map((each) => (each * 1000) / count)]);
+  }
+
+  async function inTurns(count: number, send: (client: Client, index: number) => Promise<unknown>) {
+    for (let done = 0; done < count; done += imagesPerTurn) {
+      const turn = Math.min(imagesPerTurn, count - done);
+      for (const server of servers) {
+        await withClient(server, (client) =>
+          eachAtOnce(turn, clientsCount, (at) => send(client, done + at)),
+        );
+      }
+    }
+    await Promise.all(servers.map((server) => untilQuiet(server, settleMs)));
+  }
+
+  try {
+    const settings = { SAMPAN_SUPERNODE_LISTEN: "off", SAMPAN_ADVISORY_FEED: "off" };
+    for (const [at, program] of [sampanProgram, releasedProgram(release)].entries()) {
+      servers.push(
+        await createSampan("none", settings, program).start(join(directory, `cost-${at}`)),
+      );
+    }
+    for (let round = 0; round < rounds; round += 1) {
+      console.error(`cost: round ${round + 1} of ${rounds}`);
+      const imageOf = (index: number) => smallImage(`${round} ${index}`);
+      const pathOf = (index: number) => `${index < images ? "single" : "whole"}-${round}`;
+      await measure("push of two small blobs and a manifest", 2 * images, () =>
+        inTurns(2 * images, (client, at) =>
+          pushSmallImage(client, `library/${pathOf(at)}`, [`v${at}`], imageOf(at)),
+        ),
+      );
+      await measure("deletion of an image", images, () =>
+        inTurns(images, (client, at) =>
+          client.send(
+            "DELETE",
+            `/v2/library/${pathOf(at)}/manifests/${digestOf(imageOf(at).manifest)}`,
+          ),
+        ),
+      );
+      await measure("deletion of a repository, per image", images, () =>
+        inTurns(1, (client) =>
+          callApi(client, "DELETE", `projects/library/repositories/${pathOf(images)}`),
+        ),
+      );
+    }
+    for (const minute of ["first", "second", "third"]) {
+      await measure(`${minute} idle minute afterwards, per second`, idleSeconds, () =>
+        setTimeout(idleSeconds * 1000),
+      );
+    }
+  } finally {
+    await Promise.all(servers.map((server) => server.stop()));
+  }
+  return [...measured].map(([work, all]) => {
+    const figuresOf = (at: number) => all.map((figures) => figures[at] ?? Number.NaN);
+    const what = { work: `cost: ${work}`, unit: "CPU ms", better: "less", bar: 1 } as const;
+    return row({ ...what, rounds: all.length }, figuresOf(0), {
+      name: release,
+      figures: figuresOf(1),
+    });
+  });
+}
