@@ -6,10 +6,9 @@
 // Files are opened with O_APPEND, so a second writer can never replace stored bytes. `commit` seals
 // a file, and writers check the seal and the length before each append (file-upload.ts).
 
-import fs, { constants } from "node:fs";
+import { constants } from "node:fs";
 import { type FileHandle, mkdir, open, readdir, stat, statfs, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { promisify } from "node:util";
 import { type Env, errorCode } from "@sampan/env";
 import type {
   BlobBody,
@@ -19,6 +18,7 @@ import type {
   BlobStore,
   BlobUpload,
 } from "./blobs.ts";
+import { type DescriptorCalls, descriptorCallsFor, syncDirectory } from "./descriptors.ts";
 import { absentAsNull, explained } from "./file-errors.ts";
 import { FileRemoval } from "./file-removal.ts";
 import { FileUpload } from "./file-upload.ts";
@@ -30,14 +30,6 @@ const directFlags = appendFlags | constants.O_DIRECT;
 const fileMode = 0o640;
 /** The sticky bit marks a committed file. It has no other effect on a regular file. */
 const sealBit = 0o1000;
-
-/** A small upload is mostly such calls, and those of a `FileHandle` allocate far more. */
-const descriptors = {
-  open: promisify(fs.open),
-  stat: promisify(fs.fstat),
-  sync: promisify(fs.fsync),
-  close: promisify(fs.close),
-};
 
 export interface FilesystemBlobsOptions {
   /** Created with the first blob if it is missing. Its parent directory must exist. */
@@ -55,35 +47,42 @@ export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions)
   const writeBacks = { running: 0 };
   const directWrites = { running: 0 };
   const removal = new FileRemoval(env);
+  let knownCalls: DescriptorCalls | undefined;
 
   /** Only a well-formed location becomes a path. Any other comes from a corrupt record. */
   function pathOf(location: BlobLocation): string {
     return join(directory, checkBlobLocation(location));
   }
 
-  async function syncNames(location: BlobLocation): Promise<void> {
+  async function syncNames(calls: DescriptorCalls, location: BlobLocation): Promise<void> {
     const shard = blobShard(location);
-    await syncDirectory(join(directory, shard));
+    await syncDirectory(calls, join(directory, shard));
     if (durableShards.has(shard)) return;
-    await syncDirectory(directory);
-    if (durableShards.size === 0) await syncDirectory(dirname(directory));
+    await syncDirectory(calls, directory);
+    if (durableShards.size === 0) await syncDirectory(calls, dirname(directory));
     durableShards.add(shard);
   }
 
-  function upload(location: BlobLocation, file: FileHandle, bytes: number): BlobUpload {
+  async function upload(
+    location: BlobLocation,
+    file: FileHandle,
+    isNew: boolean,
+  ): Promise<BlobUpload> {
+    knownCalls ??= await descriptorCallsFor(directory);
+    const calls = knownCalls;
     const path = pathOf(location);
     let mode = fileMode;
     return new FileUpload({
       location,
       file,
       openDirect: () => open(path, directFlags),
-      bytes,
+      bytes: isNew ? 0 : (await calls.stat(file.fd)).size,
       pageCacheBytes,
       writeBacks,
       directWrites,
-      syncNames,
+      syncNames: () => syncNames(calls, location),
       async inspect() {
-        const found = await descriptors.stat(file.fd);
+        const found = await calls.stat(file.fd);
         mode = found.mode;
         return { bytes: found.size, isSealed: (mode & sealBit) !== 0 };
       },
@@ -95,7 +94,7 @@ export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions)
     const path = pathOf(location);
     return await explained(`create blob ${location}`, async () => {
       const file = await openNew(path, directory);
-      return upload(location, file, 0);
+      return upload(location, file, true);
     });
   }
 
@@ -107,9 +106,7 @@ export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions)
       const path = pathOf(location);
       return await explained(`open blob ${location}`, async () => {
         const file = await absentAsNull(open(path, appendFlags));
-        if (file === null) return null;
-        const { size } = await descriptors.stat(file.fd);
-        return upload(location, file, size);
+        return file && upload(location, file, false);
       });
     },
 
@@ -186,15 +183,6 @@ async function makeDirectory(path: string): Promise<void> {
     await mkdir(path, { mode: 0o750 });
   } catch (error) {
     if (errorCode(error) !== "EEXIST") throw error;
-  }
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const fd = await descriptors.open(path, constants.O_RDONLY | constants.O_DIRECTORY);
-  try {
-    await descriptors.sync(fd);
-  } finally {
-    await descriptors.close(fd);
   }
 }
 

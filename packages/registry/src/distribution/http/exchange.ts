@@ -132,7 +132,10 @@ export class Exchange implements DistributionRequest, RequestBody {
         resolve();
       });
       request.on("error", (error) => fail(this.#gone(error)));
-      request.on("close", () => fail(this.#gone(undefined)));
+      request.on("close", () => {
+        // Every request closes, and an error's stack trace is expensive.
+        if (!request.readableEnded) fail(this.#gone(undefined));
+      });
     });
   }
 
