@@ -129,7 +129,7 @@ check("a push and a deletion read and write a fixed number of keys", async ({ pu
     [await count(() => push("v2")), await count(image.remove)],
     [
       { gets: 31, scans: 2, rows: 0, writes: 28, commits: 5 },
-      { gets: 28, scans: 17, rows: 2, writes: 29, commits: 1 },
+      { gets: 26, scans: 17, rows: 2, writes: 29, commits: 1 },
     ],
   );
 });
@@ -165,7 +165,7 @@ check(
   "an idle registry does not reread what was deleted",
   async ({ push, count, pass, startBackground }) => {
     // Their links fill whole pages of the collector's queue. It would reread a last, partial page.
-  const images = 224;
+    const images = 224;
     for (let index = 0; index < images; index += 1) await (await push(`v${index}`)).remove();
     startBackground();
     await pass(70_000);

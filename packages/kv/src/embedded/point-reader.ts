@@ -71,6 +71,8 @@ export class PointReader {
 }
 
 function isVersionOfSameKey(a: Buffer, b: Buffer): boolean {
-  const end = a.length - timestampBytes;
-  return a.length === b.length && a.compare(b, 0, end, 0, end) === 0;
+  if (a.length !== b.length) return false;
+  // Neighbouring keys differ near their ends, so this is faster than a call to `compare`.
+  for (let at = a.length - timestampBytes - 1; at >= 0; at--) if (a[at] !== b[at]) return false;
+  return true;
 }

@@ -87,20 +87,20 @@ export class OpenTransaction<Begun extends Start<StoredView>> implements Transac
     this.#use();
     checkKey(key);
     const own = this.writes.get(key);
-    if (own === null) return this.#start.view.get(key);
+    if (own === null) return await this.#start.view.get(key);
     return own.type === "put" ? own.value : null;
   }
 
   async getMany(keys: readonly Key[]): Promise<(Uint8Array | null)[]> {
     this.#use();
     checkReadKeys(keys);
-    return getManyOver(this.#start.view, this.writes, keys);
+    return await getManyOver(this.#start.view, this.writes, keys);
   }
 
   async scan(range: Range, options: ScanOptions): Promise<Entry[]> {
     this.#use();
     checkScan(range, options);
-    return scanOver(this.#start.view, this.writes, range, options);
+    return await scanOver(this.#start.view, this.writes, range, options);
   }
 
   put(key: Key, value: Uint8Array): void {

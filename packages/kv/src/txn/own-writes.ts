@@ -14,7 +14,7 @@ export async function getManyOver(
   writes: WriteBuffer,
   keys: readonly Key[],
 ): Promise<(Uint8Array | null)[]> {
-  if (writes.count === 0) return stored.getMany(keys);
+  if (writes.count === 0) return await stored.getMany(keys);
   const own = keys.map((key) => writes.get(key));
   const others = await stored.getMany(keys.filter((_, index) => own[index] === null));
   let next = 0;
@@ -30,7 +30,7 @@ export async function scanOver(
   range: Range,
   options: ScanOptions,
 ): Promise<Entry[]> {
-  if (!writes.hasAnyIn(range)) return stored.scan(range, options);
+  if (!writes.hasAnyIn(range)) return await stored.scan(range, options);
   const limit = writes.storeLimit(range, options.limit);
   return writes.overlay(await stored.scan(range, { ...options, limit }), range, options);
 }

@@ -184,9 +184,10 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
   const { digest, role, formerSubject, done } = task;
   const of = { repository, digest };
   const indexed = indexKey(byDigest(entry, digest), entry.id);
-  const keys = [indexed, manifestKey(repository, digest), outlineKey(digest)];
-  const [copied, link, value = null] = await transaction.getMany(keys);
-  if (copied !== null || link === null || value === null) return 0;
+  const known = role === "root" ? walker.root : undefined;
+  const checked = known ? [] : [indexed, manifestKey(repository, digest)];
+  const [value, copied, link] = await transaction.getMany([outlineKey(digest), ...checked]);
+  if (!value || copied || link === null) return 0;
   const outline = decodeOutline(value);
   if (done < outline.children.length) {
     walk.tasks.push({ ...task, done: done + page });
@@ -201,7 +202,7 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
     return 0;
   }
   const [manifest, blobs, sbom, scan] = await Promise.all([
-    (role === "root" && walker.root) || readTrashManifest(transaction, of),
+    known ?? readTrashManifest(transaction, of),
     heldBlobs(transaction, of, outline),
     findSbomRecord(transaction, of),
     transaction.get(scanKey("record", of)),
