@@ -21,8 +21,15 @@ import { type RegistryWorld, startRegistryWorld } from "./registry-world.ts";
 const password = "Readme-password-1";
 const image = randomImage(seededRandom(1), { layers: 1, layerBytes: 1_000 });
 
-/** test/clients/package runs the first three. The others build the clone that this test runs in. */
-const npmLines = [
+const { version } = JSON.parse(
+  await readFile(new URL("../../package.json", import.meta.url), "utf8"),
+);
+
+/** The release and package suites install Sampan. The last two lines build this clone. */
+const installLines = [
+  `tar -xzf sampan-${version}-linux-x64.tar.gz`,
+  `export PATH="$PWD/sampan-${version}-linux-x64/bin:$PATH"`,
+  `npm install -g ./sampan-${version}.tgz`,
   "npm pack",
   "npm install -g ./sampan-*.tgz",
   "npm uninstall -g sampan",
@@ -123,7 +130,7 @@ test("the commands of the get-started pages and the README work as written", asy
   const outputOf = (start: string) =>
     [...outputs].find(([line]) => line.startsWith(start))?.[1] ?? "";
   for (const line of await readCommands()) {
-    if (npmLines.includes(line)) continue;
+    if (installLines.includes(line)) continue;
     const local = line
       .replaceAll("127.0.0.1:8080", registry)
       .replaceAll("127.0.0.1:8002", supernode)

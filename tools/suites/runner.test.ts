@@ -115,6 +115,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
   deepEqual(
     missing.map(({ name }) => name),
     [
+      "slow-tests-on-release",
       "image",
       "kubernetes",
       "tidb-sql",

@@ -68,6 +68,23 @@ const suites = [
     alone: true,
   },
   { name: "released-cluster", command: `npm test -- ${releasedClusterTest}`, alone: true },
+  // On the release's Node and RocksDB. It installs the toolchain, and is skipped without micromamba.
+  {
+    name: "test-on-release",
+    command: "npm test -- --release",
+    ci: "packages/rocksdb/ packages/kv/ roles/kv.test e2e/readme",
+    soak: "",
+    alone: true,
+  },
+  {
+    name: "slow-tests-on-release",
+    command: "npm test -- --release --slow",
+    soak: "",
+    soakOnly: true,
+    alone: true,
+  },
+  // Builds the release, and pushes and pulls with it in a root that has no Node, also through an agent.
+  { name: "release", command: "npm run --silent clients -- release", ci: "--short", soak: "" },
   // Builds the container image, and runs it with podman and Docker Compose.
   { name: "image", command: "npm run --silent clients -- image", soak: "", soakOnly: true },
   // Installs the Helm chart on a cluster with two nodes. Skipped without root, cgroup v1 or micromamba.
