@@ -26,7 +26,10 @@ export async function checkSboms({ files, folder, unpacked }: ReleaseUnderTest):
     return purls.map(decodeURIComponent);
   };
   const catalogers = "--override-default-catalogers=javascript-package-cataloger,dpkg-db-cataloger";
-  const scan = (source: string) => syft("scan", source, catalogers, "--select-catalogers=-file");
+  // Some libraries ship the package.json of their benchmarks and tests, which is no installed package.
+  const excluded = ["--exclude=**/bench*/package.json", "--exclude=**/test/**"];
+  const scan = (source: string) =>
+    syft("scan", source, catalogers, "--select-catalogers=-file", ...excluded);
   const inArchive = await scan(`dir:${unpacked}`);
   ok(
     inArchive.some((purl) => purl.startsWith("pkg:npm/fastify@")),
