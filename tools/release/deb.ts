@@ -38,6 +38,7 @@ export function buildDeb(release: Release): void {
     stageContents(release, folder);
     stageControl(release, folder);
     run("chmod", ["-R", "u=rwX,go=rX", folder]);
+    for (const file of filesBelow(join(folder, "usr/lib/sampan/lib"))) chmodSync(file, 0o644);
     for (const name of scripts) chmodSync(join(folder, "DEBIAN", name), 0o755);
     // Settings may hold secrets, and systemd reads them as root.
     for (const path of conffiles) chmodSync(join(folder, path), 0o600);
@@ -62,6 +63,10 @@ function stageContents({ root, staged }: Release, folder: string): void {
       title + examples.map((line) => `#${line}\n`).join(""),
     );
   }
+  write(
+    join(folder, "usr/share/lintian/overrides/sampan"),
+    read("deploy/debian/lintian-overrides"),
+  );
   const docs = join(folder, "usr/share/doc/sampan");
   write(join(docs, "copyright"), read("deploy/debian/copyright"));
   write(join(docs, "changelog.gz"), gzipSync(read("CHANGELOG.md"), { level: 9 }));
