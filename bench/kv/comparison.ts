@@ -73,10 +73,12 @@ export async function compareKv(comparison: KvComparison, options: BenchOptions)
     for (const server of running) await program.fill(server);
     const puts = await measure(["put"], "");
     const readsAfter = await measure(comparison.reads, " after the puts");
-    const updates = await measure(["read-modify-write"], "");
     await stop();
     await start();
-    return [...puts, ...updates, ...readsAfter, ...(await measure(comparison.reads, ""))];
+    const reads = await measure(comparison.reads, "");
+    // This comes last, because it begins with a read, and its writes would slow etcd's other reads.
+    const updates = await measure(["read-modify-write"], "");
+    return [...puts, ...updates, ...readsAfter, ...reads];
   } finally {
     await stop();
     rmSync(directory, { recursive: true, force: true });
