@@ -40,18 +40,20 @@ export interface Login {
 }
 
 /**
- * Returns the credentials from the environment, or else the saved login. SAMPAN_PASSWORD is meant for
+ * Returns the saved login, or else the credentials from the environment. SAMPAN_PASSWORD is meant for
  * SAMPAN_URL, so a registry with another scheme, host or port never gets it.
  */
 export async function credentialsFor(
   terminal: Terminal,
   location: Location,
 ): Promise<Credentials | null> {
+  const saved = await findLogin(terminal, { ...location, defaultHelper: "always" });
+  if (saved !== null) return saved;
   const { environment } = terminal;
   const url = withScheme(environment["SAMPAN_URL"]?.trim() ?? "", lastServer(environment));
   const isMeant = URL.parse(url)?.origin === location.registry.origin;
   const given = isMeant ? await environmentPassword(terminal) : null;
-  if (given === null) return await findLogin(terminal, { ...location, defaultHelper: "always" });
+  if (given === null) return null;
   return { username: environment["SAMPAN_USER"]?.trim() || "admin", password: given.password };
 }
 

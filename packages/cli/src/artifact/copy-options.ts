@@ -52,8 +52,9 @@ function parseJobs(text: string): number {
 }
 
 const help = `
-SAMPAN_USER and SAMPAN_PASSWORD are used only for the registry at SAMPAN_URL.
-Other credentials are read from $REGISTRY_AUTH_FILE, containers/auth.json and
+Without a saved login, the registry at SAMPAN_URL gets SAMPAN_USER and
+SAMPAN_PASSWORD.
+Saved logins are read from $REGISTRY_AUTH_FILE, containers/auth.json and
 ~/.docker/config.json, including their credential helpers. Localhost is
 contacted without TLS unless a certificate option is given. Without a
 cert-dir option, certificates are read from HOST[:PORT] in the certs.d

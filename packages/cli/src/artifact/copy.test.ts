@@ -157,13 +157,14 @@ test("SAMPAN_PASSWORD goes only to the registry at SAMPAN_URL", async (context) 
   const own = await source(context, empty, basic("alice:secret"));
   const other = await startScriptedServer(context, () => challenge);
   const open = await target(context);
-  const copyTo = (to: ScriptedServer, SAMPAN_URL: string) =>
+  const copyTo = (to: ScriptedServer, SAMPAN_URL: string, more = {}) =>
     run([`${hostOf(own)}/a:1.0`, `${hostOf(to)}/b`], {
       environment: {
         HOME: "/nonexistent",
         SAMPAN_URL,
         SAMPAN_USER: "alice",
         SAMPAN_PASSWORD: "secret",
+        ...more,
       },
     });
   const gotLogin = ({ asked }: ScriptedServer) =>
@@ -176,4 +177,12 @@ test("SAMPAN_PASSWORD goes only to the registry at SAMPAN_URL", async (context) 
   for (const url of [own.url, hostOf(own)]) assert.equal((await copyTo(open, url)).code, 0);
   assert.equal((await copyTo(other, own.url)).code, 1);
   assert.ok(other.asked.length > 0 && !gotLogin(other));
+
+  const folder = await mkdtemp(join(tmpdir(), "sampan-login-"));
+  context.after(() => rm(folder, { recursive: true }));
+  const REGISTRY_AUTH_FILE = join(folder, "auth.json");
+  const auths = { [hostOf(own)]: { auth: btoa("alice:secret") } };
+  await writeFile(REGISTRY_AUTH_FILE, JSON.stringify({ auths }));
+  const withSaved = await copyTo(open, own.url, { REGISTRY_AUTH_FILE, SAMPAN_USER: "admin" });
+  assert.equal(withSaved.code, 0, "a saved login comes first, as in 0.2.0");
 });
