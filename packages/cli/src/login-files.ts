@@ -2,10 +2,10 @@
 // containers-auth.json(5) have the same format.
 
 import { mkdir, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
-import { homedir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { errorCode, errorMessage } from "@sampan/env";
 import { CommandFailure } from "./failure.ts";
+import { homeDirectory } from "./home.ts";
 import { parseJsonObject, readSmallFile } from "./input.ts";
 import type { Terminal } from "./terminal.ts";
 
@@ -38,7 +38,7 @@ export function loginPaths(environment: Terminal["environment"]): LoginPath[] {
   const podman = runtime
     ? join(runtime, "containers")
     : join("/run/containers", `${process.getuid?.() ?? 0}`);
-  const home = environment["HOME"] || homedir();
+  const home = homeDirectory(environment);
   const config = environment["XDG_CONFIG_HOME"] || join(home, ".config");
   const docker = environment["DOCKER_CONFIG"] || join(home, ".docker");
   return [

@@ -20,6 +20,7 @@ export async function checkInRoot({ archive }: ReleaseUnderTest, root: string): 
     PATH: "/usr/sbin:/usr/bin:/sbin:/bin",
     SAMPAN_ADVISORY_FEED: "off",
     SAMPAN_ADMIN_PASSWORD: password,
+    SAMPAN_URL: `http://${registry}`,
   };
   const shell = { program: "unshare", home: root, environment };
   const asUser = inRoot(root, { uid: nobody });
@@ -70,6 +71,7 @@ export async function checkInRoot({ archive }: ReleaseUnderTest, root: string): 
       `docker://${registry}/library/app:v1`,
     );
     await pull(registry, "direct");
+    match(await command(sampan, "project", "list"), /library/);
     ok(up.output().includes(`'${sampan}' project create`), up.output());
 
     const token = /join_\S+/.exec(await command(sampan, "supernode", "token", ...data))?.[0] ?? "";

@@ -1,9 +1,9 @@
 // Chooses each role's default data directory. In a clone of the repository it is inside the clone,
 // so that a trial leaves no files elsewhere. An installed copy follows the XDG specification.
 
-import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { cloneDirectory } from "../clone.ts";
+import { homeDirectory } from "../home.ts";
 import type { Terminal } from "../terminal.ts";
 
 export interface DataPath {
@@ -57,6 +57,6 @@ function pathFor(
   }
   const named = environment["XDG_DATA_HOME"] ?? "";
   // The XDG Base Directory Specification requires ignoring a relative path.
-  const home = isAbsolute(named) ? named : join(homedir(), ".local", "share");
+  const home = isAbsolute(named) ? named : join(homeDirectory(environment), ".local", "share");
   return { path: join(home, names.installed), create: "parents" };
 }

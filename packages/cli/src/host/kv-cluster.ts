@@ -18,6 +18,7 @@ import { expectParsed, numberOf } from "../input.ts";
 import { readRules } from "../kv/rules.ts";
 import { addStores, readVoters, storeIds } from "../kv/stores.ts";
 import { printTable } from "../output.ts";
+import { programName } from "../program-name.ts";
 import type { Terminal } from "../terminal.ts";
 import { clusterDataPath } from "./data-path.ts";
 import {
@@ -106,7 +107,10 @@ async function runCluster(terminal: Terminal, options: UpOptions): Promise<void>
     const most = Math.min(sites.replicas, stores.length - failures.length);
     const copies = votersToAwait(most, await readRules(terminal, { pd }));
     await untilReplicated(terminal, { pd, copies }, signal);
-    if (!signal.aborted) terminal.out(welcome(parts, { pdListen: options.pdListen, directory }));
+    if (!signal.aborted)
+      terminal.out(
+        welcome(programName(terminal), parts, { pdListen: options.pdListen, directory }),
+      );
     const running = parts.map((part) => part.supervise(signal));
     await Promise.all(running);
   } finally {
@@ -228,6 +232,7 @@ async function untilReplicated(
 }
 
 function welcome(
+  program: string,
   parts: readonly ClusterProcess[],
   { directory, pdListen }: { readonly directory: string; readonly pdListen: string },
 ): string {
@@ -252,10 +257,10 @@ The cluster is ready.
 ${lines.join("")}
 Its logs and data are in ${directory}.
 
-  sampan kv put hello world${option}
+  ${program} kv put hello world${option}
   kill -9 ${victims.map(({ pid }) => pid).join(" ")}
-  sampan kv get hello${option}
-  sampan kv cluster status${option}
+  ${program} kv get hello${option}
+  ${program} kv cluster status${option}
 
 Commands use only the first PD member by default. To let them fail over, run:
 

@@ -2,11 +2,11 @@
 // because daemon.json alone determines neither its image store nor its command-line settings.
 
 import { execFile } from "node:child_process";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { errorMessage } from "@sampan/env";
 import { CommandFailure } from "../failure.ts";
+import { homeDirectory } from "../home.ts";
 import { parseJsonObject } from "../input.ts";
 import { fieldsOf } from "./config-file.ts";
 import type { SetupRequest } from "./container-runtime.ts";
@@ -64,7 +64,7 @@ export function isOnContainerd(info: string): boolean {
 /** Returns the directory that contains certs.d and, by default, daemon.json. */
 export function configFolder({ environment, root }: SetupRequest, rootless: boolean): string {
   if (!rootless) return join(root, "etc/docker");
-  const home = environment["HOME"] || homedir();
+  const home = homeDirectory(environment);
   return join(environment["XDG_CONFIG_HOME"] || join(home, ".config"), "docker");
 }
 

@@ -3,9 +3,9 @@
 // wildcards, so a registry is skipped if any other table applies to it.
 
 import { existsSync } from "node:fs";
-import { homedir } from "node:os";
 import { basename, join } from "node:path";
 import { CommandFailure } from "../failure.ts";
+import { homeDirectory } from "../home.ts";
 import type { ContainerRuntime, SetupRequest } from "./container-runtime.ts";
 import {
   dropInsOf,
@@ -96,7 +96,7 @@ function systemFolder({ root }: SetupRequest): string {
 }
 
 function userFolder({ environment }: SetupRequest): string {
-  return join(environment["HOME"] || homedir(), ".config", "containers");
+  return join(homeDirectory(environment), ".config", "containers");
 }
 
 function dropIn(request: SetupRequest): string {

@@ -2,8 +2,8 @@
 
 import { readFileSync } from "node:fs";
 import { mkdir, rm, writeFile } from "node:fs/promises";
-import { homedir } from "node:os";
 import { dirname, join } from "node:path";
+import { homeDirectory } from "../../home.ts";
 import type { Terminal } from "../../terminal.ts";
 
 type Environment = Terminal["environment"];
@@ -31,6 +31,6 @@ export async function forgetServer(environment: Environment): Promise<void> {
 }
 
 function fileOf(environment: Environment): string {
-  const home = environment["HOME"] || homedir();
+  const home = homeDirectory(environment);
   return join(environment["XDG_CONFIG_HOME"] || join(home, ".config"), "sampan", "login.json");
 }
