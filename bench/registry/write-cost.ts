@@ -1,5 +1,8 @@
 // Measures the CPU time of small pushes and of deletions, with the background work that follows them,
 // beside the first release. That release has no scanning, tag history or recycle bin.
+//
+// The figures leave out what is due only later: the delete phase of garbage collection, and the expiry of
+// the bin's entries. They include a registry's idle CPU time during the other's turns.
 
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
@@ -34,7 +37,9 @@ export async function compareWriteCost(
     const before = servers.map((server) => server.cpuSeconds());
     await run();
     const spent = servers.map((server, at) => server.cpuSeconds() - (before[at] ?? 0));
-    measured.set(work, [...(measured.get(work) ?? []), spent.map((each) => (each * 1000) / count)]);
+    const figures = spent.map((each) => (each * 1000) / count);
+    console.error(`${work}: ${figures.map((ms) => ms.toFixed(2)).join(" against ")} CPU ms`);
+    measured.set(work, [...(measured.get(work) ?? []), figures]);
   }
 
   async function inTurns(count: number, send: (client: Client, index: number) => Promise<unknown>) {
@@ -78,6 +83,12 @@ export async function compareWriteCost(
           callApi(client, "DELETE", `projects/library/repositories/${pathOf(images)}`),
         ),
       );
+      // The count includes the artifacts of a deleted repository until they are removed.
+      const left = await withClient(servers[0] as Running, (client) =>
+        callApi(client, "GET", "security/summary"),
+      );
+      if (left.total_artifact > 0)
+        throw new Error("the repository's deletion outlasted its measurement");
     }
     for (const minute of ["first", "second", "third"]) {
       await measure(`${minute} idle minute afterwards, per second`, idleSeconds, () =>

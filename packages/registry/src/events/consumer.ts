@@ -305,11 +305,11 @@ async function consume(
   if (stored === null || stored >= span.last) return "nothing";
   const rest = slice(span, Math.max(stored, span.after), span.last);
   const wanted = rest.events.filter((event) => consumer.wants(event));
-  if (hasGap(rest)) await consumer.resynchronise?.(transaction);
   let hasWritten = false;
   const watched = onWrite(transaction, () => {
     hasWritten = true;
   });
+  if (hasGap(rest)) await consumer.resynchronise?.(watched);
   if (wanted.length > 0) await consumer.handle(watched, wanted);
   if (wanted.length > 0 && !hasWritten && !hasGap(rest)) return "unchanged";
   putCursor(transaction, consumer.name, span.last);

@@ -83,7 +83,9 @@ export interface ManifestDeletion extends DeletionStep {
   readonly evenImmutable?: boolean;
   /** Runs in the transaction that removes the manifest. */
   readonly onUnlink?: (transaction: Transaction, outline: Outline) => Promise<void>;
-  /** Runs in that transaction if it leaves work to the mark phase of garbage collection. */
+  /** The caller marks the links of many deletions together, which keeps the collector's queue short. */
+  readonly marksLater?: boolean;
+  /** Runs in the deleting transaction if it leaves work to the mark phase of garbage collection. */
   readonly onQueue?: (transaction: Transaction) => Promise<void>;
 }
 
@@ -149,11 +151,10 @@ async function deleteStep(
   if (attempt.isRetry) await transaction.lock(what.met.contested, { hot: true });
   const freed: WorkItem[] = [];
   const heldLinks: LinkItem[] = [];
-  const step = await deleteManifestIn(transaction, what, { freed, heldLinks });
   // A mark conflicts with uploads of the blob, so a retry leaves it to a later transaction.
-  freed.push(
-    ...(attempt.isRetry ? heldLinks : await markHeldLinks(transaction, heldLinks, what.nowMs)),
-  );
+  const released = attempt.isRetry || what.marksLater ? { freed } : { freed, heldLinks };
+  const step = await deleteManifestIn(transaction, what, released);
+  freed.push(...(await markHeldLinks(transaction, heldLinks, what.nowMs)));
   if (freed.length > 0) await what.onQueue?.(transaction);
   addWork(transaction, "freed", {
     atMs: what.nowMs,
@@ -168,8 +169,8 @@ async function deleteStep(
 export interface Released {
   /** The caller must queue these for garbage collection. */
   readonly freed: WorkItem[];
-  /** Links to blobs that the recycle bin holds. The removal of the entry queues the blobs. */
-  readonly heldLinks: LinkItem[];
+  /** If given, it takes the links to blobs that the recycle bin holds, for `markHeldLinks`. */
+  readonly heldLinks?: LinkItem[];
 }
 
 /** Deletes a manifest in the caller's transaction, which may delete several. Appends to `released`. */
@@ -224,7 +225,8 @@ export async function deleteManifestIn(
   const held = await heldBlobs(transaction, what, references);
   await unlinkManifest(transaction, what, { outline: references, held });
   const links = held.map((blob): LinkItem => ({ kind: "link", repository, digest: blob }));
-  if (kept === "held") released.heldLinks.push(...links);
+  // Content that the recycle bin holds is queued when its entry is removed.
+  if (kept === "held") (released.heldLinks ?? released.freed).push(...links);
   else released.freed.push({ kind: "content", digest }, ...links);
   await relistChildren(transaction, repository, references.children);
   await forgetFormerSubjects(transaction, what);

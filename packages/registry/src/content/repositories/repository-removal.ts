@@ -30,7 +30,7 @@ import { decodeJson, encodeJson, isUnreadable } from "../../meta/record-bytes.ts
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { condemnLinksPage } from "../blobs/blob-links.ts";
 import { repositoryDeletionKey, repositoryDeletionsRange } from "../gc/gc-keys.ts";
-import { addWork, type LinkItem, type WorkItem } from "../gc/work-queue.ts";
+import { addWork, type WorkItem } from "../gc/work-queue.ts";
 import { isChild } from "../manifests/artifact-visibility.ts";
 import {
   deleteLeftovers,
@@ -261,25 +261,19 @@ async function deleteManifests(
   const entries = await transaction.scan(range, { limit: page.limit, keysOnly: true });
   const digests = entries.map(({ key }) => digestIn(key));
   const freed: WorkItem[] = [];
-  // These are not queued, because the next phase condemns and queues all links.
-  const heldLinks: LinkItem[] = [];
   for (const digest of digests) {
     const deletion = { ...what, digest, evenImmutable: true, isDependant: true };
     const hasParent = what.leftovers === undefined ? isChild : hasStoredParent;
     const isNeeded = async () =>
       (await hasParent(transaction, deletion)) ||
       (waits && (await hasSubject(transaction, deletion)));
-    const deleted = await deleteManifestIn(
-      transaction,
-      { ...deletion, isNeeded },
-      { freed, heldLinks },
-    );
+    const deleted = await deleteManifestIn(transaction, { ...deletion, isNeeded }, { freed });
     assert(deleted.ok, "a manifest that exists is deleted, whatever its tags");
     if (deleted.value === "more") break;
     if (deleted.value === "needed") hasSkipped = true;
     else hasDeleted = true;
     after = digest;
-    if (freed.length + heldLinks.length >= freedPerStep) break;
+    if (freed.length >= freedPerStep) break;
   }
   // Manifests that share a layer each report its link.
   const items = new Map(freed.map((item) => [`${item.kind} ${item.digest}`, item]));

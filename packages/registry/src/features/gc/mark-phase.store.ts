@@ -96,7 +96,7 @@ export async function markHeldLinks(
   items: readonly LinkItem[],
   nowMs: number,
 ): Promise<readonly LinkItem[]> {
-  if (items.length > heldLinksMax) return items;
+  if (items.length === 0 || items.length > heldLinksMax) return items;
   const marked: LinkItem[] = [];
   const named = await Promise.all(items.map((of) => isNamed(transaction, of)));
   const unused = items.filter((_, index) => !named[index]);

@@ -202,7 +202,7 @@ async function deleteOne(
   };
   const deleted = await deleteManifestUnless(
     store,
-    { ...of, ...origin, isDependant, onUnlink, onQueue },
+    { ...of, ...origin, isDependant, onUnlink, onQueue, marksLater: run.unmarked !== undefined },
     isNeeded,
   );
   if (deleted.ok && deleted.value) {

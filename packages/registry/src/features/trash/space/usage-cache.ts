@@ -33,7 +33,7 @@ export function createUsageCache(env: Env, store: Store, closed: AbortSignal): R
   const bins = new Map<number | null, Cached>();
   const measuring = new Mutex();
 
-  /** Pushes and deletions log an event, and expiry lowers the number of entries. */
+  /** Any event, even a pull, counts as a change. Expiry lowers the number of entries. */
   function readRevision(projectId: number | null): Promise<string> {
     return withSnapshot(store, async (reader) => {
       const { total } = await reader.count(entriesRange(projectId), { skip: 0, limit: 0 });
