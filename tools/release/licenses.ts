@@ -1,16 +1,17 @@
-// Collects the licences of the archive's native components in licenses/.
+// Collects the licences of the archive's components in licenses/.
 
-import { cpSync, existsSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { filesBelow } from "./files.ts";
 import type { Release } from "./release.ts";
-import { platform, type Toolchain } from "./toolchain.ts";
+import { platform, shippedVersions, type Toolchain } from "./toolchain.ts";
 
-const introduction = `Sampan's licence is ../LICENSE. Each npm library states its licence in its folder in
-../lib/sampan/node_modules, and those of the portal are in portal.txt.
+const introduction = `Sampan's licence is ../LICENSE. Each npm library has its licence in its folder in
+../lib/sampan/node_modules, or in npm.txt. Those of the portal are in portal.txt.
 
 The native components are conda-forge's builds. Their recipes, which name the source code, are at
 https://github.com/conda-forge. SQLite is in the public domain; the other licences are in this folder.
+The source of libgcc and libstdcxx is at https://ftp.gnu.org/gnu/gcc/gcc-${shippedVersions["libgcc"]}/.
 `;
 
 export function stageLicenses(
@@ -35,6 +36,12 @@ export function stageLicenses(
     if (texts.length === 0 && name !== "libsqlite") throw new Error(`${name} has no licence file`);
     for (const text of texts) cpSync(text, join(staged, "licenses", name, basename(text)));
   }
+  const standard = readFileSync(
+    join(root, "tools/release/archive-files/standard-licenses.txt"),
+    "utf8",
+  );
+  const libraries = librariesWithoutText(staged).join("\n");
+  writeFileSync(join(staged, "licenses", "npm.txt"), standard.replace("@LIBRARIES@", libraries));
   const rows = components.map(({ name, version, license }) => `${name} ${version}: ${license}\n`);
   writeFileSync(join(staged, "licenses", "README"), `${introduction}\n${rows.join("")}`);
   cpSync(
@@ -42,4 +49,15 @@ export function stageLicenses(
     join(staged, "licenses/portal.txt"),
   );
   cpSync(join(root, "LICENSE"), join(staged, "LICENSE"));
+}
+
+/** Returns a line with the licence and the author of each such npm library. */
+function librariesWithoutText(staged: string): string[] {
+  return filesBelow(join(staged, "lib", "sampan", "node_modules"))
+    .filter((file) => /\/node_modules\/(@[^/]+\/)?[^/]+\/package\.json$/.test(file))
+    .filter((file) => !readdirSync(dirname(file)).some((name) => /licen[cs]e|copying/i.test(name)))
+    .map((file) => {
+      const { name, version, license, author } = JSON.parse(readFileSync(file, "utf8"));
+      return `${name} ${version}: ${license}, by ${author?.name || author || "its contributors"}`;
+    });
 }

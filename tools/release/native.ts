@@ -47,7 +47,8 @@ export function stageNative(
     .map(({ name, version, build, license }) => {
       if (!(name in shippedVersions)) throw new Error(`pin ${name} in tools/release/toolchain.ts`);
       const purl = `pkg:conda/${name}@${version}?build=${build}&channel=conda-forge&subdir=${platform}`;
-      return { name, version, license, purl };
+      // conda-forge labels ICU as MIT, unlike the licence file in its package.
+      return { name, version, license: name === "icu" ? "Unicode-3.0" : license, purl };
     });
 }
 

@@ -1,12 +1,14 @@
 // Installs the release's Node, RocksDB and compiler from conda-forge into the user's cache, and
 // compiles the addon with them.
 
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
+  closeSync,
   cpSync,
   existsSync,
   mkdirSync,
+  openSync,
   readdirSync,
   readFileSync,
   realpathSync,
@@ -85,7 +87,14 @@ export function installToolchain(): Toolchain {
   if (why !== null) throw new Error(why);
   mkdirSync(cacheFolder(), { recursive: true });
   const prefix = realpathSync(cacheFolder());
-  if (!existsSync(join(prefix, "complete"))) install(prefix);
+  // flock locks the open file, so other builds wait until this process closes it or dies.
+  const lock = openSync(`${prefix}.lock`, "w");
+  try {
+    execFileSync("flock", ["0"], { stdio: [lock, "ignore", "inherit"] });
+    if (!existsSync(join(prefix, "complete"))) install(prefix);
+  } finally {
+    closeSync(lock);
+  }
   return {
     prefix,
     node: join(prefix, "libexec", "node", "node"),

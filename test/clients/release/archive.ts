@@ -7,7 +7,7 @@ import { freeAddress } from "@sampan/env/testing/ports";
 import { run, tryRun } from "../command.ts";
 import type { Installation } from "../package/installing.ts";
 import { createShell, finish, start } from "../package/program.ts";
-import { password } from "../package/servers.ts";
+import { checkPushAndPull, password } from "../package/servers.ts";
 import { issueCertificate } from "../registry/authority.ts";
 import { ready, rootFolder } from "../registry/registry-under-test.ts";
 import type { ReleaseUnderTest } from "./release.ts";
@@ -100,5 +100,27 @@ export async function checkTls(release: ReleaseUnderTest): Promise<void> {
     match(await list({ SSL_CERT_FILE: authority }, 0), /library/);
   } finally {
     await server.stop();
+  }
+}
+
+/** Workers cannot share the embedded store, so the archive also runs a store for them. */
+export async function checkWorkers(release: ReleaseUnderTest): Promise<void> {
+  const installed = asInstallation(release);
+  const [pd, status] = [await freeAddress(), await freeAddress()];
+  const ports = [
+    "--pd-listen",
+    pd,
+    "--store-listen",
+    await freeAddress(),
+    "--status-listen",
+    status,
+  ];
+  const shell = await createShell(installed);
+  const store = start(shell, ["kv", "up", ...ports]);
+  try {
+    await store.ready(`http://${status}/readyz`);
+    await checkPushAndPull(installed, { SAMPAN_WORKERS: "2", SAMPAN_STORE: `tikv://${pd}` });
+  } finally {
+    await store.stop();
   }
 }

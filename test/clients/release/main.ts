@@ -6,12 +6,17 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { errorMessage } from "@sampan/env";
-import { interruptions, isInstalled, run } from "../command.ts";
+import { interruptions, isInstalled, run, tryRun } from "../command.ts";
 import { checkScan } from "../package/scan.ts";
-import { checkPushAndPull } from "../package/servers.ts";
 import { rootFolder } from "../registry/registry-under-test.ts";
 import { timed } from "../suite.ts";
-import { asInstallation, checkContents, checkDataExchange, checkTls } from "./archive.ts";
+import {
+  asInstallation,
+  checkContents,
+  checkDataExchange,
+  checkTls,
+  checkWorkers,
+} from "./archive.ts";
 import { checkInRoot } from "./archive-root.ts";
 import { checkDebServices, checkDebTakesOver } from "./deb.ts";
 import type { ReleaseUnderTest } from "./release.ts";
@@ -48,12 +53,13 @@ const checks: readonly Check[] = [
     needsRoot: true,
     run: async (release) => checkInRoot(release, await createRoot(release.folder)),
   },
-  {
-    name: "archive: serves with two workers",
-    run: (release) => checkPushAndPull(asInstallation(release), { SAMPAN_WORKERS: "2" }),
-  },
+  { name: "archive: serves with two workers", run: checkWorkers },
   { name: "archive: scans an image", run: (release) => checkScan(asInstallation(release)) },
-  { name: "archive: trusts the public CAs, and a private one if told to", run: checkTls },
+  {
+    name: "archive: trusts the public CAs, and a private one if told to",
+    short: true,
+    run: checkTls,
+  },
   {
     name: "deb: takes over the user, settings and data of 0.2.0",
     needsRoot: true,
@@ -96,7 +102,10 @@ process.exitCode = score.failed === 0 && !isInterrupted ? 0 : 1;
 
 async function runChecks(): Promise<void> {
   const given = process.env["CLIENTS_RELEASE"];
-  if (!given && !isInstalled("micromamba")) return skip("release: micromamba is not installed");
+  if (!given && !isInstalled("micromamba")) {
+    for (const { name } of selected) skip(`${name}: micromamba is not installed`);
+    return;
+  }
   const files = resolve(given || join(folder, "files"));
   const { version } = JSON.parse(await readFile(join(rootFolder(), "package.json"), "utf8"));
   const archive = join(files, `sampan-${version}-linux-${process.arch}.tar.gz`);
@@ -113,9 +122,11 @@ async function runChecks(): Promise<void> {
     await run("tar", ["-xzf", archive, "--strip-components=1", "-C", unpacked]);
   });
   if (score.failed > 0) return;
+  const canMount =
+    isInstalled("unshare") && (await tryRun("unshare", ["--mount", "true"])).code === 0;
   for (const check of selected) {
     if (isInterrupted) return;
-    if (check.needsRoot && process.getuid?.() !== 0) skip(`${check.name}: needs root`);
+    if (check.needsRoot && !canMount) skip(`${check.name}: needs root and unshare`);
     else await attempt(check.name, () => check.run({ files, archive, unpacked, folder }));
   }
 }
