@@ -8,6 +8,10 @@ import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { overriding } from "../../../blobs/overriding.ts";
 import { commitBlob } from "../../../content/blobs/blob-links.ts";
 import { addWork } from "../../../content/gc/work-queue.ts";
+import {
+  advanceDeletion,
+  queueDeletion,
+} from "../../../content/repositories/repository-removal.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { normalizeTrashSetting } from "../../../core/trash-period.ts";
 import {
@@ -246,4 +250,16 @@ check("an unreadable entry blocks neither eviction nor expiry", async (world) =>
   await world.env.clock.sleep(10_000);
   assert.equal(await world.expire(), 17);
   await world.store.transact(async (at) => putRecord(at, entryKey(oldest), oldest));
+});
+
+check("eviction frees the blobs of a repository whose deletion is unfinished", async (world) => {
+  const { env, store, by, push, upload, listed } = world;
+  // One step deletes 32 of them.
+  for (let at = 0; at < 33; at += 1) await push("library/big", testImage(`${at}`, { layers: [] }));
+  const deletion = { repository: repository("library/big"), ...by() };
+  await store.transact(async (transaction) => queueDeletion(transaction, deletion));
+  assert.equal(value(await advanceDeletion(store, deletion.repository)), "more");
+  await env.clock.sleep(2);
+  await upload(16);
+  assert.ok((await listed()).length >= 5);
 });
