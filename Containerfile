@@ -3,26 +3,23 @@
 #   docker build -f Containerfile -t sampan .
 #   podman build -t sampan .
 #
-# `npm run release` builds this file too, with a BASE and an ARCHIVE of its own.
+# `npm run release` builds this file too, with its own BASE, and its archive in place of the stage `archive`.
 
 # Debian 12 or later.
 ARG BASE=docker.io/library/debian:12-slim
-# A stage or an image with the archive in /release.
-ARG ARCHIVE=build
 # Debian with Node 20.19 or later and npm, and an image with /bin/micromamba. Neither is shipped.
 ARG BUILDER=docker.io/library/node:24-bookworm
 ARG MICROMAMBA=docker.io/mambaorg/micromamba:2.3.2
 
 FROM ${MICROMAMBA} AS micromamba
 
-FROM ${BUILDER} AS build
+FROM ${BUILDER} AS archive
 COPY --from=micromamba /bin/micromamba /usr/local/bin/
 WORKDIR /src
 COPY . .
-RUN npm run release -- archive --output /release
-
-FROM ${ARCHIVE} AS unpacked
-RUN mkdir /sampan && tar -xzf /release/sampan-*-linux-*.tar.gz --strip-components=1 -C /sampan
+RUN npm run release -- archive --output /release \
+ && mkdir /sampan \
+ && tar -xzf /release/sampan-*-linux-*.tar.gz --strip-components=1 -C /sampan
 
 FROM ${BASE}
 # The chart and the compose file run `node`.
@@ -36,7 +33,7 @@ RUN if [ ! -e /etc/ssl/certs/ca-certificates.crt ]; then \
  && useradd --no-log-init --uid 65532 --gid 65532 --home-dir /tmp --shell /usr/sbin/nologin sampan \
  && install -d -o 65532 -g 65532 -m 700 /var/lib/sampan \
  && ln -sf /opt/sampan/bin/sampan /opt/sampan/bin/dfget /opt/sampan/libexec/node /usr/local/bin/
-COPY --from=unpacked /sampan /opt/sampan
+COPY --from=archive /sampan /opt/sampan
 LABEL org.opencontainers.image.title="Sampan" org.opencontainers.image.licenses="Apache-2.0"
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin SAMPAN_DATA=/var/lib/sampan
 USER 65532:65532

@@ -2,7 +2,7 @@
 // Debian's packages, so this needs neither a container engine nor a registry.
 
 import { createHash } from "node:crypto";
-import { mkdirSync, renameSync, statSync } from "node:fs";
+import { chmodSync, mkdirSync, renameSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import type { Release } from "./release.ts";
@@ -27,14 +27,14 @@ export function buildImage(release: Release): void {
     const storage = [`--root=${folder}/storage`, `--runroot=${folder}/run`, "--storage-driver=vfs"];
     const buildah = (...args: string[]) => run("buildah", [...storage, ...args]).trim();
     const timestamp = `--timestamp=${sourceDate(root)}`;
-    const context = join(folder, "empty");
-    mkdirSync(context);
+    const context = join(folder, "context");
+    mkdirSync(join(context, "sampan"), { recursive: true });
+    chmodSync(join(context, "sampan"), 0o755);
+    run("tar", ["-xpzf", archive, "--strip-components=1", "-C", join(context, "sampan")]);
     try {
       const container = buildah("from", "scratch");
       buildah("add", container, base, "/");
       buildah("commit", timestamp, container, "localhost/base");
-      buildah("copy", container, archive, "/release/");
-      buildah("commit", "--rm", container, "localhost/archive");
       buildah(
         "build",
         ...[
@@ -43,7 +43,7 @@ export function buildImage(release: Release): void {
           "--http-proxy=false",
           "--disable-compression=false",
         ],
-        ...["--build-arg=BASE=localhost/base", "--build-arg=ARCHIVE=localhost/archive"],
+        ...["--build-arg=BASE=localhost/base", `--build-context=archive=${context}`],
         ...[timestamp, `--label=org.opencontainers.image.version=${version}`],
         `--file=${join(root, "Containerfile")}`,
         `--tag=oci:${folder}/layout:localhost/sampan:${version}`,
