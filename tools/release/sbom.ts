@@ -2,7 +2,6 @@
 // file itself. The build adds what leaves no metadata: native libraries and the portal's bundle.
 
 import { execFileSync } from "node:child_process";
-import { randomUUID } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { Readable } from "node:stream";
@@ -27,6 +26,7 @@ const products: Readonly<Record<string, string>> = {
   libsqlite: "sqlite:sqlite",
   libuv: "libuv:libuv",
   libzlib: "zlib:zlib",
+  llhttp: "llhttp:llhttp",
   "lz4-c": "lz4_project:lz4",
   nodejs: "nodejs:node.js",
   openssl: "openssl:openssl",
@@ -34,14 +34,14 @@ const products: Readonly<Record<string, string>> = {
   zstd: "facebook:zstandard",
 };
 
-/** Describes the files that are in the output folder. */
+/** Builds and describes the archive and the npm package. The other files are described if they exist. */
 export async function writeSboms(release: Release): Promise<void> {
   const portal = portalLibraries(release.root);
-  const bundled = [...release.components, ...portal];
+  const bundled = [...release.components, ...partsOfNode(release.staged), ...portal];
   const tarOf = (path: string) => [readFileSync(path)];
   const files = [
     { path: release.archive, read: tarOf, added: bundled },
-    { path: release.npmPackage, read: tarOf, added: portal },
+    { path: release.npmPackage, read: tarOf, added: [...portal, ...pinnedLibraries(release.root)] },
     {
       path: debPath(release),
       read: (path: string) => [outputOf("dpkg-deb", "--fsys-tarfile", path)],
@@ -82,12 +82,14 @@ function describe(
   const name = basename(path);
   const hash = sha256Of(path);
   const subject = { repository: "sampan", digest: `sha256:${hash}`, toolVersion: version };
+  // The same file gets the same serial number, as a UUID of version 8.
+  const uuid = hash.replace(/(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
   const createdMs = sourceDate(root) * 1000;
-  const scanned = JSON.parse(
-    writeCycloneDx({ ...subject, uuid: randomUUID(), createdMs }, inventory),
-  );
+  const scanned = JSON.parse(writeCycloneDx({ ...subject, uuid, createdMs }, inventory));
   const found: { "bom-ref": string; purl?: string }[] = scanned.components;
-  const missing = added.filter(({ purl }) => !found.some((each) => each.purl === purl));
+  const missing = [...new Map(added.map((each) => [each.purl, each])).values()].filter(
+    ({ purl }) => !found.some((each) => each.purl === purl),
+  );
   const components = [...found, ...missing.map(componentOf)];
   const component = {
     "bom-ref": name,
@@ -102,12 +104,14 @@ function describe(
     metadata: { ...scanned.metadata, component },
     components,
     dependencies: [{ ref: name, dependsOn: components.map((each) => each["bom-ref"]) }],
-    compositions: undefined,
+    // npm chooses the indirect dependencies when it installs the package.
+    compositions:
+      path === release.npmPackage ? [{ aggregate: "incomplete", dependencies: [name] }] : undefined,
   };
 }
 
 function componentOf({ name, version, license, purl }: NativeComponent) {
-  const product = purl.startsWith("pkg:conda/") ? products[name] : undefined;
+  const product = purl.startsWith("pkg:npm/") ? undefined : products[name];
   const cpe = product && `cpe:2.3:a:${product}:${version}:*:*:*:*:*:*:*`;
   const licenses = license === "" ? undefined : [{ expression: license }];
   return { "bom-ref": purl, type: "library", name, version, purl, cpe, licenses };
@@ -118,9 +122,37 @@ function portalLibraries(root: string): NativeComponent[] {
   const path = join(root, "packages/portal/build/assets/licenses.txt");
   const headings = [...readFileSync(path, "utf8").matchAll(/^## (\S+) - (\d\S*)(?: \((.+)\))?$/gm)];
   if (headings.length === 0) throw new Error(`${path} names no library`);
-  return headings.map(([, name = "", version = "", license = ""]) => {
-    return { name, version, license, purl: `pkg:npm/${name.replace("@", "%40")}@${version}` };
-  });
+  return headings.map(([, name = "", version = "", license]) =>
+    library("npm", name, version, license),
+  );
+}
+
+/** Returns the libraries that are compiled into Node, rather than loaded from lib/. */
+function partsOfNode(staged: string): NativeComponent[] {
+  const printed = outputOf(
+    join(staged, "libexec", "node"),
+    "-p",
+    "JSON.stringify(process.versions)",
+  );
+  const versions: Record<string, string> = JSON.parse(printed.toString());
+  const parts = {
+    npm: ["acorn", "amaro", "undici"],
+    generic: ["ada", "llhttp", "merve", "nbytes", "ncrypto", "simdjson", "simdutf", "uvwasi", "v8"],
+  };
+  return Object.entries(parts).flatMap(([type, names]) =>
+    names.flatMap((name) => (versions[name] ? library(type, name, versions[name]) : [])),
+  );
+}
+
+function pinnedLibraries(root: string): NativeComponent[] {
+  const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+  return Object.entries<string>(dependencies).map(([name, version]) =>
+    library("npm", name, version),
+  );
+}
+
+function library(type: string, name: string, version: string, license = ""): NativeComponent {
+  return { name, version, license, purl: `pkg:${type}/${name.replace("@", "%40")}@${version}` };
 }
 
 function layersOf(image: string): Buffer[] {

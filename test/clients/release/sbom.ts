@@ -38,7 +38,11 @@ export async function checkSboms({ files, folder, unpacked }: ReleaseUnderTest):
   const versions = JSON.parse(
     await run(join(unpacked, "libexec/node"), ["-p", "JSON.stringify(process.versions)"]),
   );
-  const native = [`pkg:conda/nodejs@${versions.node}`, `pkg:conda/openssl@${versions.openssl}`];
+  const native = [
+    `pkg:conda/nodejs@${versions.node}`,
+    `pkg:conda/openssl@${versions.openssl}`,
+    `pkg:npm/undici@${versions.undici}`,
+  ];
   const contentsOf = async (path: string) => {
     if (path.endsWith(".tgz")) return await scan(`file:${path}`);
     return [
