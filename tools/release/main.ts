@@ -40,6 +40,8 @@ process.on("exit", () => rmSync(work, { recursive: true, force: true }));
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(1));
 try {
   mkdirSync(output, { recursive: true });
+  // The checksums of an earlier build would not match the new files.
+  rmSync(join(output, "SHA256SUMS"), { force: true });
   const release = createRelease();
   for (const [name, step] of Object.entries(steps)) {
     if (names.length > 0 && !names.includes(name)) continue;
