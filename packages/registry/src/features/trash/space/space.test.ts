@@ -8,10 +8,7 @@ import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { overriding } from "../../../blobs/overriding.ts";
 import { commitBlob } from "../../../content/blobs/blob-links.ts";
 import { addWork } from "../../../content/gc/work-queue.ts";
-import {
-  advanceDeletion,
-  queueDeletion,
-} from "../../../content/repositories/repository-removal.ts";
+import { advanceDeletion } from "../../../content/repositories/repository-removal.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { normalizeTrashSetting } from "../../../core/trash-period.ts";
 import {
@@ -27,6 +24,7 @@ import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.
 import { createHold, deleteHold } from "../../backup/holds.store.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
 import { createCollector } from "../../gc/collect.job.ts";
+import { condemnRepository } from "../../projects/project-removal.store.ts";
 import { createProject } from "../../projects/projects.store.ts";
 import { entryKey } from "../entries/keys.store.ts";
 import { putRecord } from "../entries/records.store.ts";
@@ -257,7 +255,7 @@ check("eviction frees the blobs of a repository whose deletion is unfinished", a
   // One step deletes 32 of them.
   for (let at = 0; at < 33; at += 1) await push("library/big", testImage(`${at}`, { layers: [] }));
   const deletion = { repository: repository("library/big"), ...by() };
-  await store.transact(async (transaction) => queueDeletion(transaction, deletion));
+  value(await condemnRepository(store, deletion));
   assert.equal(value(await advanceDeletion(store, deletion.repository)), "more");
   await env.clock.sleep(2);
   await upload(16);
