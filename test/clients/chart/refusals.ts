@@ -5,7 +5,7 @@ const external = "store.type=external,store.external.url=tikv://pd:2379";
 const route = "expose.type=route,expose.host=r.test";
 
 export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
-  ["image.repository=", /build the image/],
+  ["image.repository=", /image.repository is not set/],
   ["image.repository=r.test/sampan:1,image.tag=2", /includes a tag/],
   ["image.repository=https://r.test/sampan", /remove the scheme/],
   ["registry.enabled=false", /nothing to install/],
