@@ -3,7 +3,7 @@
 
 import { setMaxListeners } from "node:events";
 import type { Result } from "@sampan/env";
-import { err, IoError, ok } from "@sampan/env";
+import { err, IoError, ok, withAnySignal } from "@sampan/env";
 import type { Descriptor } from "../model/index.ts";
 import type { BlobOutcome, CopyObserver, CopySource, CopyTarget } from "./copy.ts";
 import type { RemoteFailure } from "./failure.ts";
@@ -24,14 +24,23 @@ const verifiedBytesMax = 4 * 1024 * 1024;
 const listenersPerBlob = 8;
 
 /** Copies blobs concurrently, largest first, so that the last to finish is a small one. */
-export async function copyBlobs(
+export function copyBlobs(
   copying: Copying,
   blobs: readonly Descriptor[],
 ): Promise<Result<BlobTally, RemoteFailure>> {
-  const queue = [...blobs].sort((a, b) => b.size - a.size).values();
   const failed = new AbortController();
-  const { signal } = copying.source;
-  const either = signal === undefined ? failed.signal : AbortSignal.any([signal, failed.signal]);
+  const signals = [copying.source.signal, failed.signal].filter((each) => each !== undefined);
+  return withAnySignal(signals, (either) => copyUntilFailure(copying, blobs, failed, either));
+}
+
+/** The first failure aborts `failed`. `either` follows it and the caller's signal. */
+async function copyUntilFailure(
+  copying: Copying,
+  blobs: readonly Descriptor[],
+  failed: AbortController,
+  either: AbortSignal,
+): Promise<Result<BlobTally, RemoteFailure>> {
+  const queue = [...blobs].sort((a, b) => b.size - a.size).values();
   // Each blob in flight has a request to both registries, and each request adds listeners.
   setMaxListeners(copying.target.blobsAtOnce * listenersPerBlob, either);
   const tally = { copied: 0, mounted: 0, present: 0, bytes: 0 };

@@ -1,6 +1,6 @@
 // Checks that a remote registry responds and accepts the credentials.
 
-import { type Env, errorMessage, IoError } from "@sampan/env";
+import { type Env, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import type { RemoteFailure } from "@sampan/oci/remote";
 import { openClient, type RegistryClient, type RemoteTarget } from "./client.ts";
 
@@ -17,7 +17,9 @@ export async function pingRemote(
 ): Promise<string | null> {
   try {
     const answer = await probeRemote(env, target, (client, tooLong) =>
-      client.ping(signal === undefined ? tooLong : AbortSignal.any([tooLong, signal])),
+      withAnySignal(signal === undefined ? [tooLong] : [tooLong, signal], (any) =>
+        client.ping(any),
+      ),
     );
     if (answer === null) return `it did not respond within ${pingMsMax / 1000} seconds`;
     return answer.ok ? null : refusalOf(answer.error, target);
