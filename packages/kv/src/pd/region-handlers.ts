@@ -81,7 +81,13 @@ export function regionHandlers({ headers, regions, scatters, split }: RegionDeps
 
     // As in PD, the percentage counts the scatters that have started. GetOperator shows their end.
     ScatterRegion: headers.checked(({ group, regionId, regionsId }) => {
-      const { failed, percentage } = scatter(regionsId.length > 0 ? regionsId : [regionId], group);
+      const ids = regionsId.length > 0 ? regionsId : [regionId];
+      // client-go asks for one region at a time, right after the split and so maybe before the region's
+      // first heartbeat. Only an error makes it try again.
+      if (ids.length === 1 && regions.byId(Number(ids[0])) === null) {
+        return headers.refused(ErrorType.regionNotFound, `region ${ids[0]} not found`);
+      }
+      const { failed, percentage } = scatter(ids, group);
       return { finishedPercentage: percentage, failedRegionsId: failed };
     }),
     GetOperator: headers.checked(({ regionId }) => {

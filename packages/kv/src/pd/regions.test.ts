@@ -145,6 +145,20 @@ test("a scatter starts for the regions that exist", async () => {
   });
 });
 
+test("a scatter of one region is an error until the region has been reported", async () => {
+  await withPd(async (world) => {
+    const errors = async () => [
+      (await world.ask(ScatterRegion, { regionsId: [3n] })).header?.error?.message,
+      (await world.ask(ScatterRegion, { regionId: 3n })).header?.error?.message,
+    ];
+    await world.pd.report([whole], 1);
+    assert.deepEqual(await errors(), ["region 3 not found", "region 3 not found"]);
+    await world.pd.report(parts, 1);
+    assert.deepEqual(await errors(), [undefined, undefined]);
+    assert.equal((await world.ask(GetOperator, { regionId: 3n })).status, OperatorStatus.running);
+  });
+});
+
 test("stores split regions at the requested keys, and a rejection is reported", async () => {
   await withPd(async (world) => {
     await world.pd.report([whole], 1);
