@@ -175,6 +175,21 @@ test("history is compacted at its limit, which cancels only the watch that fell 
     assert.equal(await read(compactRevision), `a=${compactRevision - 2n}`);
   }));
 
+test("a compacted watch keeps its ID until the client cancels it", () =>
+  withEtcd(async (fixture) => {
+    const { kv, put, watch } = await fixture.open();
+    for (const value of ["1", "2"]) await put("a", value);
+    await kv.Compact({ revision: 3n });
+    const create = (watchId = 0n, startRevision = 0n) =>
+      ({ type: "create", value: { ...everything, watchId, startRevision } }) as const;
+    const cancel = { type: "cancel", value: { watchId: 1n } } as const;
+    const replies = watch(create(1n, 2n), create(), create(), create(1n), cancel, create(1n));
+    for (const expected of ["+1", "-1", "+0", "+2", "refused", "-1", "+1"]) {
+      const { cancelReason, created, watchId } = await next(replies);
+      assert.equal(cancelReason === "" ? `${created ? "+" : "-"}${watchId}` : "refused", expected);
+    }
+  }));
+
 test("a watch that catches up gets large revisions in several replies, none of them split", () =>
   withEtcd(async (fixture) => {
     const { kv, watch } = await fixture.open();

@@ -30,10 +30,13 @@ const noWatch = -1n;
 /** A reply ends with the revision that reaches this size. A revision is never split. */
 const replyBytesMax = 2 ** 20;
 const boundBytesMax = 4_096;
+const compactedIdsMax = 100;
 
 export class Watchers {
   readonly #state: EtcdState;
   readonly #watchers = new Map<bigint, Watcher>();
+  /** As in etcd, a compacted watch keeps its ID until it is cancelled, or the cancel could hit a new watch. */
+  #compactedIds: readonly bigint[] = [];
   #nextId = 0n;
 
   constructor(state: EtcdState) {
@@ -60,8 +63,8 @@ export class Watchers {
     let { watchId } = request;
     if (watchId === 0n) {
       do watchId = this.#nextId++;
-      while (this.#watchers.has(watchId));
-    } else if (this.#watchers.has(watchId)) {
+      while (this.#isTaken(watchId));
+    } else if (this.#isTaken(watchId)) {
       return this.refuse("mvcc: duplicate watch ID provided on the WatchStream");
     }
     this.#watchers.set(watchId, {
@@ -83,7 +86,10 @@ export class Watchers {
 
   /** Returns null if there is no such watch. */
   cancel(watchId: bigint): WatchReply | null {
-    return this.#watchers.delete(watchId) ? this.#reply({ watchId, canceled: true }) : null;
+    if (!this.#isTaken(watchId)) return null;
+    this.#watchers.delete(watchId);
+    this.#compactedIds = this.#compactedIds.filter((id) => id !== watchId);
+    return this.#reply({ watchId, canceled: true });
   }
 
   /** The revision up to which every watch has been sent its events. */
@@ -100,6 +106,7 @@ export class Watchers {
       if (watcher.next > revision) continue;
       if (watcher.next < compacted) {
         this.#watchers.delete(watchId);
+        this.#compactedIds = [...this.#compactedIds, watchId].slice(-compactedIdsMax);
         yield this.#reply({ watchId, canceled: true, compactRevision: compacted });
         continue;
       }
@@ -124,6 +131,10 @@ export class Watchers {
       watcher.isQuiet = true;
     }
     return replies;
+  }
+
+  #isTaken(watchId: bigint): boolean {
+    return this.#watchers.has(watchId) || this.#compactedIds.includes(watchId);
   }
 
   #advance(watcher: Watcher): readonly Event[] {
