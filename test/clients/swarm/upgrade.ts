@@ -11,6 +11,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { computeDigest, formatContentRange, parseRange } from "@sampan/oci/model";
+import { readInventory } from "@sampan/p2p/pieces";
 import type { Bench, Check, Client } from "../client.ts";
 import { run } from "../command.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
@@ -161,6 +162,9 @@ async function startReleasedSupernode(bench: Bench, released: string) {
     adminListen,
     logFile,
     async upgrade(): Promise<void> {
+      // A download can end before the supernode has checked the digest, and a restart drops such a blob.
+      const cached = () => readInventory(join(environment.SAMPAN_DATA, "pieces"));
+      await until(async () => (await cached()).every(({ isComplete }) => isComplete));
       await end(daemon);
       daemon = await start(sampanProgram());
     },
