@@ -25,7 +25,7 @@ function answer(pattern: RegExp, status: number, body = ""): Intercept {
 
 /** The cache holds `one` under the tag, which has moved to `two` upstream. */
 async function withMovedTag(context: TestContext, options?: ProxyWorldOptions) {
-  const world = await openProxyWorld(context, options);
+  const world = await openProxyWorld(context, { stopsClock: true, ...options });
   world.upstream.add(one, "v1");
   await world.pull("v1", one);
   await world.stored("v1");

@@ -50,6 +50,8 @@ export interface ProxyWorldOptions {
   readonly onDisk?: boolean;
   /** Runs the event consumers and jobs. */
   readonly runsJobs?: boolean;
+  /** Only `skip` moves the monotonic clock, so that no pause ends by itself on a slow machine. */
+  readonly stopsClock?: boolean;
 }
 
 export function layerOf(text: string, bytes = 1_000): TestLayer {
@@ -104,7 +106,7 @@ export async function openProxyWorld(context: TestContext, options: ProxyWorldOp
   const real = createNodeEnv({ service: "test", log: { level: "error", format: "json", stream } });
   let skippedMs = 0;
   const now = () => real.clock.now() + skippedMs;
-  const monotonic = () => real.clock.monotonic() + skippedMs;
+  const monotonic = () => (options.stopsClock === true ? 0 : real.clock.monotonic()) + skippedMs;
   const env = { ...real, clock: { ...real.clock, now, monotonic } };
   const store = await openTestStore(real, { engine: createMemoryEngine(real, {}) });
   assert.ok((await initialise(env, store, { adminPassword })).ok);
