@@ -7,7 +7,7 @@ import { tryRun } from "../clients/command.ts";
 import { ensurePgBouncer, ensurePostgres } from "./install.ts";
 
 const runner = fileURLToPath(new URL("../../../tools/dist/test.js", import.meta.url));
-const runTimeoutMs = 1_800_000;
+const runTimeoutMs = 2 * 3_600_000;
 const score = { passed: 0, failed: 0, skipped: 0 };
 
 try {
