@@ -35,7 +35,7 @@ const compactedIdsMax = 100;
 export class Watchers {
   readonly #state: EtcdState;
   readonly #watchers = new Map<bigint, Watcher>();
-  /** As in etcd, a compacted watch keeps its ID until it is cancelled, or the cancel could hit a new watch. */
+  /** As in etcd, these stay taken until the client's cancel, which could otherwise hit a new watch. */
   #compactedIds: readonly bigint[] = [];
   #nextId = 0n;
 
