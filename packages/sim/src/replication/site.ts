@@ -51,8 +51,8 @@ interface Life {
   readonly target: Distribution;
   /** Each ends one call that is in progress. */
   readonly calls: Set<() => void>;
-  /** The checker's reads in progress, which must release their snapshots before the store closes. */
-  readonly reads: Set<Promise<unknown>>;
+  /** The work of those calls. As in a real server, it must end before the store closes. */
+  readonly work: Set<Promise<unknown>>;
 }
 
 export const registryOptions = {
@@ -113,11 +113,7 @@ export class Site {
         snapshot.release();
       }
     };
-    return this.#call(({ store, reads }) => {
-      const reading: Promise<T> = readFrom(store).finally(() => reads.delete(reading));
-      reads.add(reading);
-      return reading;
-    });
+    return this.#call(({ store }) => readFrom(store));
   }
 
   async hasEmptyQueues(): Promise<boolean> {
@@ -144,9 +140,13 @@ export class Site {
     return new Promise((resolve, reject) => {
       const end = (): void => resolve(null);
       life.calls.add(end);
-      body(life)
+      const work: Promise<void> = body(life)
         .then(resolve, (error: unknown) => (isUnavailable(error) ? end() : reject(error)))
-        .finally(() => life.calls.delete(end));
+        .finally(() => {
+          life.calls.delete(end);
+          life.work.delete(work);
+        });
+      life.work.add(work);
     });
   }
 
@@ -177,7 +177,7 @@ export class Site {
       registry,
       target: registry.distribution,
       calls: new Set(),
-      reads: new Set(),
+      work: new Set(),
     };
     this.#life = life;
     const stopping = new AbortController();
@@ -191,7 +191,7 @@ export class Site {
         stopping.abort();
         await running;
         this.#endLife();
-        await Promise.allSettled(life.reads);
+        await Promise.allSettled(life.work);
         await opened.stop();
       },
     };
