@@ -117,11 +117,12 @@ async function limitationOf(
     const isOwn = isInternalFault(unpushed, query) && isInternalFault(independent, query);
     return isOwn ? "TiDB fails by its own fault" : null;
   }
-  // TiDB's MAX drops a group whose decimal it cannot round, such as a 0 that has 81 digits.
-  if (query.shape === "values" && unpushed.lines.length < pushed.lines.length) {
-    const plain = await answer(tested, `${query.settings}; ${ungroupedSql(query)}`, query);
-    if (agree(without(/\.0+$/, pushed), without(/\.0+$/, plain)))
-      return "TiDB fails by its own fault";
+  // TiDB's MAX drops a decimal that it cannot round, such as a 0 that has 81 digits. A group is then
+  // missing, or some groups have the values of others.
+  const trimmed = (result: Answer) => without(/\.0+$/, result);
+  if (query.shape === "values" && !agree(trimmed(pushed), trimmed(unpushed))) {
+    const plain = await answer(unistore, `${query.settings}; ${ungroupedSql(query)}`, query);
+    if (agree(trimmed(pushed), trimmed(plain))) return "TiDB fails by its own fault";
   }
   // Only a chunk says of each value whether it is a DATE. Otherwise TiDB goes by the expression's type.
   const midnight = /"(\d{4}-\d\d-\d\d) 00:00:00(?:\.0+)?"/g;
