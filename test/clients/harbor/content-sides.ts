@@ -7,7 +7,6 @@ import { pathToFileURL } from "node:url";
 import { createNodeEnv } from "@sampan/env/node";
 import { connectHarbor, connectSampan, type Finding } from "@sampan/state/harbor";
 import { rootFolder } from "../registry/registry-under-test.ts";
-import { contentLabel } from "./fill-content.ts";
 import type { Server } from "./servers.ts";
 
 type Address = Pick<Server, "url" | "login">;
@@ -22,6 +21,8 @@ export interface Reply {
   base64?: string;
 }
 
+/** Each project gets a label of this name. */
+export const contentLabel = "reviewed";
 export const recordingFile = pathToFileURL(
   `${rootFolder()}/test/clients/harbor/testdata/content.jsonl`,
 );

@@ -18,6 +18,7 @@ import {
 } from "@sampan/oci/testing";
 import { run } from "../command.ts";
 import { expectOk } from "../replication/registry-client.ts";
+import { contentLabel, importedFieldsOf, type ListedArtifact } from "./content-sides.ts";
 import type { Harbor } from "./servers.ts";
 
 export interface FillOptions {
@@ -41,8 +42,6 @@ export interface FilledArtifact {
 
 type Draft = Omit<FilledArtifact, "repository">;
 
-/** Each project gets a label of this name. */
-export const contentLabel = "reviewed";
 const repositoriesAtOnce = 4;
 const pullsWrittenMsMax = 120_000;
 
@@ -66,10 +65,10 @@ export async function fillContent(harbor: Harbor, options: FillOptions): Promise
     const drafts: Draft[] = [];
     for (let n = 0; drafts.length < artifacts / count; n += 1)
       drafts.push(...(kinds[n % kinds.length]?.(n) ?? []));
-    const pulls = await slots.run(1, () =>
+    const pulled = await slots.run(1, () =>
       fillRepository(harbor, repository, drafts, labels[owner]),
     );
-    await untilPullsWritten(harbor, repository, pulls);
+    await untilPullsWritten(harbor, repository, pulled);
     return drafts.map((draft) => ({ repository, ...draft }));
   };
   const filled = await Promise.all(Array.from({ length: count }, (_, index) => fill(index)));
@@ -169,13 +168,13 @@ function assemble(mediaType: string, blobs: readonly Content[], tag: string): Dr
   };
 }
 
-/** Labels every fifth artifact and pulls every third. Returns the number of pulls. */
+/** Labels every fifth artifact and pulls every third. Returns the pulled tags and digests. */
 async function fillRepository(
   { registry, api }: Harbor,
   repository: string,
   drafts: readonly Draft[],
   labelId: number | undefined,
-): Promise<number> {
+): Promise<string[]> {
   const path = repositoryPath(repository);
   const blobs = new Map(drafts.flatMap((draft) => draft.blobs).map((blob) => [blob.digest, blob]));
   for (const blob of blobs.values()) await registry.pushBlob(repository, blob);
@@ -188,28 +187,43 @@ async function fillRepository(
       await api.send("POST", `${path}/artifacts/${manifest.digest}/labels`, { id: labelId });
   }
   await api.send("PUT", path, { description: `# ${repository}\n\nDéjà vu.` });
-  const pulled = drafts.filter((_, index) => index % 3 === 0);
-  for (const { manifest, tags } of pulled) {
-    await expectOk(
-      registry.request("GET", `/v2/${repository}/manifests/${tags[0] ?? manifest.digest}`),
-    );
+  const pulled = drafts
+    .filter((_, index) => index % 3 === 0)
+    .map(({ manifest, tags }) => tags[0] ?? manifest.digest);
+  for (const reference of pulled) {
+    await expectOk(registry.request("GET", `/v2/${repository}/manifests/${reference}`));
   }
-  return pulled.length;
+  return pulled;
 }
 
-/** Harbor writes pulls every 10 seconds. */
+/**
+ * Waits for the first pull of each tag or digest. Harbor writes counts and times every 10 seconds,
+ * in two loops that drift apart, so a count does not show that the times are written.
+ */
 export async function untilPullsWritten(
   { api }: Harbor,
   repository: string,
-  count: number,
+  references: readonly string[],
 ): Promise<void> {
+  const path = repositoryPath(repository);
+  const isWritten = async (): Promise<boolean> => {
+    const { pull_count = 0 } = await api.read<{ pull_count?: number }>(path);
+    if (pull_count < references.length) return false;
+    for (const reference of references) {
+      const artifact = await api.read<ListedArtifact>(`${path}/artifacts/${reference}`);
+      const { times, tags } = importedFieldsOf(artifact);
+      const [, pulledMs] = tags[reference] ?? times;
+      if (pulledMs === 0) return false;
+    }
+    return true;
+  };
   for (const endMs = Date.now() + pullsWrittenMsMax; Date.now() < endMs; ) {
-    const { pull_count } = await api.read<{ pull_count: number }>(repositoryPath(repository));
-    // The pull times follow the count.
+    const written = await isWritten();
+    // Harbor writes the time of an index just after that of its child.
     await setTimeout(1_000);
-    if (pull_count >= count) return;
+    if (written) return;
   }
-  throw new Error(`Harbor did not count ${count} pulls of ${repository}`);
+  throw new Error(`Harbor did not write ${references.length} pulls of ${repository}`);
 }
 
 /** An artifact's age falls with its id, and it was pulled at half that age. */
