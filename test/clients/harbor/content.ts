@@ -81,7 +81,7 @@ export async function contentChecks(site: Site): Promise<Check[]> {
       const pulled = image();
       await harbor.registry.push(marker, pulled, "v1");
       await harbor.registry.expectImage(marker, "v1", pulled);
-      await untilPullsWritten(harbor, marker, ["v1"]);
+      await untilPullsWritten(harbor, marker, [pulled.manifest.digest]);
       await harbor.api.send("DELETE", repositoryPath(marker));
       deepEqual(await describe(harbor, filled), before);
     },
