@@ -65,7 +65,8 @@ export function isSystemPackage(type: PackageType): boolean {
 }
 
 export function ecosystemOfRelease(release: string): string {
-  return release.split(":", 1)[0] ?? release;
+  const colon = release.indexOf(":");
+  return colon === -1 ? release : release.slice(0, colon);
 }
 
 export function releaseOfKey(key: string): string {
@@ -192,20 +193,26 @@ function isMatched(pkg: Candidate): boolean {
 /** Distributions publish advisories by source package, except that some list binary packages. */
 export function lookupsOf(pkg: Candidate, distribution: Distribution | null): Lookup[] {
   if (!isMatched(pkg)) return [];
-  return releasesFor(pkg.type, distribution).flatMap((release) => {
-    const binary = { key: lookupKey(release, pkg.name), version: pkg.version };
-    const ecosystem = ecosystemOfRelease(release);
-    if (!isSystemPackage(pkg.type) || ecosystem === "AlmaLinux") {
-      const others = pkg.otherNames ?? [];
-      return [binary, ...others.map((name) => ({ ...binary, key: lookupKey(release, name) }))];
-    }
-    const source = {
-      key: lookupKey(release, pkg.sourceName ?? pkg.name),
-      version: pkg.sourceVersion ?? pkg.version,
-    };
-    if (!namesEitherPackage.includes(ecosystem)) return [source];
-    return source.key === binary.key ? [binary] : [binary, source];
-  });
+  // A re-match calls this for every package of every image, and `flatMap` is slow on Node 20.
+  const lookups: Lookup[] = [];
+  for (const release of releasesFor(pkg.type, distribution))
+    lookups.push(...lookupsIn(release, pkg));
+  return lookups;
+}
+
+function lookupsIn(release: string, pkg: Package): Lookup[] {
+  const binary = { key: lookupKey(release, pkg.name), version: pkg.version };
+  const ecosystem = ecosystemOfRelease(release);
+  if (!isSystemPackage(pkg.type) || ecosystem === "AlmaLinux") {
+    const others = pkg.otherNames ?? [];
+    return [binary, ...others.map((name) => ({ ...binary, key: lookupKey(release, name) }))];
+  }
+  const source = {
+    key: lookupKey(release, pkg.sourceName ?? pkg.name),
+    version: pkg.sourceVersion ?? pkg.version,
+  };
+  if (!namesEitherPackage.includes(ecosystem)) return [source];
+  return source.key === binary.key ? [binary] : [binary, source];
 }
 
 /** Returns the keys of the advisories that can affect a package. */

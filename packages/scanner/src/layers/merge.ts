@@ -41,10 +41,16 @@ export function mergeLayers(layers: readonly IndexedLayer[]): Inventory {
     for (const entry of added) visible.set(entry.file.path, entry);
   }
 
-  const files = withoutDuplicates(withOwners([...visible.values()]));
+  const all = [...visible.values()];
+  // Most files of a system are file lists and licences, which only describe the packages of others.
+  const sources = all.filter(
+    ({ file }) => file.packages !== undefined || file.warning !== undefined,
+  );
+  const fileLists = all.map(({ file }) => file.owns).filter((list) => list !== undefined);
+  const files = withoutDuplicates(withOwners(sources, fileLists));
   const packages = withDetails(
     files.flatMap((entry) => entry.packages),
-    [...visible.values()],
+    all,
   );
   const warnings = [...new Set(files.flatMap(({ warning }) => warning ?? []))];
   const further = warnings.splice(warningsMax).length;
@@ -58,7 +64,7 @@ export function mergeLayers(layers: readonly IndexedLayer[]): Inventory {
   } else if (distribution !== null && !hasSystemPackages) {
     warnings.push("the image has no dpkg, apk or rpm database, so no system package was checked");
   }
-  const lockedTypes = lockedTypesOf([...visible.values()]);
+  const lockedTypes = lockedTypesOf(sources);
   return { distribution, packages, warnings, ...(lockedTypes.length > 0 && { lockedTypes }) };
 }
 

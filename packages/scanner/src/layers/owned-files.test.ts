@@ -49,6 +49,19 @@ test("each kind of package database names the owner of a file", async () => {
   }
 });
 
+test("a long list owns each of its files, and none whose hash only starts alike", async () => {
+  const paths = Array.from({ length: 4_000 }, (_, n) => `usr/lib/p${n}/six.egg-info`);
+  const listed = paths.slice(0, 2_000);
+  const { packages } = await inventoryOf({
+    ...status("py-six"),
+    ...list(listed.join("\n/")),
+    ...Object.fromEntries(paths.map((each) => [each, six()])),
+  });
+  assert.equal(packages.length, paths.length + 1);
+  const owned = packages.filter(({ owner }) => owner === "py-six").map((each) => each.path);
+  assert.deepEqual(owned.sort(), listed.sort());
+});
+
 test("a file that a later layer replaces has no owner, unless its package was reinstalled", async () => {
   assert.deepEqual(await owners(debian, status("py-six", "curl")), ["py-six"]);
   assert.deepEqual(await owners(debian, debian), ["py-six"]);

@@ -10,6 +10,8 @@ import { hashBytes, ownedPathHash } from "./path-changes.ts";
 import { thirdPartyNames } from "./third-party.ts";
 import { isSystemPackage, type VisibleFile } from "./visible-file.ts";
 
+/** A hash fills whole groups of base64, so a list can be searched without decoding it. */
+const hashChars = (hashBytes / 3) * 4;
 /** The most paths that one database or file list may have. */
 const pathsMax = 4_000_000;
 /** Any other file may be a program, which only its mode and content would show. */
@@ -24,6 +26,8 @@ const mergedDirectory = /^(usr\/)?(?:s?bin|lib(?:32|64|x32)?)\//;
 /** pip, npm and gem do not install into these directories, which Debian reserves for its packages. */
 const debianDirectory =
   /^usr\/(?:lib\/python[\d.]+\/dist-packages|share\/nodejs|share\/rubygems-integration)\//;
+
+type FileList = NonNullable<IndexedFile["owns"]>;
 
 export class OwnedFilesBuilder {
   readonly #detectors: readonly Detector[];
@@ -47,25 +51,29 @@ export class OwnedFilesBuilder {
     else hashes.push(ownedPathHash(path));
   }
 
-  encode(): NonNullable<IndexedFile["owns"]> {
-    return [...this.#hashes].map(([owner, hashes]) => {
-      const bytes = Buffer.alloc(hashes.length * hashBytes);
-      for (const [index, hash] of hashes.entries())
-        bytes.writeUIntBE(hash, index * hashBytes, hashBytes);
-      return [owner, bytes.toString("base64")];
-    });
+  encode(): FileList {
+    return [...this.#hashes].map(([owner, hashes]) => [owner, encodeHashes(hashes)]);
   }
+}
+
+function encodeHashes(hashes: readonly number[]): string {
+  const bytes = Buffer.alloc(hashes.length * hashBytes);
+  for (const [index, hash] of hashes.entries())
+    bytes.writeUIntBE(hash, index * hashBytes, hashBytes);
+  return bytes.toString("base64");
 }
 
 /**
  * Sets `owner` on the packages of each file that a package of the distribution installed. The warning
  * of such a file is dropped, because the owner's advisories cover it.
  */
-export function withOwners(files: readonly VisibleFile[]): VisibleFile[] {
-  const owners = findOwners(files);
+export function withOwners(
+  files: readonly VisibleFile[],
+  lists: readonly FileList[],
+): VisibleFile[] {
+  const owners = findOwners(files, lists);
   const lacksDebianLists =
-    files.some(({ packages }) => packages[0]?.type === "deb") &&
-    files.every(({ file }) => file.owns === undefined);
+    files.some(({ packages }) => packages[0]?.type === "deb") && lists.length === 0;
   return files.flatMap((entry) => {
     const owner = owners.get(entry);
     if (owner === undefined)
@@ -75,7 +83,10 @@ export function withOwners(files: readonly VisibleFile[]): VisibleFile[] {
   });
 }
 
-function findOwners(files: readonly VisibleFile[]): Map<VisibleFile, string> {
+function findOwners(
+  files: readonly VisibleFile[],
+  lists: readonly FileList[],
+): Map<VisibleFile, string> {
   const owners = new Map<VisibleFile, string>();
   const installedAt = new Map<string, number>();
   for (const { packages, addedAt } of files) {
@@ -89,13 +100,15 @@ function findOwners(files: readonly VisibleFile[]): Map<VisibleFile, string> {
   const candidates = installedAt.size === 0 ? null : candidatesByHash(files);
   if (!candidates?.size) return owners;
 
-  for (const [owner, encoded] of files.flatMap(({ file }) => file.owns ?? [])) {
+  // This loop runs over every system file of every image that is re-matched, and few are candidates.
+  const prefixes = new Set(Array.from(candidates.keys(), (hash) => prefixAt(hash, 0)));
+  for (const [owner, hashes] of lists.flat()) {
     // The list of a removed package can stay behind.
     const position = installedAt.get(owner);
     if (position === undefined) continue;
-    const hashes = Buffer.from(encoded, "base64");
-    for (let offset = 0; offset + hashBytes <= hashes.length; offset += hashBytes) {
-      const entry = candidates.get(hashes.readUIntBE(offset, hashBytes));
+    for (let offset = 0; offset < hashes.length; offset += hashChars) {
+      if (!prefixes.has(prefixAt(hashes, offset))) continue;
+      const entry = candidates.get(hashes.slice(offset, offset + hashChars));
       // A file from a later layer has replaced the one that the package installed.
       if (entry !== undefined && entry.writtenAt <= position) owners.set(entry, owner);
     }
@@ -103,19 +116,27 @@ function findOwners(files: readonly VisibleFile[]): Map<VisibleFile, string> {
   return owners;
 }
 
-function candidatesByHash(files: readonly VisibleFile[]): Map<number, VisibleFile> {
-  const candidates = new Map<number, VisibleFile>();
+/** Returns the first three characters of a hash as a small integer, which needs no allocation. */
+function prefixAt(hashes: string, offset: number): number {
+  return (
+    (hashes.charCodeAt(offset) << 16) |
+    (hashes.charCodeAt(offset + 1) << 8) |
+    hashes.charCodeAt(offset + 2)
+  );
+}
+
+function candidatesByHash(files: readonly VisibleFile[]): Map<string, VisibleFile> {
+  const hashOf = (path: string): string => encodeHashes([ownedPathHash(path)]);
+  const candidates = new Map<string, VisibleFile>();
   for (const entry of files) {
     const [first] = entry.packages;
     if (first === undefined ? entry.warning === undefined : isSystemPackage(first)) continue;
     const { path } = entry.file;
-    candidates.set(ownedPathHash(path), entry);
+    candidates.set(hashOf(path), entry);
     const merged = mergedDirectory.exec(path);
     if (merged === null) continue;
     // If both paths exist, /usr is not merged, and each file has only its own path.
-    const alias = ownedPathHash(
-      merged[1] === undefined ? `usr/${path}` : path.slice(merged[1].length),
-    );
+    const alias = hashOf(merged[1] === undefined ? `usr/${path}` : path.slice(merged[1].length));
     if (!candidates.has(alias)) candidates.set(alias, entry);
   }
   return candidates;
