@@ -42,12 +42,12 @@ export function mergeLayers(layers: readonly IndexedLayer[]): Inventory {
   }
 
   const all = [...visible.values()];
-  // Most files of a system are file lists and licences, which only describe the packages of others.
-  const sources = all.filter(
+  // This leaves out file lists and licences, which are most of the indexed files of a system.
+  const packageFiles = all.filter(
     ({ file }) => file.packages !== undefined || file.warning !== undefined,
   );
   const fileLists = all.map(({ file }) => file.owns).filter((list) => list !== undefined);
-  const files = withoutDuplicates(withOwners(sources, fileLists));
+  const files = withoutDuplicates(withOwners(packageFiles, fileLists));
   const packages = withDetails(
     files.flatMap((entry) => entry.packages),
     all,
@@ -64,7 +64,7 @@ export function mergeLayers(layers: readonly IndexedLayer[]): Inventory {
   } else if (distribution !== null && !hasSystemPackages) {
     warnings.push("the image has no dpkg, apk or rpm database, so no system package was checked");
   }
-  const lockedTypes = lockedTypesOf(sources);
+  const lockedTypes = lockedTypesOf(packageFiles);
   return { distribution, packages, warnings, ...(lockedTypes.length > 0 && { lockedTypes }) };
 }
 

@@ -7,6 +7,7 @@
 
 import { ScanError } from "../model.ts";
 
+/** A multiple of 3, so that each hash has its own characters in base64. */
 export const hashBytes = 6;
 /** Counts the parent directories that have no entry of their own, too. */
 const changesMax = 4 * 1024 * 1024;
