@@ -65,7 +65,9 @@ export async function openPort(
   };
   const greet = (socket: Socket): void => {
     socket.on("error", () => socket.destroy());
-    if (pages === null) calls(socket);
+    // A TLS handshake can finish after the port has closed.
+    if (!server.listening) socket.destroy();
+    else if (pages === null) calls(socket);
     else {
       others.add(socket);
       socket.once("close", () => others.delete(socket));

@@ -1,7 +1,9 @@
 // The gRPC server and client over real sockets, including malformed input and lost connections.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { connect } from "node:http2";
+import { connect as connectTcp } from "node:net";
 import { test } from "node:test";
 import { Client as Connection, credentials, status } from "@grpc/grpc-js";
 import type { Env } from "@sampan/env";
@@ -265,6 +267,37 @@ test("rpc: a connection without calls may ping as often as it likes", () =>
     }
     assert.equal(goneAway, false);
     session.close();
+  }));
+
+test("rpc: a stream gets no response after draining has ended", () => {
+  const stopped = createEvent();
+  const echo: Handlers<typeof Echo.methods> = {
+    async *Talk(requests) {
+      for await (const _ of requests) yield { status: 1 };
+    },
+  };
+  return withPair({ echo }, async (pair) => {
+    async function* requests() {
+      yield { service: "before" };
+      await stopped.happened;
+      yield { service: "after" };
+    }
+    const talk = pair.echo.Talk(requests())[Symbol.asyncIterator]();
+    await talk.next();
+    const cut = assert.rejects(Promise.resolve(talk.next()));
+    await pair.server.drain(0);
+    stopped.report();
+    await cut;
+  });
+});
+
+test("rpc: draining ends although a client never closes its connection", () =>
+  withPair({}, async ({ server }) => {
+    const socket = connectTcp({ host, port: server.port, allowHalfOpen: true });
+    await once(socket, "data");
+    const ended = once(socket, "end");
+    await assert.doesNotReject(Promise.all([server.drain(0), ended]));
+    socket.destroy();
   }));
 
 test("rpc: draining lets a call finish, and cuts what does not end by itself", () => {

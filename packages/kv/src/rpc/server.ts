@@ -53,20 +53,27 @@ export async function serveRpc(
   const server = new Server({
     "grpc.max_receive_message_length": messageBytesMax,
     "grpc.max_send_message_length": -1,
-    // forceShutdown finds connections through channelz, and closes none without it.
-    "grpc.enable_channelz": 1,
   });
   for (const route of routes) register(env, server, route);
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
-  const calls = (socket: Socket) => injector.injectConnection(socket);
+  const sockets = new Set<Socket>();
+  const calls = (socket: Socket): void => {
+    sockets.add(socket);
+    socket.once("close", () => sockets.delete(socket));
+    injector.injectConnection(socket);
+  };
   const port = await openPort(env.clock, address, { ...options, calls });
   return {
     port: port.port,
     replaceIdentity: (identity) => port.replaceIdentity(identity),
     async drain(timeoutMs) {
       port.close();
-      const timer = env.clock.timer(timeoutMs, () => server.forceShutdown());
-      await new Promise<void>((resolve) => server.tryShutdown(() => resolve()));
+      const timer = env.clock.timer(timeoutMs, () => {
+        for (const socket of sockets) socket.destroy();
+      });
+      // On Node 24, the callback runs while calls are still in flight, so wait for the sockets.
+      server.tryShutdown(() => {});
+      for (const socket of sockets) await new Promise((resolve) => socket.once("close", resolve));
       timer.cancel();
     },
   };
