@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { PassThrough, Readable } from "node:stream";
 import { type TestContext, test } from "node:test";
-import type { Worker } from "node:worker_threads";
+import { Worker } from "node:worker_threads";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { debianLayer, dpkgStatus } from "../testing/layers.ts";
@@ -21,7 +21,8 @@ function createIndexer(t: TestContext, options: LayerIndexerOptions = {}, env: E
 
 test("one worker indexes concurrent layers, exits when idle and starts again", async (t) => {
   const workers: Worker[] = [];
-  const onWorker = (worker: Worker) => workers.push(worker);
+  // Node 24 also reports its own thread for module hooks, which is of a subclass.
+  const onWorker = (worker: Worker) => worker.constructor === Worker && workers.push(worker);
   process.on("worker", onWorker);
   t.after(() => process.off("worker", onWorker));
   let becomeIdle = () => {};
