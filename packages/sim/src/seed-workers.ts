@@ -53,9 +53,12 @@ export class SeedWorker {
   readonly #process: ChildProcess;
 
   constructor({ name, without }: WorkerOptions) {
-    const script = fileURLToPath(new URL("./seed-process.js", import.meta.url));
+    const script = fileURLToPath(new URL("../dist/seed-process.js", import.meta.url));
     const args = without === null ? [name] : [name, without];
-    const execArgv = [...v8Flags, ...process.execArgv];
+    // A process that runs from source has module hooks. With them, every `import()` waits for another
+    // thread in real time, and a seed would not replay.
+    const inherited = import.meta.url.endsWith(".ts") ? [] : process.execArgv;
+    const execArgv = [...v8Flags, ...inherited];
     this.#process = fork(script, args, { execArgv, serialization: "advanced" });
   }
 
@@ -73,7 +76,7 @@ export class SeedWorker {
   }
 
   end(): void {
-    this.#process.disconnect();
+    if (this.#process.connected) this.#process.disconnect();
   }
 }
 

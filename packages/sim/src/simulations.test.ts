@@ -2,15 +2,15 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { runSeed, type SeedResult } from "./run-seed.ts";
+import type { SeedResult } from "./run-seed.ts";
 import { simulations } from "./simulations/index.ts";
+import { seedRunner } from "./testing/seed-runner.ts";
 
-for (const simulation of simulations) {
-  const { name } = simulation;
-  test(`${name}: two seeds pass and differ, and a replay gives the same result`, async () => {
-    const run = await simulation.prepare(null);
+for (const { name } of simulations) {
+  test(`${name}: two seeds pass and differ, and a replay gives the same result`, async (t) => {
+    const run = seedRunner(t, name);
     const pass = async (seed: number): Promise<SeedResult> => {
-      const result = await runSeed({ name, run }, seed);
+      const result = await run(seed);
       assert.equal(result.problems.join("\n"), "", `npm run sim -- ${name} --seed ${seed}`);
       return result;
     };

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { runSeed } from "../run-seed.ts";
-import { features } from "./features.ts";
+import { seedRunner } from "../testing/seed-runner.ts";
 
-const { name } = features;
-const seedsMax = 15;
+const name = "features";
+/** Only about one seed in 15 shows `proxy-pulls`, and any change to the registry changes which. */
+const seedsMax = 60;
 
 const losses = {
   "agent-pulls": /has lost a tag of .* \(pulled recently\)/,
@@ -18,10 +18,10 @@ const losses = {
 };
 
 for (const [fault, loss] of Object.entries(losses)) {
-  test(`the checker catches the planted fault ${fault}`, async () => {
-    const run = await features.prepare(fault);
+  test(`the checker catches the planted fault ${fault}`, async (t) => {
+    const run = seedRunner(t, name, fault);
     for (let seed = 1; seed <= seedsMax; seed += 1) {
-      const { problems } = await runSeed({ name, run }, seed);
+      const { problems } = await run(seed);
       if (problems.some((problem) => loss.test(problem))) return;
     }
     assert.fail(`${seedsMax} seeds have not shown the loss`);
@@ -59,11 +59,11 @@ const expected = [
   "no bytes left after expiry",
 ];
 
-test("without a planted fault, a few seeds pass and cover every rule, route and deletion", async () => {
-  const run = await features.prepare(null);
+test("without a planted fault, a few seeds pass and cover every rule, route and deletion", async (t) => {
+  const run = seedRunner(t, name);
   const missing = new Set(expected);
   for (let seed = 1; seed <= seedsMax && missing.size > 0; seed += 1) {
-    const { operations, problems } = await runSeed({ name, run }, seed);
+    const { operations, problems } = await run(seed);
     assert.deepEqual(problems, [], `npm run sim -- ${name} --seed ${seed}`);
     for (const operation of operations.keys()) missing.delete(operation);
   }
