@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { promises as dns } from "node:dns";
+import { once } from "node:events";
 import { createServer, get } from "node:http";
 import { connect } from "node:net";
 import { test } from "node:test";
@@ -10,18 +11,21 @@ import { setTimeout } from "node:timers/promises";
 import { createNodeEnv } from "@sampan/env/node";
 import { Health } from "../proto/health.ts";
 import { connectRpc } from "./client.ts";
-import { routes, serveRpc } from "./server.ts";
+import { routes, type ServerIdentity, serveRpc } from "./server.ts";
 
 const host = "127.0.0.1";
 
-async function withServer(body: (port: number) => Promise<void>): Promise<void> {
+async function withServer(
+  body: (port: number) => Promise<void>,
+  tls: ServerIdentity | null = null,
+): Promise<void> {
   const stream = { write: () => true };
   const env = createNodeEnv({ service: "test", log: { level: "error", format: "json", stream } });
   const pages = createServer((request, response) => {
     response.end(`you asked for ${request.url}`);
   });
   const answers = routes(Health, { Check: ({ service }) => ({ status: service.length }) });
-  const server = await serveRpc(env, answers, { host, port: 0 }, { pages });
+  const server = await serveRpc(env, answers, { host, port: 0 }, { pages, tls });
   try {
     await body(server.port);
   } finally {
@@ -77,6 +81,14 @@ test("port: a client that stalls in its first bytes blocks no other client", () 
     assert.equal(await page(port, "/"), "you asked for /");
     socket.destroy();
   }));
+
+test("port: a connection that never starts its TLS handshake is closed", () => {
+  const unused = { certificate: "", key: "", clientAuthorities: null };
+  return withServer(async (port) => {
+    const [hadError] = await once(connect({ host, port }).resume(), "close");
+    assert.equal(hadError, false);
+  }, unused);
+});
 
 test("port: an idle connection does not delay shutdown", async () => {
   const start = performance.now();

@@ -93,7 +93,7 @@ export async function openPort(
 
 function secureServer(identity: ServerIdentity, greet: (socket: Socket) => void): Server {
   const isMutual = identity.clientAuthorities !== null;
-  return createTlsServer(
+  const server = createTlsServer(
     {
       ...contextOf(identity),
       requestCert: isMutual,
@@ -106,6 +106,8 @@ function secureServer(identity: ServerIdentity, greet: (socket: Socket) => void)
     },
     greet,
   );
+  // Node reports a handshake that times out, but leaves its socket open.
+  return server.on("tlsClientError", (_, socket) => socket.destroy());
 }
 
 function contextOf({ certificate: cert, key, clientAuthorities }: ServerIdentity) {
