@@ -107,3 +107,15 @@ test("a request that does not finish in time is cut", async (context) => {
   await listener.drain(0);
   await cut;
 });
+
+test("a response that has ended but is still being sent arrives whole", async (context) => {
+  const body = Buffer.alloc(20_000_000);
+  const server = createServer((_, response) => response.end(body));
+  const listener = await start(context, server);
+  const response = await ask(listener);
+  const drained = listener.drain(60_000);
+  let bytes = 0;
+  for await (const chunk of response) bytes += chunk.length;
+  equal(bytes, body.length);
+  await drained;
+});

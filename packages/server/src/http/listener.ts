@@ -71,6 +71,9 @@ async function drain(
   { server, connections }: Draining,
   timeoutMs: number,
 ): Promise<void> {
+  // `close` calls this method. It never closes unused connections, and treats a response as
+  // finished before its bytes are sent.
+  server.closeIdleConnections = () => {};
   let closed = false;
   server.close(() => {
     closed = true;
@@ -78,8 +81,6 @@ async function drain(
   const start = env.clock.monotonic();
   const end = start + timeoutMs;
   while (!closed && env.clock.monotonic() < end) {
-    // Node's closeIdleConnections never closes unused connections, and treats a response as
-    // finished before its bytes are sent.
     connections.destroyIdle({ sparesFresh: env.clock.monotonic() < start + freshWaitMs });
     await env.clock.sleep(idleCheckMs);
   }
