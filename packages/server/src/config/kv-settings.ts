@@ -174,8 +174,8 @@ export const kvSettings = {
     default: "1s",
     description:
       "How long to wait for in-flight requests after SIGTERM or SIGINT. Clients hold streams " +
-      "open, so shutdown takes this long while any is connected. A second signal exits " +
-      "immediately.",
+      "open, so shutdown takes this long for each port that one is connected to. A second signal " +
+      "exits immediately.",
   }),
   ...logSettings,
 } as const;
