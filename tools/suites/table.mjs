@@ -85,8 +85,15 @@ const suites = [
   },
   // Builds the release, and pushes and pulls with it in a root that has no Node, also through an agent.
   { name: "release", command: "npm run --silent clients -- release", ci: "--short", soak: "" },
-  // Builds the container image, and runs it with podman and Docker Compose.
-  { name: "image", command: "npm run --silent clients -- image", soak: "", soakOnly: true },
+  // Builds the container image, and runs it with podman and Docker Compose. It runs alone, because
+  // two release builds in one clone would both write dist/.
+  {
+    name: "image",
+    command: "npm run --silent clients -- image",
+    soak: "",
+    soakOnly: true,
+    alone: true,
+  },
   // Installs the Helm chart on a cluster with two nodes. Skipped without root, cgroup v1 or micromamba.
   {
     name: "kubernetes",
