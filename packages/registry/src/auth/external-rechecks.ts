@@ -16,7 +16,7 @@ import {
   isFrom,
   type ProviderUnavailable,
 } from "./external-logins.ts";
-import type { UserDisabled } from "./identity.ts";
+import type { ExternalRef, UserDisabled } from "./identity.ts";
 import type { ExternalProfile, RecheckVerdict } from "./login-provider.ts";
 import type { Passwords } from "./passwords.ts";
 
@@ -34,7 +34,7 @@ export type Standing = "unchanged" | "changed" | UserDisabled | ProviderUnavaila
 export interface Rechecks {
   readonly intervalMs: number;
   /** Returns whether an external user has access, after asking the provider if that is due. */
-  standing(userId: number): Promise<Standing>;
+  standing(external: ExternalRef): Promise<Standing>;
 }
 
 interface Deps {
@@ -83,7 +83,7 @@ export function createRechecks(env: Env, deps: Deps, intervalMs: number): Rechec
 
   return {
     intervalMs,
-    async standing(userId) {
+    async standing({ userId, confirmedMs }) {
       const user = await withSnapshot(deps.store, (snapshot) => findUserById(snapshot, userId));
       if (user === null || !isExternal(user)) return "changed";
       const ended = { code: "user-disabled", user: user.name } as const;
@@ -94,11 +94,13 @@ export function createRechecks(env: Env, deps: Deps, intervalMs: number): Rechec
       }
       // A time in the future, after the clock was set back, must not extend access.
       const ageMs = () => Math.abs(env.clock.now() - user.external.confirmedMs);
-      if (!user.external.removed && ageMs() < intervalMs) return "unchanged";
+      // Another request may have stored a recheck since the caller read the permissions.
+      const sinceRead = user.external.confirmedMs === confirmedMs ? "unchanged" : "changed";
+      if (!user.external.removed && ageMs() < intervalMs) return sinceRead;
       const status = await sharedStatusOf(current, user);
       if (status === "active") return "changed";
       if (status === "removed") return { ...ended, cause: "removed" };
-      return ageMs() < outageMsMax ? "unchanged" : { code: "provider-unavailable" };
+      return ageMs() < outageMsMax ? sinceRead : { code: "provider-unavailable" };
     },
   };
 }

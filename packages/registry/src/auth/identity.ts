@@ -19,7 +19,7 @@ export type Identity =
       /** When the access token or ID token expires, in milliseconds since the epoch, if it does. */
       readonly expiresMs?: number;
       /** Set for an external user, whom the provider must confirm (external-rechecks.ts). */
-      readonly externalUserId?: number;
+      readonly external?: ExternalRef;
       readonly credentialRef?: CredentialRef;
     }
   /** `name` is the login name: `robot$ci`, `robot$team-a+ci`. */
@@ -37,7 +37,7 @@ export type Identity =
       readonly type: "token";
       readonly name: string | null;
       readonly access: readonly TokenAccess[];
-      readonly externalUserId?: number;
+      readonly external?: ExternalRef;
       readonly credentialRef?: CredentialRef;
     };
 
@@ -74,6 +74,12 @@ export interface WorkloadRef {
   readonly expiresMs: number;
 }
 
+/** An external user, and the confirmation that the identity's permissions come from. */
+export interface ExternalRef {
+  readonly userId: number;
+  readonly confirmedMs: number;
+}
+
 /** The credential is correct, but its user is disabled. A wrong credential never reveals this. */
 export interface UserDisabled {
   readonly code: "user-disabled";
@@ -91,7 +97,8 @@ export function accountIdentity(
   const expiry = credentialRef.type === "id-token" ? { expiresMs: credentialRef.expiresMs } : {};
   const admin = isAdministrator(user);
   const identity = { type: "user", name, id, admin, credentialRef, ...expiry } as const;
-  return user.external === undefined ? identity : { ...identity, externalUserId: id };
+  if (user.external === undefined) return identity;
+  return { ...identity, external: { userId: id, confirmedMs: user.external.confirmedMs } };
 }
 
 /** Returns true for a login with an outside issuer's token: a user's ID token, or a workload's. */
@@ -100,11 +107,9 @@ export function usesOidcToken(identity: Identity): boolean {
   return ref?.type === "id-token" || (ref?.type === "robot" && "expiresMs" in ref);
 }
 
-/** Returns the id of the external user behind an identity, or null if there is none. */
-export function externalUserIdOf(identity: Identity): number | null {
-  return identity.type === "user" || identity.type === "token"
-    ? (identity.externalUserId ?? null)
-    : null;
+/** Returns the external user behind an identity, or null if there is none. */
+export function externalRefOf(identity: Identity): ExternalRef | null {
+  return identity.type === "user" || identity.type === "token" ? (identity.external ?? null) : null;
 }
 
 export const anonymous: Identity = { type: "anonymous" };

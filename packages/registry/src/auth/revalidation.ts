@@ -13,7 +13,7 @@ import {
   accountIdentity,
   anonymous,
   type CredentialRef,
-  externalUserIdOf,
+  externalRefOf,
   type Identity,
 } from "./identity.ts";
 import { withinPermissions } from "./permissions.ts";
@@ -45,8 +45,8 @@ export async function identityNow(
     credentialRef === undefined ? anonymous : await identityOn(reader, credentialRef, nowMs);
   if (person === null) return null;
   const access = await withinPermissions(reader, person, before.access);
-  const externalUserId = externalUserIdOf(person);
-  return externalUserId === null ? { ...before, access } : { ...before, access, externalUserId };
+  const external = externalRefOf(person);
+  return external === null ? { ...before, access } : { ...before, access, external };
 }
 
 /**

@@ -21,7 +21,7 @@ import { withSnapshot } from "../meta/snapshot.ts";
 import { unnoted } from "./access-token-login.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
 import type { Rechecks } from "./external-rechecks.ts";
-import { externalUserIdOf, type Identity } from "./identity.ts";
+import { externalRefOf, type Identity } from "./identity.ts";
 import { userIdentity } from "./revalidation.ts";
 import { secretFingerprint } from "./secret-fingerprint.ts";
 
@@ -79,8 +79,8 @@ export function createSessions(
       const promisedMs = await idleMs();
       const unwrittenMs = promisedMs * unwrittenShare;
       if (found === null || isIdle(found.session, nowMs, promisedMs + unwrittenMs)) return null;
-      const userId = externalUserIdOf(found.identity);
-      const standing = userId === null ? "unchanged" : await rechecks.standing(userId);
+      const external = externalRefOf(found.identity);
+      const standing = external === null ? "unchanged" : await rechecks.standing(external);
       if (typeof standing !== "string") return null;
       const isDue = nowMs - found.session.usedMs >= unwrittenMs;
       if (isUse && isDue) {

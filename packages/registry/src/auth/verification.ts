@@ -15,7 +15,7 @@ import type { AccountRefused, ProviderUnavailable } from "./external-logins.ts";
 import type { Rechecks } from "./external-rechecks.ts";
 import type { FailedLogins } from "./failed-logins.ts";
 import type { IdTokenLogin } from "./id-token-login.ts";
-import { externalUserIdOf, type Identity, type UserDisabled } from "./identity.ts";
+import { externalRefOf, type Identity, type UserDisabled } from "./identity.ts";
 import type { PasswordLogin } from "./password-login.ts";
 import { identityNow, revalidateMs } from "./revalidation.ts";
 import type { RobotEnded } from "./robot-login.ts";
@@ -108,7 +108,7 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
       // Only the directory knows whether a password has changed, so it is asked again.
       const isDirectory =
         identity.type === "user" &&
-        identity.externalUserId !== undefined &&
+        identity.external !== undefined &&
         identity.credentialRef?.type === "password";
       const forMs = isDirectory ? deps.rechecks.intervalMs : rightCachedMs;
       right.put(key, { identity, verified: identity, ...freshness(asOf) }, forMs);
@@ -138,8 +138,8 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
 
   /** Applies the provider's view of an external user. `signed` has all grants of a token. */
   async function confirm(identity: Identity, signed: Identity): Promise<Verified> {
-    const userId = externalUserIdOf(identity);
-    const standing = userId === null ? "unchanged" : await deps.rechecks.standing(userId);
+    const external = externalRefOf(identity);
+    const standing = external === null ? "unchanged" : await deps.rechecks.standing(external);
     if (standing === "unchanged") return ok(identity);
     const isToken = identity.type === "token";
     const invalid = err({ code: "wrong", scheme: isToken ? "bearer" : "basic" } as const);

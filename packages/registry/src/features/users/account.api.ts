@@ -126,7 +126,7 @@ async function changePassword(
   const { identity, params, body } = request;
   const isOwn = identity.type === "user" && identity.id === params.user;
   if (!isOwn) return setPassword(context, request);
-  if (identity.externalUserId !== undefined) return refuseExternal(identity.name);
+  if (identity.external !== undefined) return refuseExternal(identity.name);
   const changed = await context.auth.changePassword({
     user: identity.name,
     oldPassword: body.old_password ?? "",

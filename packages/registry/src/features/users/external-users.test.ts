@@ -1,6 +1,8 @@
 // Accounts of an outside login provider, over HTTP.
 
 import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
+import { mock } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { outageMsMax, recheckMsDefault } from "../../auth/external-rechecks.ts";
 import type { ExternalProfile } from "../../auth/login-provider.ts";
 import { clientGuessesMax } from "../../auth/login-throttle.ts";
@@ -199,6 +201,39 @@ check("a removal ends every credential within the recheck interval", async (api)
   directory.put("ann");
   api.pass(recheckMsDefault);
   deepEqual(await statuses(api, token, session), [200, 401]);
+});
+
+check("a demotion applies to a request that overlaps another request's recheck", async (api) => {
+  const directory = await useMemoryProvider(api, "ldap");
+  const session = await signIn(api, "ldap", directory.put("ann", { admin: true }));
+  const token = await accessToken(api, ann);
+  const list = async (caller: Given) => (await api.call(`GET ${users}`, caller)).status;
+  const snapshot = api.store.snapshot.bind(api.store);
+  for (const [name, slow, other] of [
+    ["session", session, token],
+    ["token", token, session],
+  ] as const) {
+    for (const delayed of [1, 2, 3, 4]) {
+      directory.put("ann", { admin: true });
+      api.pass(recheckMsDefault);
+      equal(await list(slow), 200);
+      directory.put("ann");
+      api.pass(recheckMsDefault);
+      let count = 0;
+      let overlapping: Promise<number> | undefined;
+      const hook = mock.method(api.store, "snapshot", async () => {
+        if (++count === delayed) {
+          overlapping = list(other);
+          // The other request may be waiting for this read, so the delay has a limit.
+          await Promise.race([overlapping, setTimeout(200)]);
+        }
+        return snapshot();
+      });
+      equal(await list(slow), 403, `${name}, with read ${delayed} delayed`);
+      hook.mock.restore();
+      equal(await (overlapping ?? list(other)), 403);
+    }
+  }
 });
 
 check(
