@@ -81,26 +81,36 @@ export function createRechecks(env: Env, deps: Deps, intervalMs: number): Rechec
     return running;
   }
 
+  async function readUser(id: number): Promise<ExternalUser | null> {
+    const user = await withSnapshot(deps.store, (snapshot) => findUserById(snapshot, id));
+    return user !== null && isExternal(user) ? user : null;
+  }
+
+  // A time in the future, after the clock was set back, must not extend access.
+  const ageMs = (user: ExternalUser): number =>
+    Math.abs(env.clock.now() - user.external.confirmedMs);
+
   return {
     intervalMs,
     async standing({ userId, confirmedMs }) {
-      const user = await withSnapshot(deps.store, (snapshot) => findUserById(snapshot, userId));
-      if (user === null || !isExternal(user)) return "changed";
+      const user = await readUser(userId);
+      if (user === null) return "changed";
       const ended = { code: "user-disabled", user: user.name } as const;
       const current = await deps.external.active();
       if (current === null || !isFrom(current, user.external)) {
         const isSameKind = current?.provider.name === user.external.provider;
         return { ...ended, cause: isSameKind ? "other-issuer" : "other-provider" };
       }
-      // A time in the future, after the clock was set back, must not extend access.
-      const ageMs = () => Math.abs(env.clock.now() - user.external.confirmedMs);
-      // Another request may have stored a recheck since the caller read the permissions.
-      const sinceRead = user.external.confirmedMs === confirmedMs ? "unchanged" : "changed";
-      if (!user.external.removed && ageMs() < intervalMs) return sinceRead;
+      if (!user.external.removed && ageMs(user) < intervalMs) {
+        // Another request may have stored a recheck since the caller read the permissions.
+        return user.external.confirmedMs === confirmedMs ? "unchanged" : "changed";
+      }
       const status = await sharedStatusOf(current, user);
-      if (status === "active") return "changed";
-      if (status === "removed") return { ...ended, cause: "removed" };
-      return ageMs() < outageMsMax ? sinceRead : { code: "provider-unavailable" };
+      // The provider can take seconds, in which a login or another process may store a newer answer.
+      const latest = await readUser(userId);
+      if (latest === null) return "changed";
+      if (status === "removed" || latest.external.removed) return { ...ended, cause: "removed" };
+      return ageMs(latest) < outageMsMax ? "changed" : { code: "provider-unavailable" };
     },
   };
 }

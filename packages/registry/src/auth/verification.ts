@@ -83,22 +83,22 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
   /** Incremented by `revalidate`. */
   let changes = 0;
 
-  const freshness = (asOf: number) => ({
-    changes: asOf,
+  const freshness = (): Freshness => ({
+    changes,
     freshUntilMs: env.clock.monotonic() + revalidateMs,
   });
 
   async function afresh(key: string, presented: Presented): Promise<Verified> {
     const credentials = parseAuthorization(presented.authorization);
     if (credentials === null) return err({ code: "wrong", scheme: "other" });
-    const asOf = changes;
+    const asOf = freshness();
     if (credentials.type === "bearer") {
       const verified = await verifyToken(env, deps, credentials.token);
       if (!verified.ok) return verified;
       const { signed, forMs } = verified.value;
       const confirmed = await confirm(verified.value.identity, signed);
       if (!confirmed.ok) return confirmed;
-      tokens.put(key, { identity: confirmed.value, verified: signed, ...freshness(asOf) }, forMs);
+      tokens.put(key, { identity: confirmed.value, verified: signed, ...asOf }, forMs);
       return confirmed;
     }
     const login = await verifyBasic(deps, credentials, presented.clientAddress);
@@ -111,7 +111,7 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
         identity.external !== undefined &&
         identity.credentialRef?.type === "password";
       const forMs = isDirectory ? deps.rechecks.intervalMs : rightCachedMs;
-      right.put(key, { identity, verified: identity, ...freshness(asOf) }, forMs);
+      right.put(key, { identity, verified: identity, ...asOf }, forMs);
       return verified;
     }
     if (isRefusal(verified.error)) wrong.put(key, verified.error, wrongCachedMs);
@@ -124,7 +124,7 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
 
   /** Rereads the credential's records. One that is no longer valid is verified from scratch. */
   async function again(key: string, known: Known, presented: Presented): Promise<Verified> {
-    const asOf = changes;
+    const asOf = freshness();
     const identity = await readIdentity(env, deps.store, known.verified);
     if (identity === null) {
       right.delete(key);
@@ -132,7 +132,7 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
       return afresh(key, presented);
     }
     const confirmed = await confirm(identity, known.verified);
-    if (confirmed.ok) Object.assign(known, { identity: confirmed.value, ...freshness(asOf) });
+    if (confirmed.ok) Object.assign(known, { identity: confirmed.value, ...asOf });
     return confirmed;
   }
 
@@ -149,7 +149,7 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
     return changed === null ? invalid : ok(changed);
   }
 
-  function verify(authorization: string, clientAddress: string | null) {
+  function verify(authorization: string, clientAddress: string | null, hasWaited = false) {
     const key = keyOf(authorization);
     const known = tokens.get(key) ?? right.get(key);
     if (known !== null && isFresh(known)) return ok(known.identity);
@@ -157,22 +157,28 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
     if (failure !== null) return err(failure);
     const same = inFlight.get(key);
     const presented = { authorization, clientAddress };
-    if (same !== undefined) return join(same, presented);
+    // After one wait, any verification in flight began after this request did.
+    if (same !== undefined) return join(same, presented, hasWaited || isFresh(same));
     const verifying = known === null ? afresh(key, presented) : again(key, known, presented);
     const verified = verifying.finally(() => inFlight.delete(key));
-    inFlight.set(key, { verified, clientAddress });
+    inFlight.set(key, { verified, clientAddress, ...freshness() });
     return verified;
   }
 
-  const isFresh = (known: Known): boolean =>
+  const isFresh = (known: Freshness): boolean =>
     known.changes === changes && env.clock.monotonic() < known.freshUntilMs;
 
-  // Shares a verification in flight, but not a rate-limit failure that belongs to another client.
-  async function join(same: InFlightCheck, presented: Presented): Promise<Verified> {
+  // Shares a verification in flight, but not permissions that may be out of date, or a rate-limit
+  // failure that belongs to another client.
+  async function join(
+    same: InFlightCheck,
+    presented: Presented,
+    isCurrent: boolean,
+  ): Promise<Verified> {
     const verified = await same.verified;
     const isOthers = same.clientAddress !== presented.clientAddress;
-    if (verified.ok || verified.error.code !== "too-many" || !isOthers) return verified;
-    return verify(presented.authorization, presented.clientAddress);
+    const applies = verified.ok ? isCurrent : verified.error.code !== "too-many" || !isOthers;
+    return applies ? verified : verify(presented.authorization, presented.clientAddress, true);
   }
 
   return {
@@ -214,12 +220,15 @@ function auditedReason(failure: VerifyFailure): LoginFailureReason | null {
 }
 
 /** A cache entry, updated in place on revalidation. */
-interface Known {
+interface Known extends Freshness {
   /** The identity with its current permissions. */
   identity: Identity;
   /** The identity as first verified; for a token, with all of its signed grants. */
   readonly verified: Identity;
-  /** The value of the change counter when the records were read. */
+}
+
+interface Freshness {
+  /** The value of the change counter before the records were read. */
   changes: number;
   freshUntilMs: number;
 }
@@ -229,7 +238,7 @@ interface Presented {
   readonly clientAddress: string | null;
 }
 
-interface InFlightCheck {
+interface InFlightCheck extends Freshness {
   readonly verified: Promise<Verified>;
   readonly clientAddress: string | null;
 }

@@ -1,6 +1,7 @@
 // A login provider in memory, for tests of what accounts do with its answers.
 
 import assert from "node:assert/strict";
+import type { ExternalUser } from "../../features/users/users.store.ts";
 import type { Api } from "../../management/testing/api-world.ts";
 import type { ExternalProfile, LoginProvider, ProviderName } from "../login-provider.ts";
 
@@ -12,6 +13,8 @@ export interface MemoryProvider {
   /** The names that passwords were checked for. */
   readonly asked: string[];
   rechecks: number;
+  /** Runs before the provider answers a recheck. */
+  duringRecheck?: (user: ExternalUser) => Promise<unknown>;
   /** Adds or replaces a person, whose password is `directory secret` unless one is given. */
   put(name: string, fields?: Partial<ExternalProfile> & { password?: string }): ExternalProfile;
 }
@@ -56,10 +59,11 @@ export async function useMemoryProvider(api: Api, name: ProviderName): Promise<M
     {
       name,
       issuer: (configuration) => configuration.oidc_name,
-      async recheck(_, { external }) {
+      async recheck(_, user) {
         memory.rechecks += 1;
+        await memory.duringRecheck?.(user);
         if (memory.state !== "up") return unavailable;
-        const profile = memory.people.get(external.subject);
+        const profile = memory.people.get(user.external.subject);
         return profile === undefined ? { status: "removed" } : { status: "active", profile };
       },
       ...(name === "ldap" ? { checkPassword } : { checkBearer }),

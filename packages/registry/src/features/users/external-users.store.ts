@@ -162,8 +162,8 @@ export interface Removal {
 }
 
 /**
- * Stores the result of a recheck of `checked`. Does nothing if the user has been deleted or has logged
- * in since, because the result may be older than that login.
+ * Stores the result of a recheck of `checked`. Does nothing if the user has since been deleted, been
+ * removed or logged in, because the result may be older than that.
  */
 export function saveRecheck(
   store: Store,
@@ -174,6 +174,7 @@ export function saveRecheck(
     const user = await findUserById(transaction, checked.id);
     if (user === null || !isExternal(user)) return ok(null);
     if (user.external.confirmedMs !== checked.external.confirmedMs) return ok(null);
+    if (user.external.removed !== checked.external.removed) return ok(null);
     if (!("passwordHash" in result)) await confirm(transaction, user, result);
     else if (user.external.removed !== true) {
       const { passwordHash, nowMs } = result;

@@ -12,6 +12,7 @@ import { basic } from "../../auth/testing/auth-world.ts";
 import { directoryPassword, useMemoryProvider } from "../../auth/testing/memory-provider.ts";
 import { type Api, check, type Given } from "../../management/testing/api-world.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { saveRecheck } from "./external-users.store.ts";
 import { findLogin } from "./users.store.ts";
 
 const users = "/api/v2.0/users";
@@ -235,6 +236,25 @@ check("a demotion applies to a request that overlaps another request's recheck",
     }
   }
 });
+
+for (const state of ["up", "slow"] as const) {
+  check(`a change during a recheck applies when the provider is ${state}`, async (api) => {
+    const directory = await useMemoryProvider(api, "ldap");
+    directory.put("ann", { admin: true });
+    const token = await accessToken(api, ann);
+    directory.state = state;
+
+    directory.duringRecheck = () => signIn(api, "ldap", directory.put("ann"));
+    api.pass(outageMsMax);
+    equal((await api.call(`GET ${users}`, token)).status, 403);
+
+    // Another process has a newer answer.
+    directory.duringRecheck = (user) =>
+      saveRecheck(api.store, user, { passwordHash: "none", nowMs: api.env.clock.now() });
+    api.pass(recheckMsDefault);
+    deepEqual(await statuses(api, token), [401]);
+  });
+}
 
 check(
   "a cached directory password is checked again, and outlasts only a short outage",
