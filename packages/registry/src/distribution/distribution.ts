@@ -4,7 +4,8 @@
 import { AssertionError, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { StoreError } from "@sampan/kv/txn";
 import { parseRepositoryName } from "@sampan/oci/model";
-import type { AuthFailure, Identity, Need, RepositoryAction } from "../auth/auth.ts";
+import type { Identity, Need, RepositoryAction } from "../auth/auth.ts";
+import { authFailure, callerOf } from "./authorization.ts";
 import type { DistributionContext } from "./context.ts";
 import { createMatcher, type Match } from "./matcher.ts";
 import { dispatch } from "./miss-handler.ts";
@@ -107,27 +108,6 @@ async function answerRepository(
   const checked = checking instanceof Promise ? await checking : checking;
   if (!checked.ok) return authFailure(checked.error);
   return serve(context, route, { request, repository, argument, identity: checked.value });
-}
-
-function callerOf(request: DistributionRequest) {
-  const { headers, origin, clientAddress, noteUser } = request;
-  return { authorization: headers.authorization ?? null, clientAddress, origin, noteUser };
-}
-
-export function authFailure(failure: AuthFailure): Reply {
-  const { code, message } = failure;
-  switch (code) {
-    case "unauthorized":
-      return failureReply(code, { message, headers: ["WWW-Authenticate", failure.challenge] });
-    case "denied":
-      return failureReply(code, { message });
-    case "unavailable":
-      return tryAgainReply(message);
-    case "too-many-requests": {
-      const headers = ["Retry-After", String(failure.retryAfterS)];
-      return failureReply(code, { message, headers });
-    }
-  }
 }
 
 /** The only place where store and I/O failures become responses. */

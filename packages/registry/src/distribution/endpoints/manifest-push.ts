@@ -14,14 +14,14 @@ import {
   parseTag,
   type Tag,
 } from "@sampan/oci/model";
-import { actorOf } from "../../auth/auth.ts";
-import { readOnly } from "../../auth/failure.ts";
+import { actorOf, type Need } from "../../auth/auth.ts";
 import {
   type ManifestPush,
   pushTagsMax,
   putManifest as putManifestRecord,
 } from "../../content/manifests/manifest-push.ts";
 import { type ManifestContent, manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
+import { authFailure, callerOf } from "../authorization.ts";
 import type { DistributionContext } from "../context.ts";
 import { manifestUrl } from "../links.ts";
 import {
@@ -54,10 +54,15 @@ export async function putManifest(context: DistributionContext, call: Call): Pro
   try {
     const bytes = await readWhole(call.request.body, manifestBytesMax);
     if (bytes === null) return tooLarge();
-    // The body may have taken long. A push accepted now could miss the registry's last backup.
-    if ((await context.auth?.configuration())?.read_only === true) {
-      return failureReply("denied", { message: readOnly.message });
-    }
+    // The body may have taken long. The permission may be gone, or read-only mode may have begun,
+    // and a push accepted then could miss the registry's last backup.
+    const need: Need = {
+      type: "repository",
+      repository: call.repository,
+      actions: ["pull", "push"],
+    };
+    const checked = await context.auth?.check(callerOf(call.request), need);
+    if (checked?.ok === false) return authFailure(checked.error);
     return await push(context, call, { target, bytes });
   } finally {
     context.manifestBodies.leave(permits);

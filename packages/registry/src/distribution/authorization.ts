@@ -1,0 +1,26 @@
+// Translates between /v2/ and the permission check.
+
+import type { AuthFailure, Caller } from "../auth/auth.ts";
+import { failureReply, type Reply, tryAgainReply } from "./reply.ts";
+import type { DistributionRequest } from "./request.ts";
+
+export function callerOf(request: DistributionRequest): Caller {
+  const { headers, origin, clientAddress, noteUser } = request;
+  return { authorization: headers.authorization ?? null, clientAddress, origin, noteUser };
+}
+
+export function authFailure(failure: AuthFailure): Reply {
+  const { code, message } = failure;
+  switch (code) {
+    case "unauthorized":
+      return failureReply(code, { message, headers: ["WWW-Authenticate", failure.challenge] });
+    case "denied":
+      return failureReply(code, { message });
+    case "unavailable":
+      return tryAgainReply(message);
+    case "too-many-requests": {
+      const headers = ["Retry-After", String(failure.retryAfterS)];
+      return failureReply(code, { message, headers });
+    }
+  }
+}
