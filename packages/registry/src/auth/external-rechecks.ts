@@ -106,10 +106,11 @@ export function createRechecks(env: Env, deps: Deps, intervalMs: number): Rechec
         return user.external.confirmedMs === confirmedMs ? "unchanged" : "changed";
       }
       const status = await sharedStatusOf(current, user);
+      if (status === "removed") return { ...ended, cause: "removed" };
       // The provider can take seconds, in which a login or another process may store a newer answer.
       const latest = await readUser(userId);
       if (latest === null) return "changed";
-      if (status === "removed" || latest.external.removed) return { ...ended, cause: "removed" };
+      if (latest.external.removed) return { ...ended, cause: "removed" };
       return ageMs(latest) < outageMsMax ? "changed" : { code: "provider-unavailable" };
     },
   };

@@ -54,8 +54,8 @@ export async function putManifest(context: DistributionContext, call: Call): Pro
   try {
     const bytes = await readWhole(call.request.body, manifestBytesMax);
     if (bytes === null) return tooLarge();
-    // The body may have taken long. The permission may be gone, or read-only mode may have begun,
-    // and a push accepted then could miss the registry's last backup.
+    // The body may have taken long. The credential or its permission may have ended, or read-only mode
+    // may have begun, and a push accepted then could miss the registry's last backup.
     const need: Need = {
       type: "repository",
       repository: call.repository,
@@ -63,7 +63,8 @@ export async function putManifest(context: DistributionContext, call: Call): Pro
     };
     const checked = await context.auth?.check(callerOf(call.request), need);
     if (checked?.ok === false) return authFailure(checked.error);
-    return await push(context, call, { target, bytes });
+    const identity = checked?.value ?? call.identity;
+    return await push(context, { ...call, identity }, { target, bytes });
   } finally {
     context.manifestBodies.leave(permits);
   }
