@@ -153,12 +153,13 @@ async function checkQueries(
   const counted = () => started - (verdicts.get("not pushed") ?? 0);
   const work = async (sessions: Sessions) => {
     for (let done = 0; counted() < count; done += 1) {
-      // The queries of a transaction share one timestamp.
-      if (done % transactionQueries === 0) await sessions.tested.rows("begin");
       assert.ok(started < 100 + 2 * counted(), "TiDB pushes down fewer than half of the queries");
+      const number = first + started;
       started += 1;
       if (started % progressEvery === 0) console.log(`     so far: ${list(verdicts).join(", ")}`);
-      await checkOne(first + started - 1, sessions);
+      // The queries of a transaction share one timestamp.
+      if (done % transactionQueries === 0) await sessions.tested.rows("begin");
+      await checkOne(number, sessions);
     }
   };
   await Promise.all(pairs.map(work));
