@@ -110,9 +110,19 @@ async function limitationOf(
     const expected = await answer(unistore, `${query.settings}; ${unpushedSql(positive)}`, query);
     if (agree(pushed, expected)) return "a request has no constant -0";
   }
-  if ("error" in pushed) return null;
   const ask = (setting: string, sql: string) =>
     answer(tested, `${query.settings}, ${setting}; ${sql}`, query);
+  if ("error" in pushed) {
+    if (query.operator !== "TopN" || !isInternalFault(pushed, query)) return null;
+    // Invalid UTF-8 is NULL to the store. Outside strict mode, TiDB keeps it and panics if it compares
+    // two such keys. With a limit, that depends on the order of the rows, so this sorts them all.
+    const unlimited = unpushedSql(query).replace(/ limit \d+$/, "");
+    const sorted = await answer(unistore, `${query.settings}; ${unlimited}`, query);
+    if (!("error" in sorted) || sorted.error !== pushed.error) return null;
+    const strict = await ask("sql_mode = default", pushedSql(query));
+    const expected = await ask("sql_mode = default", unpushedSql(query));
+    return "lines" in strict && agree(strict, expected) ? "top N sorted in two sql_modes" : null;
+  }
   if ("error" in unpushed) {
     const isOwn = isInternalFault(unpushed, query) && isInternalFault(independent, query);
     return isOwn ? "TiDB fails by its own fault" : null;
