@@ -1,21 +1,14 @@
 // The built Sampan registry (`sampan up`), with authentication or, like its peers, without.
 
-import { existsSync, mkdirSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { root } from "#clients/root";
 import { type Contender, startServer } from "../harness/process.ts";
 
 export const adminPassword = "bench-password-1";
 
-export const root = rootAbove(dirname(fileURLToPath(import.meta.url)));
-
 export const sampanProgram = join(root, "packages/cli/bin/sampan.cjs");
-
-function rootAbove(directory: string): string {
-  if (existsSync(join(directory, "package-lock.json"))) return directory;
-  return rootAbove(dirname(directory));
-}
 
 /** `env` is added to the benchmark's settings. */
 export function createSampan(

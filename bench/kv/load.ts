@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { build, isBuilt, ownProgram, programFolder } from "#clients/built-programs";
-import { root } from "../contenders/sampan.ts";
+import { root } from "#clients/root";
 import type { Served } from "../harness/process-group.ts";
 
 const run = promisify(execFile);

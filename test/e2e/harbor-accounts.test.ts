@@ -3,6 +3,7 @@
 
 import { deepEqual, equal, match, ok, rejects, throws } from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import test, { type TestContext } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { type Api, Secret } from "@sampan/state";
@@ -17,6 +18,7 @@ import {
   readAccounts,
   withSecrets,
 } from "@sampan/state/harbor";
+import { root } from "../clients/root.ts";
 import { startRegistryWorld } from "./registry-world.ts";
 
 interface Recording {
@@ -26,7 +28,7 @@ interface Recording {
 }
 
 function load(name: string): Recording & { readonly api: Api } {
-  const file = new URL(`testdata/harbor-accounts-${name}.json`, import.meta.url);
+  const file = join(root, `test/e2e/testdata/harbor-accounts-${name}.json`);
   const recording: Recording = JSON.parse(readFileSync(file, "utf8"));
   const send: Api["send"] = async (_method, path) => {
     const body = recording.replies[path];

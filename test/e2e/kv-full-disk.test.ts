@@ -12,10 +12,10 @@ import { errorCode } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { freePort } from "@sampan/env/testing/ports";
 import { createGrpcTransport, openClient } from "@sampan/kv/client";
-import { workspaceRoot } from "../crash/workspace.ts";
+import { root } from "../clients/root.ts";
 
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
-const program = join(workspaceRoot(), "packages/cli/bin/sampan.cjs");
+const program = join(root, "packages/cli/bin/sampan.cjs");
 
 /** The arguments of `unshare` that run a command with a small disk of its own at `directory`. */
 function onSmallDisk(directory: string, command: readonly string[]): string[] {

@@ -15,15 +15,14 @@ import type { RepositoryName, Tag } from "@sampan/oci/model";
 import { bytesSource } from "@sampan/oci/remote";
 import { randomImage, seededRandom } from "@sampan/oci/testing";
 import { main, type Terminal } from "sampan";
+import { root } from "../clients/root.ts";
 import { createRecordingTerminal } from "../compatibility/terminal.ts";
 import { type RegistryWorld, startRegistryWorld } from "./registry-world.ts";
 
 const password = "Readme-password-1";
 const image = randomImage(seededRandom(1), { layers: 1, layerBytes: 1_000 });
 
-const { version } = JSON.parse(
-  await readFile(new URL("../../package.json", import.meta.url), "utf8"),
-);
+const { version } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
 
 /** The release and package suites install Sampan. The last two lines build this clone. */
 const installLines = [
@@ -38,7 +37,7 @@ const installLines = [
 ];
 
 async function readCommands(): Promise<Set<string>> {
-  const read = (path: string) => readFile(new URL(`../../${path}`, import.meta.url), "utf8");
+  const read = (path: string) => readFile(join(root, path), "utf8");
   const [, part = ""] = /^## Get started\n(.*?)^## /ms.exec(await read("docs/README.md")) ?? [];
   const paths = [...part.matchAll(/\]\((.*?)\)/g)].map(([, link]) => `docs/${link}`);
   ok(paths.length > 0);

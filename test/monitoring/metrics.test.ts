@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
-import { rootFolder } from "../clients/registry/registry-under-test.ts";
+import { root } from "../clients/root.ts";
 import { isRewriting } from "../compatibility/released-names.ts";
 import { createSandbox } from "../compatibility/sandbox.ts";
 import { type Catalog, collectCatalog } from "./catalog.ts";
@@ -45,7 +45,7 @@ function matchesOf(text: string, pattern: RegExp): string[] {
 
 /** Returns the metric names in the sources, whether or not their code has been loaded. */
 function namesInSources(): string[] {
-  const packages = join(rootFolder(), "packages");
+  const packages = join(root, "packages");
   // `state` is a client, and names a database in the same way.
   const names = readdirSync(packages).filter((name) => name !== "state");
   return names.flatMap((name) => {
@@ -100,7 +100,7 @@ test("the metrics are documented and used correctly", async (context) => {
   });
 
   await context.test("docs/reference/metrics.md is up to date", () => {
-    const file = join(rootFolder(), "docs/reference/metrics.md");
+    const file = join(root, "docs/reference/metrics.md");
     if (isRewriting) writeFileSync(file, renderPage(catalog));
     const isFresh = readFileSync(file, "utf8") === renderPage(catalog);
     assert.ok(isFresh, "regenerate it with: npm test -- --rewrite monitoring");
@@ -120,7 +120,7 @@ test("the metrics are documented and used correctly", async (context) => {
 });
 
 test("the guide has a section for each alert", () => {
-  const guide = readFileSync(join(rootFolder(), "docs/guides/monitoring.md"), "utf8");
+  const guide = readFileSync(join(root, "docs/guides/monitoring.md"), "utf8");
   const alerts = alertQueries().map(({ name }) => name);
   assert.deepEqual(matchesOf(guide, /^### (Sampan\w+)$/gm), alerts);
 });

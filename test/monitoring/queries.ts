@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { rootFolder } from "../clients/registry/registry-under-test.ts";
+import { root } from "../clients/root.ts";
 
 export interface Query {
   /** The title of the panel, or the name of the alert. */
@@ -24,8 +24,8 @@ interface Rule {
   readonly annotations: { readonly summary: string };
 }
 
-export const alertsFile = join(rootFolder(), "deploy/prometheus/alerts.yaml");
-const dashboardFile = join(rootFolder(), "deploy/grafana/dashboard.json");
+export const alertsFile = join(root, "deploy/prometheus/alerts.yaml");
+const dashboardFile = join(root, "deploy/grafana/dashboard.json");
 
 export function dashboardQueries(): Query[] {
   const panels: readonly Panel[] = JSON.parse(readFileSync(dashboardFile, "utf8")).panels;

@@ -14,13 +14,13 @@ import { freeAddress } from "@sampan/env/testing/ports";
 import { startPostgres } from "@sampan/kv/postgres/testing";
 import { contentsOf, randomImage, seededRandom, type TestImage } from "@sampan/oci/testing";
 import { expectRefusal, run } from "../clients/command.ts";
+import { root } from "../clients/root.ts";
 import { type Server, startProgram } from "../crash/registry/server.ts";
-import { workspaceRoot } from "../crash/workspace.ts";
 import { findWeed, startSeaweedFs } from "../s3/seaweedfs.ts";
 
 type Settings = Readonly<Record<string, string>>;
 
-const launcher = join(workspaceRoot(), "packages/cli/bin/sampan.cjs");
+const launcher = join(root, "packages/cli/bin/sampan.cjs");
 const adminPassword = "Move-test-password-1";
 const alicePassword = "Alice-password-1";
 const basic = (login: string): string => `Basic ${Buffer.from(login).toString("base64")}`;

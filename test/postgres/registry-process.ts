@@ -6,21 +6,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { startDaemon, tryRun } from "../clients/command.ts";
+import { root } from "../clients/root.ts";
 
-const program = fileURLToPath(new URL("../../packages/cli/bin/sampan.cjs", import.meta.url));
+const program = join(root, "packages/cli/bin/sampan.cjs");
 export const adminPassword = "correct-horse";
 const waitMsMax = 120_000;
 const pollMs = 50;
-const root = mkdtempSync(join(tmpdir(), "sampan-on-postgres-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const temporary = mkdtempSync(join(tmpdir(), "sampan-on-postgres-"));
+after(() => rmSync(temporary, { recursive: true, force: true }));
 
 export type Variables = Readonly<Record<string, string>>;
 
 export function newFolder(): string {
-  return mkdtempSync(join(root, "folder-"));
+  return mkdtempSync(join(temporary, "folder-"));
 }
 
 export async function until(what: string, check: () => boolean | Promise<boolean>): Promise<void> {

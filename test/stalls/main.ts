@@ -12,8 +12,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { freePort } from "@sampan/env/testing/ports";
+import { root } from "../clients/root.ts";
 import { measureLogins } from "./logins.ts";
 
 const MiB = 1024 * 1024;
@@ -71,7 +71,7 @@ async function main(clientsCount: number): Promise<void> {
 async function startServer(directory: string): Promise<Server> {
   const port = await freePort();
   const adminPort = await freePort();
-  const bin = fileURLToPath(new URL("../../packages/cli/bin/sampan.cjs", import.meta.url));
+  const bin = join(root, "packages/cli/bin/sampan.cjs");
   const listen = ["--listen", `127.0.0.1:${port}`, "--admin-listen", `127.0.0.1:${adminPort}`];
   const flags = ["--data", join(directory, "data"), "--auth", "none", "--drain-timeout", "1s"];
   // No proxy is trusted, so each loopback address counts as a separate client.

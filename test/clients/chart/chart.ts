@@ -4,10 +4,10 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { workspaceRoot } from "../../crash/workspace.ts";
 import type { Bench, Check, Client } from "../client.ts";
 import { expectRefusal, run } from "../command.ts";
 import { helm } from "../registry/helm.ts";
+import { root } from "../root.ts";
 import { type ClusterObjects, withApiServer } from "./api-server.ts";
 import { createCommandCheck, variablesOf } from "./commands.ts";
 import { runConfigurationJob } from "./configuration-job.ts";
@@ -24,8 +24,8 @@ export const chart: Client = {
   prepare,
 };
 
-const chartFolder = join(workspaceRoot(), "charts/sampan");
-const valuesFolder = join(workspaceRoot(), "test/clients/chart/values");
+const chartFolder = join(root, "charts/sampan");
+const valuesFolder = join(root, "test/clients/chart/values");
 const common = [chartFolder, "--kube-version=1.34.0", "--set=image.repository=r.test/sampan"];
 
 /** The longest name that Helm allows. */

@@ -13,8 +13,8 @@ import {
 } from "@sampan/server/config";
 import { agentSettings, resolveAgentConfig } from "@sampan/server/config/agent";
 import { kvSettings, resolveKvConfig } from "@sampan/server/config/kv";
-import { workspaceRoot } from "../../crash/workspace.ts";
 import { run } from "../command.ts";
+import { root } from "../root.ts";
 import { type Container, type Manifest, titleOf, workloadsOf } from "./manifests.ts";
 
 interface Role {
@@ -31,7 +31,7 @@ const roles: Readonly<Record<string, Role>> = {
   "serve pd": { table: kvSettings, resolve: resolveKvConfig },
 };
 
-const program = join(workspaceRoot(), "packages/cli/bin/sampan.cjs");
+const program = join(root, "packages/cli/bin/sampan.cjs");
 
 /** Stands in for what Kubernetes fills in. It is a valid name, host, password and token. */
 const placeholder = "filled-in-by-kubernetes";

@@ -3,10 +3,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { workspaceRoot } from "../../crash/workspace.ts";
+import { root } from "../root.ts";
 import { readValues, renderSchema, renderTable } from "./values-reference.ts";
 
-const inChart = (name: string): string => join(workspaceRoot(), "charts/sampan", name);
+const inChart = (name: string): string => join(root, "charts/sampan", name);
 const read = (name: string): string => readFileSync(inChart(name), "utf8");
 
 function assertCurrent(name: string, fresh: string): void {

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { pathToFileURL } from "node:url";
 import { createNodeEnv } from "@sampan/env/node";
 import { connectHarbor, connectSampan, type Finding } from "@sampan/state/harbor";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { root } from "../root.ts";
 import type { Server } from "./servers.ts";
 
 type Address = Pick<Server, "url" | "login">;
@@ -23,9 +23,7 @@ export interface Reply {
 
 /** Each project gets a label of this name. */
 export const contentLabel = "reviewed";
-export const recordingFile = pathToFileURL(
-  `${rootFolder()}/test/clients/harbor/testdata/content.jsonl`,
-);
+export const recordingFile = pathToFileURL(`${root}/test/clients/harbor/testdata/content.jsonl`);
 
 export function connectSides(from: Address, to: Address) {
   const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });

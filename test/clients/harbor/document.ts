@@ -3,6 +3,7 @@
 
 import { deepEqual, ok } from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import {
   type Api,
   applyChanges,
@@ -12,13 +13,11 @@ import {
   secretsIn,
 } from "@sampan/state";
 import type { Check } from "../client.ts";
+import { root } from "../root.ts";
 import { fillConfiguration } from "./fill-configuration.ts";
 import { apiOf, type Site, startSampan } from "./servers.ts";
 
-const recording = new URL(
-  "../../../../packages/state/src/testdata/harbor-responses.jsonl",
-  import.meta.url,
-);
+const recording = join(root, "packages/state/src/testdata/harbor-responses.jsonl");
 const isRecording = process.env["SAMPAN_REWRITE"] === "1";
 
 export async function documentChecks(site: Site): Promise<Check[]> {

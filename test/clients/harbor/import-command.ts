@@ -4,12 +4,13 @@ import { equal } from "node:assert/strict";
 import { join } from "node:path";
 import type { ImportReport } from "@sampan/state/harbor";
 import { tryRun } from "../command.ts";
-import { rootFolder, sampanProgram } from "../registry/registry-under-test.ts";
+import { sampanProgram } from "../registry/registry-under-test.ts";
+import { root } from "../root.ts";
 import type { Server } from "./servers.ts";
 
 type Address = Pick<Server, "url" | "login">;
 
-export const importRecording = join(rootFolder(), "test/clients/harbor/testdata/import.jsonl");
+export const importRecording = join(root, "test/clients/harbor/testdata/import.jsonl");
 /** Stands for the host of the endpoint stub in the recording. */
 export const recordedStubHost = "stub.invalid";
 

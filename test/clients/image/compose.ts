@@ -6,7 +6,8 @@ import { setTimeout } from "node:timers/promises";
 import { programFolder } from "../built-programs.ts";
 import type { Bench, Check, PreparedNeed } from "../client.ts";
 import { isInstalled, run, startDaemon } from "../command.ts";
-import { ready, rootFolder } from "../registry/registry-under-test.ts";
+import { ready } from "../registry/registry-under-test.ts";
+import { root } from "../root.ts";
 
 const version = "5.5.1";
 const pollMs = 50;
@@ -32,7 +33,7 @@ export function composeChecks(bench: Bench, { environment, push, pull }: Compose
   const socket = join(bench.folder, "podman.sock");
   const program = join(programFolder(composeNeed), "bin", "docker-compose");
   const compose = (...args: string[]) =>
-    run(program, ["--file", join(rootFolder(), "deploy", "compose.yaml"), ...args], {
+    run(program, ["--file", join(root, "deploy", "compose.yaml"), ...args], {
       environment: { ...environment, DOCKER_HOST: `unix://${socket}`, SAMPAN_ADVISORY_FEED: "off" },
     });
   const up = async () => {

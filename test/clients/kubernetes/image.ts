@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { run } from "../command.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { root } from "../root.ts";
 
 export interface BuiltImage {
   readonly version: string;
@@ -22,7 +22,7 @@ const buildTimeoutMs = 60 * 60_000;
  * one is used instead. Building sets the variable, so that child processes do not build again.
  */
 export async function buildImage(): Promise<BuiltImage> {
-  const directory = rootFolder();
+  const directory = root;
   const { version } = JSON.parse(await readFile(join(directory, "package.json"), "utf8"));
   const folder = await mkdtemp(join(tmpdir(), "sampan-image-"));
   process.on("exit", () => rmSync(folder, { recursive: true, force: true }));

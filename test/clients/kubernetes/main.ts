@@ -12,7 +12,7 @@ import { errorMessage } from "@sampan/env";
 import { findWeed } from "../../s3/seaweedfs.ts";
 import { interruptions } from "../command.ts";
 import { adviceFor, install, missingNeeds } from "../install.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { root } from "../root.ts";
 import type { Score } from "../suite.ts";
 import type { ClusterFiles } from "./cluster/layout.ts";
 import { clusterFiles } from "./cluster/layout.ts";
@@ -23,8 +23,8 @@ import type { Job } from "./run-scenarios.ts";
 import { check, countFailure } from "./score.ts";
 import { clusterNeeds } from "./tools.ts";
 
-const allScenarios = readdirSync(join(rootFolder(), "test/clients/kubernetes/scenarios")).map(
-  (file) => basename(file, ".ts"),
+const allScenarios = readdirSync(join(root, "test/clients/kubernetes/scenarios")).map((file) =>
+  basename(file, ".ts"),
 );
 const usage = `usage: npm run clients -- kubernetes [SCENARIO…] [--install] [--require]
                                      [--keep] [--cluster DIR]

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { ownProgram } from "../built-programs.ts";
 import type { Bench, BuiltNeed, Check, Client, Need } from "../client.ts";
 import { run } from "../command.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { root } from "../root.ts";
 import { prepareBackup } from "./backup.ts";
 import { etcdClients } from "./etcd/etcd.ts";
 import { prepareOperator } from "./operator.ts";
@@ -56,7 +56,7 @@ export const kvClients: readonly Client[] = [
 
 export function kvClientProgram(language: BuiltNeed["language"]): BuiltNeed {
   const folder = language.toLowerCase();
-  const source = join(rootFolder(), "test", "clients", "kv", folder);
+  const source = join(root, "test", "clients", "kv", folder);
   return ownProgram(`kv-client-${folder}`, source, language);
 }
 

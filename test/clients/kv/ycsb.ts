@@ -3,9 +3,9 @@
 import { join } from "node:path";
 import { ownProgram } from "../built-programs.ts";
 import { run } from "../command.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { root } from "../root.ts";
 
-export const ycsbNeed = ownProgram("kv-ycsb", join(rootFolder(), "test", "clients", "kv", "ycsb"));
+export const ycsbNeed = ownProgram("kv-ycsb", join(root, "test", "clients", "kv", "ycsb"));
 
 export const ycsbKinds = ["raw", "txn"] as const;
 

@@ -7,7 +7,8 @@ import { alertQueries, alertsFile, dashboardQueries } from "../../monitoring/que
 import type { Bench, Check, Client } from "../client.ts";
 import { run, startDaemon } from "../command.ts";
 import { expectEqual } from "../registry/comparison.ts";
-import { ready, rootFolder } from "../registry/registry-under-test.ts";
+import { ready } from "../registry/registry-under-test.ts";
+import { root } from "../root.ts";
 import { until } from "../swarm/cluster.ts";
 import { type AdminAddresses, startWorkload } from "./workload.ts";
 
@@ -51,7 +52,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
       name: "passes promtool's check and the test cases of the alert rules",
       run: async () => {
         await run("promtool", ["check", "rules", alertsFile]);
-        const cases = join(rootFolder(), "test/clients/monitoring/alert-cases.yaml");
+        const cases = join(root, "test/clients/monitoring/alert-cases.yaml");
         await run("promtool", ["test", "rules", cases]);
       },
     },

@@ -1,7 +1,7 @@
 // `npm run screenshots`: makes the README's screenshots in docs/images/ from the demo's data.
 
 import { join } from "node:path";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { root } from "../root.ts";
 import { launchBrowser, openTab } from "./browser.ts";
 import { password } from "./demo/site.ts";
 import { withDemo } from "./demo/with-demo.ts";
@@ -24,7 +24,7 @@ await withDemo(undefined, async ({ site }) => {
       await tab.page.goto(path);
       await tab.page.getByRole("row").first().waitFor();
       await tab.settle();
-      const file = join(rootFolder(), "docs", "images", `portal-${name}.png`);
+      const file = join(root, "docs", "images", `portal-${name}.png`);
       await tab.page.screenshot({ path: file, animations: "disabled" });
       if (tab.problems.length > 0) throw new Error(tab.problems.join("\n"));
       await tab.close();

@@ -5,15 +5,15 @@ import { join } from "node:path";
 import { ownProgram } from "../built-programs.ts";
 import type { Bench, Check, Client } from "../client.ts";
 import { run } from "../command.ts";
+import { root } from "../root.ts";
 import { crane } from "./crane.ts";
-import { rootFolder } from "./registry-under-test.ts";
 
 const program = "harbor-go-client";
 
 export const goClient: Client = {
   name: "go-client",
   needs: [
-    ownProgram(program, join(rootFolder(), "test", "clients", "registry", "go-client")),
+    ownProgram(program, join(root, "test", "clients", "registry", "go-client")),
     ...crane.needs,
   ],
   needsRoot: false,

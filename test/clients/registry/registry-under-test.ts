@@ -2,13 +2,13 @@
 // free port with plain HTTP, or an external registry that the command line names.
 
 import { once } from "node:events";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { type Daemon, run, startDaemon } from "../command.ts";
+import { root } from "../root.ts";
 
 export interface RegistryUnderTest {
   /** The host as in image references, such as `127.0.0.1:PORT` or `registry.example.com`. */
@@ -155,16 +155,12 @@ async function statusOf(url: string, authority: string | null): Promise<number> 
 }
 
 export function sampanProgram(): string {
-  const folder = join(rootFolder(), "packages", "cli");
+  const folder = join(root, "packages", "cli");
   const { bin } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
   return join(folder, bin.sampan);
 }
 
 /** Returns the repository root, from the sources or from `test/dist`. */
 export function rootFolder(): string {
-  return rootAbove(dirname(fileURLToPath(import.meta.url)));
-}
-
-function rootAbove(folder: string): string {
-  return existsSync(join(folder, "package-lock.json")) ? folder : rootAbove(dirname(folder));
+  return root;
 }

@@ -5,6 +5,7 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Need } from "../client.ts";
 import { machineNeeds, registryAddress, registryName } from "../own-machine.ts";
+import { root } from "../root.ts";
 import { authorityNeeds, issueCertificate } from "./authority.ts";
 import { nginxNeeds, startNginx } from "./nginx.ts";
 import {
@@ -12,7 +13,6 @@ import {
   loopbackWebhooks,
   makeRobots,
   type OwnRegistry,
-  rootFolder,
   startSampan,
 } from "./registry-under-test.ts";
 
@@ -32,7 +32,7 @@ export interface Way {
   start(folder: string): Promise<OwnRegistry>;
 }
 
-const guide = () => join(rootFolder(), "docs", "guides", "tls.md");
+const guide = () => join(root, "docs", "guides", "tls.md");
 /** Where the guide's configuration expects the registry. */
 const behindProxy = "127.0.0.1:8080";
 

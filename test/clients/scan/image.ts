@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { buildImage, type TestImage } from "@sampan/oci/testing";
 import { hashOfSources, isPrepared, prepare, programFolder } from "../built-programs.ts";
 import type { Need, PreparedNeed } from "../client.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { root } from "../root.ts";
 import { runGo } from "./go.ts";
 import { installDebian, installerNeeds, installNpm, installPython } from "./installers.ts";
 import { packLayer, readLayer, unpackLayer } from "./layer.ts";
@@ -31,7 +31,7 @@ const npmPackages = {
   ws: "7.4.0",
 };
 const pythonPackages = ["Jinja2==2.11.2", "requests==2.25.0", "urllib3==1.26.2", "Werkzeug==2.0.0"];
-const goProgram = join(rootFolder(), "test", "clients", "scan", "program");
+const goProgram = join(root, "test", "clients", "scan", "program");
 
 /** The layers in order. Each function fills an empty root directory. */
 const layers: Readonly<Record<string, (root: string) => Promise<void>>> = {

@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { programFolder } from "../built-programs.ts";
 import type { PreparedNeed } from "../client.ts";
 import { isInstalled, run } from "../command.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { root } from "../root.ts";
 import { findGo, runGo } from "./go.ts";
 import { installConda } from "./installers.ts";
 
 const version = "0.70.0";
-const sharedData = join(rootFolder(), "..", "shared", "data", "scanning-and-signing");
+const sharedData = join(root, "..", "shared", "data", "scanning-and-signing");
 
 /** Real advisories, laid out like OSV's export. */
 export const advisoryFolder = join(sharedData, "osv");

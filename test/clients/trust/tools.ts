@@ -6,10 +6,10 @@ import { basename, join } from "node:path";
 import { programFolder } from "../built-programs.ts";
 import type { PreparedNeed } from "../client.ts";
 import { isInstalled, run } from "../command.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { root } from "../root.ts";
 import { findGo, runGo } from "../scan/go.ts";
 
-const sharedData = join(rootFolder(), "..", "shared", "data", "scanning-and-signing");
+const sharedData = join(root, "..", "shared", "data", "scanning-and-signing");
 const sigstoreSource = join(sharedData, "sigstore", "local");
 const notationSource = join(sharedData, "notation", "peer");
 const noSharedData = "../shared/data/scanning-and-signing is missing";
@@ -46,7 +46,7 @@ const notationNeed: PreparedNeed = {
     return findGo() === null ? "Go is not installed" : null;
   },
   async prepare(folder) {
-    const userAgent = join(rootFolder(), "test", "clients", "trust", "user-agent.go");
+    const userAgent = join(root, "test", "clients", "trust", "user-agent.go");
     await copyInto(folder, [...(await filesOf(notationSource)), userAgent]);
     await runGo(["build", "-o", "notation-peer", "."], folder);
   },

@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { workspaceRoot } from "../workspace.ts";
+import { root } from "../../clients/root.ts";
 
 const sources = ["model.c", "hooks.c"];
 const inputs = [...sources, "model.h"];
@@ -17,7 +17,7 @@ export function isPowerLossSupported(): boolean {
 
 /** Returns the path of the shared object. Throws with the compiler's output if the build fails. */
 export function powerLossLibrary(): string {
-  const directory = join(workspaceRoot(), "test", "crash", "powerloss");
+  const directory = join(root, "test", "crash", "powerloss");
   const hash = createHash("sha256");
   for (const name of inputs) hash.update(readFileSync(join(directory, name)));
   const cache = join(tmpdir(), "sampan-powerloss");

@@ -11,7 +11,7 @@ import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { open } from "@sampan/rocksdb";
-import { workspaceRoot } from "../workspace.ts";
+import { root } from "../../clients/root.ts";
 import { parseJournal } from "./journal.ts";
 import { isPowerLossSupported, type PowerLossPaths, powerLossEnvironment } from "./library.ts";
 import { preparePowerLoss, restorePowerLoss, seededChoice } from "./restore.ts";
@@ -81,7 +81,7 @@ const blobWriter = `
 
 function writerArgs(paths: PowerLossPaths, from: number, until: number, more = ""): string[] {
   const program = `${writer}${more}`;
-  const node = ["--conditions=source", "--import", "tsx", "--input-type=module", "-e", program];
+  const node = ["--input-type=module", "-e", program];
   return [...node, join(paths.root, "kv"), String(from), String(until)];
 }
 
@@ -103,7 +103,7 @@ async function writeUntilKilled(
   how: { readonly from: number; readonly answers: number; readonly ignored: readonly string[] },
 ): Promise<number> {
   const child = spawn(process.execPath, writerArgs(paths, how.from, 1e9), {
-    cwd: workspaceRoot(),
+    cwd: root,
     env: { ...process.env, ...powerLossEnvironment(paths, how.ignored) },
     stdio: ["ignore", "pipe", "inherit"],
   });
@@ -184,7 +184,7 @@ test("the library sees the calls that strace sees", {
         process.execPath,
         ...writerArgs(paths, 0, 400, blobWriter),
       ],
-      { cwd: workspaceRoot(), encoding: "utf8" },
+      { cwd: root, encoding: "utf8" },
     );
     assert.equal(done.status, 0, done.stderr);
     assert.ok(existsSync(join(paths.root, "kv", "CURRENT")));

@@ -6,7 +6,7 @@ import { get } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "@sampan/env/testing/ports";
-import { workspaceRoot } from "../workspace.ts";
+import { root } from "../../clients/root.ts";
 
 export interface ServerOptions {
   readonly data: string;
@@ -133,5 +133,5 @@ export function tailOf(logFile: string): string {
 }
 
 export function launcher(): string {
-  return join(workspaceRoot(), "packages", "cli", "bin", "sampan.cjs");
+  return join(root, "packages", "cli", "bin", "sampan.cjs");
 }

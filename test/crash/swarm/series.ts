@@ -8,9 +8,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage, type Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { interruptions } from "../../clients/command.ts";
+import { root } from "../../clients/root.ts";
 import type { Check } from "../command-line.ts";
 import { pick } from "../registry/ledger.ts";
-import { workspaceRoot } from "../workspace.ts";
 import { type Course, type Fault, faults, hostile } from "./faults.ts";
 import { createPull } from "./pull.ts";
 import { loginOf } from "./registry.ts";
@@ -103,7 +103,7 @@ function canMeet({ touches }: Fault, other: Fault): boolean {
 
 function environmentWithout(check: Check | null): Record<string, string> {
   if (check === null) return {};
-  const module = join(workspaceRoot(), "test", "dist", "crash", "swarm", "without-check.js");
+  const module = join(root, "test", "dist", "crash", "swarm", "without-check.js");
   return { NODE_OPTIONS: `--import=${module}`, CRASH_WITHOUT_CHECK: check };
 }
 

@@ -3,7 +3,7 @@
 
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { workspaceRoot } from "../workspace.ts";
+import { root } from "../../clients/root.ts";
 
 interface SignedHashesModule {
   readonly SignedHashes: { readonly prototype: { matches: () => boolean } };
@@ -14,7 +14,7 @@ interface ClaimsModule {
 }
 
 async function load(name: string): Promise<unknown> {
-  const file = join(workspaceRoot(), "packages", "p2p", "dist", "exchange", name);
+  const file = join(root, "packages", "p2p", "dist", "exchange", name);
   return await import(pathToFileURL(file).href);
 }
 

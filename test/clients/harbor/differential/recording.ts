@@ -1,10 +1,11 @@
 // Harbor's responses to the sequence, one on each line.
 
 import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { root } from "../../root.ts";
 import type { Transcript } from "./session.ts";
 
-// The client suite runs from test/dist, and the tests from the source.
-const file = new URL("recording.jsonl", import.meta.url.replace("/test/dist/", "/test/"));
+const file = join(root, "test/clients/harbor/differential/recording.jsonl");
 
 export async function readRecording(): Promise<Transcript> {
   const lines = (await readFile(file, "utf8")).trimEnd().split("\n");

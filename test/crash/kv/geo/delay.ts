@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { workspaceRoot } from "../../workspace.ts";
+import { root } from "../../../clients/root.ts";
 import type { Host } from "../cluster.ts";
 import { ip } from "../network.ts";
 
@@ -26,7 +26,7 @@ export async function delayLinks(hosts: readonly Host[], oneWayMs: number): Prom
   const directory = mkdtempSync(join(tmpdir(), "sampan-delay-"));
   try {
     const program = join(directory, "delay");
-    const source = join(workspaceRoot(), "test", "crash", "kv", "geo", "delay.c");
+    const source = join(root, "test", "crash", "kv", "geo", "delay.c");
     execFileSync(compiler, ["-O2", "-Wall", "-Wextra", "-o", program, source]);
     const child = spawn(program, [device, `${oneWayMs}`], { stdio: ["pipe", "pipe", "inherit"] });
     const isReady = await Promise.race([
