@@ -10,6 +10,7 @@ import { pdpb } from "@sampan/kv/proto";
 import type { Check } from "../client.ts";
 import { run, tryRun } from "../command.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
+import { waitFor } from "../wait.ts";
 import { openSession, type Site, startNode, startTidb } from "./servers.ts";
 import type { Session } from "./sql.ts";
 
@@ -59,10 +60,8 @@ async function buildLate(pd: string, session: Session, observer: Session): Promi
   const overtake = async (): Promise<bigint> => {
     const building = `select count(*) from information_schema.ddl_jobs
       where db_name = 'shop' and schema_state = 'write reorganization'`;
-    for (let left = 600; (await observer.value(building)) === "0"; left -= 1) {
-      assert.ok(left > 0, "the index build did not start");
-      await sleep(500);
-    }
+    const isBuilding = async () => (await observer.value(building)) !== "0";
+    await waitFor("the index build to start", isBuilding, { timeoutMs: 300_000, pollMs: 500 });
     // The build takes its timestamp a moment later.
     await sleep(10_000);
     const safePoint = BigInt((await observer.value("begin; select @@tidb_current_ts")) ?? "");

@@ -6,6 +6,7 @@ import type { Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import type { Check } from "../client.ts";
 import { type StartedCluster, storeProcesses } from "../kv/store.ts";
+import { waitFor } from "../wait.ts";
 import { openSession, openWriter, type Site } from "./servers.ts";
 import { isError, type Session } from "./sql.ts";
 
@@ -52,10 +53,10 @@ export function bankCheck(
         assert.ok(victim !== undefined, "the cluster has no process");
         process.kill(victim, "SIGKILL");
         await sleep(killEveryMs);
-        for (let waits = 0; committed.length === before; waits += 1) {
-          assert.ok(waits < 120, `no transfer committed in two minutes after kill ${kill + 1}`);
-          await sleep(1_000);
-        }
+        await waitFor(
+          `a transfer to commit after kill ${kill + 1}`,
+          () => committed.length > before,
+        );
       }
     };
     const work = [...tellers, repeat(() => auditTotal(auditor)), killer()];

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LocalCluster } from "../../crash/kv/cluster.ts";
 import type { Check } from "../client.ts";
-import { until } from "./scenarios.ts";
+import { waitFor } from "../wait.ts";
 import { openSession, openWriter, type Site, startTidb, tidbLog } from "./servers.ts";
 import { isError, type Session } from "./sql.ts";
 
@@ -154,7 +154,7 @@ async function reshape(scene: Scene): Promise<void> {
         split table t index by_v between (0) and (1000) regions 4`);
       assert.ok((await operator.rows(showRegions)).length >= regions);
       await operator.rows("alter table t attributes default");
-      await until("the regions to merge", waitMsMax, isMerged);
+      await waitFor("the regions to merge", isMerged, { timeoutMs: waitMsMax, pollMs: 1_000 });
     }
   });
   await checkTable(scene, "by_v");
@@ -198,16 +198,21 @@ async function duringDdl(
     const value = ((values[id] ?? 0) + 1) % 1_000;
     // A write may fail, or its outcome be unknown, so it is repeated until it succeeds.
     const update = `update t set v = ${value} where id = ${id}`;
-    await until(update, waitMsMax, () => write(update));
+    await waitFor(update, () => write(update), { timeoutMs: waitMsMax, pollMs: 1_000 });
     values[id] = value;
     await sleep(100);
   };
   let isOver = false;
   const strike = async () => {
-    while (!(await isDue())) {
+    const probe = async () => {
+      if (await isDue()) return true;
       assert.ok(!isOver, "the DDL ended before the fault");
-      await sleep(20);
-    }
+      return false;
+    };
+    await waitFor("the DDL to reach the point of the fault", probe, {
+      timeoutMs: waitMsMax,
+      pollMs: 20,
+    });
     await fault();
   };
   await repeatDuring([updateRow], () =>

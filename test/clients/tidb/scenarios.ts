@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Check } from "../client.ts";
+import { waitFor } from "../wait.ts";
 import { openSession, type Site } from "./servers.ts";
 import { isError, type Session } from "./sql.ts";
 
@@ -64,7 +65,7 @@ async function waitForLock(a: Session, b: Session): Promise<void> {
   const waiting = b.attempt(`begin pessimistic; ${raise}; commit`);
   try {
     const waits = "select count(*) from information_schema.data_lock_waits";
-    await until("a lock wait", 30_000, async () => (await a.value(waits)) === "1");
+    await waitFor("a lock wait", async () => (await a.value(waits)) === "1", { timeoutMs: 30_000 });
   } finally {
     await a.rows("commit");
     await waiting;
@@ -143,11 +144,15 @@ export async function gcChecks(port: number, site: Site): Promise<Check[]> {
     assert.equal(await session.value(old), "3");
     const job = await session.value(`select max(job_id) from information_schema.ddl_jobs
       where db_name = 'gc' and job_type = 'drop table'`);
-    await until("the deletion of the dropped table", gcMsMax, async () => {
+    const isDeleted = async () => {
       // Without a last run, the worker does not wait for its ten-minute interval.
       await session.rows("delete from mysql.tidb where variable_name = 'tikv_gc_last_run_time'");
       const done = `select count(*) from mysql.gc_delete_range_done where job_id = ${job}`;
       return (await session.value(done)) !== "0";
+    };
+    await waitFor("the deletion of the dropped table", isDeleted, {
+      timeoutMs: gcMsMax,
+      pollMs: 5_000,
     });
     assert.notEqual(await errorCode(session, old), null);
     assert.deepEqual(await session.rows("admin check table kept; select * from kept"), [
@@ -160,16 +165,4 @@ export async function gcChecks(port: number, site: Site): Promise<Check[]> {
 async function errorCode(session: Session, sql: string): Promise<number | null> {
   const outcome = await session.attempt(sql);
   return isError(outcome) ? outcome.code : null;
-}
-
-export async function until(
-  what: string,
-  msMax: number,
-  isDone: () => Promise<boolean>,
-): Promise<void> {
-  const end = Date.now() + msMax;
-  while (!(await isDone())) {
-    if (Date.now() > end) throw new Error(`waited ${msMax / 1_000} s for ${what}`);
-    await sleep(msMax / 200);
-  }
 }

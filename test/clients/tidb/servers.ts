@@ -1,9 +1,8 @@
 // Starts TiDB servers, and the store or cluster under them. Everything listens on loopback and
 // writes into the folder of the run.
 
-import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress, freePort } from "@sampan/env/testing/ports";
 import { ownProgram, programFolder } from "../built-programs.ts";
 import type { BuiltNeed, Workspace } from "../client.ts";
@@ -91,7 +90,6 @@ export async function startTidb(options: TidbOptions, site: Site): Promise<numbe
     'status.status-host = "127.0.0.1"',
     `status.status-port = ${port + 1}`,
     `log.level = "${options.logLevel ?? "warn"}"`,
-    `log.slow-query-file = ${inFolder("slow.log")}`,
     ...(options.settings ?? []),
   ];
   await writeFile(join(folder, "tidb.toml"), `${settings.join("\n")}\n`);
@@ -110,20 +108,13 @@ export async function startTidb(options: TidbOptions, site: Site): Promise<numbe
     logFile: tidbLog(port, site),
   });
   site.atEnd(daemon.stop);
-  const end = Date.now() + bootstrapMsMax;
-  while (
-    daemon.process.exitCode === null &&
-    daemon.process.signalCode === null &&
-    Date.now() < end
-  ) {
-    const session = await connect(port).catch(() => null);
-    if (session !== null) {
-      await session.close();
-      return port;
-    }
-    await sleep(250);
-  }
-  throw new Error(`TiDB did not start:\n${(await readFile(daemon.logFile, "utf8")).slice(-3_000)}`);
+  const session = await daemon.waitFor("TiDB to accept connections", () => connect(port), {
+    timeoutMs: bootstrapMsMax,
+    pollMs: 250,
+    retryErrors: true,
+  });
+  await session.close();
+  return port;
 }
 
 /** Returns the path of the log of the TiDB at this port. */

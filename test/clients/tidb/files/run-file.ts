@@ -1,9 +1,8 @@
 // Finds TiDB's SQL test files in the Go module cache, and runs one of them.
 
-import { spawn } from "node:child_process";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { isInstalled, run } from "../../command.ts";
+import { isInstalled, launch, run } from "../../command.ts";
 import { compilers } from "../../compilers.ts";
 import { serverModule } from "../servers.ts";
 import { connect, type Row } from "../sql.ts";
@@ -34,7 +33,7 @@ export async function runFile(folder: string, name: string, port: number): Promi
   const result = await readFile(join(folder, "r", `${name}${suffix}.result`), "utf8");
   // LOAD STATS asks the client for a file.
   const infileStreamFactory = (path: string) =>
-    spawn("unzip", ["-p", join(folder, "s.zip"), path]).stdout;
+    launch("unzip", ["-p", join(folder, "s.zip"), path]).process.stdout;
   const database = name.replaceAll("/", "__");
   const before = await databasesOf(port);
   try {
