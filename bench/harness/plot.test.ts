@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { renderPlot } from "./plot.ts";
+import { renderPlot, verdict } from "./plot.ts";
 import { type Row, type Run, row } from "./result.ts";
 
 function plotOf(...rows: Row[]): string {
@@ -40,6 +40,35 @@ test("the bars of one workload share a label, and each peer has its color", () =
     bars(plot).map(({ kind }) => kind),
     ["peer0", "peer1"],
   );
+});
+
+test("with many peers, a bar's color shows its direction", () => {
+  const plot = plotOf(
+    besides("a", 2, 1),
+    besides("b", 1, 2),
+    besides("c", 3, 1),
+    besides("d", 1, 3),
+  );
+  assert.deepEqual(
+    bars(plot).map(({ kind }) => kind),
+    ["better", "worse", "better", "worse"],
+  );
+});
+
+test("a wider axis has larger steps between its ticks", () => {
+  const ticks = (factor: number) =>
+    plotOf(besides("a", factor, 1), besides("b", 1, factor)).match(/(?<=>)[\d/]+(?=×<)/g);
+  assert.deepEqual(ticks(2), ["1/2", "1", "2"]);
+  assert.deepEqual(ticks(100), ["1/64", "1/16", "1/4", "1", "4", "16", "64"]);
+});
+
+test("a ratio is put into words", () => {
+  assert.deepEqual([2.77, 1.01, 0.99, 0.01].map(verdict), [
+    "2.8× better",
+    "level",
+    "level",
+    "100× worse",
+  ]);
 });
 
 test("a target does not change the plot", () => {

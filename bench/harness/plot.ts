@@ -13,8 +13,9 @@ const barHeight = 16;
 const groupGap = 10;
 const headHeight = 64;
 const footHeight = 30;
-const ticks = [1 / 64, 1 / 16, 1 / 4, 1 / 2, 1, 2, 4, 8, 16, 32, 64, 128, 256];
-/** With more peers than this, each bar is labelled with its peer instead of colored. */
+/** The least distance between two ticks at which their labels do not touch. */
+const tickGap = 44;
+/** With more peers than this, each bar is labelled with its peer and colored by its direction. */
 const colorsMax = 3;
 /** The axis spans at least ½× to 2×. */
 const narrowest = 2;
@@ -27,16 +28,18 @@ const style = `
   .grid { stroke: #d1d9e0; }
   .one { stroke: #59636e; }
   .peer0 { fill: #2a78c2; } .peer1 { fill: #1a8a6a; } .peer2 { fill: #9a6dc0; }
+  .better { fill: #2a78c2; } .worse { fill: #c8641b; }
   @media (prefers-color-scheme: dark) {
     text { fill: #e6edf3; } .faint { fill: #9198a1; } .ground { fill: #0d1117; }
     .grid { stroke: #2a313c; } .one { stroke: #9198a1; }
     .peer0 { fill: #5aa9ef; } .peer1 { fill: #3fb68f; } .peer2 { fill: #b693dd; }
+    .better { fill: #5aa9ef; } .worse { fill: #e8934f; }
   }`;
 
-type Compared = Row & { readonly peer: number; readonly ratio: number };
+export type Compared = Row & { readonly peer: number; readonly ratio: number };
 
 /** Plots the rows that have a peer. The same rows always give the same text. */
-export function renderPlot(run: Run): string {
+export function renderPlot(run: Pick<Run, "bench" | "rows">): string {
   const groups = groupsOf(run.rows.filter(isCompared));
   const names = [...new Set(groups.flat().map(({ peerName }) => peerName ?? ""))];
   const peers = names.length > colorsMax ? [] : names;
@@ -60,14 +63,21 @@ export function renderPlot(run: Run): string {
     `<style>${style}\n</style>`,
     `<rect class="ground" width="${width}" height="${height}"/>`,
     `<text class="title" x="12" y="24">${escaped(run.bench)}: Sampan compared with its peers</text>`,
-    legend(peers),
+    peers.length > 0 ? legend(peers) : directions(scale),
     axis(scale, y),
     ...parts,
     "</svg>\n",
   ].join("\n");
 }
 
-function isCompared(entry: Row): entry is Compared {
+/** Puts a ratio into words, such as "2.0× worse" for 0.5. */
+export function verdict(ratio: number): string {
+  const factor = Math.max(ratio, 1 / ratio);
+  const rounded = factor.toFixed(factor < 10 ? 1 : 0);
+  return rounded === "1.0" ? "level" : `${rounded}× ${ratio > 1 ? "better" : "worse"}`;
+}
+
+export function isCompared(entry: Row): entry is Compared {
   return entry.peer !== null && entry.ratio !== null && entry.ratio > 0;
 }
 
@@ -119,7 +129,8 @@ function bar(
 ): string {
   const [one, end] = [scale.x(1), scale.x(entry.ratio)];
   const color = peers.indexOf(entry.peerName ?? "");
-  const fill = `peer${Math.max(0, color)}`;
+  const direction = entry.ratio < 1 ? "worse" : "better";
+  const fill = color < 0 ? direction : `peer${color}`;
   const from = Math.min(one, end);
   const size = `width="${fixed(Math.max(1, Math.abs(end - one)))}" height="${barHeight - 3}"`;
   return [
@@ -129,13 +140,15 @@ function bar(
 }
 
 function figuresOf(entry: Compared, peers: readonly string[]): string {
-  const beside = peers.length > 0 ? "" : `, ${entry.peerName}`;
-  const figures = `${figure(entry.ours)} : ${figure(entry.peer)}${beside}`;
-  return `${entry.ratio.toFixed(2)}× (${figures})`;
+  const beside = peers.length > 0 ? "" : `${entry.peerName} `;
+  const figures = `${figure(entry.ours)} vs ${beside}${figure(entry.peer)}`;
+  return `${verdict(entry.ratio)} (${figures})`;
 }
 
 function axis(scale: Scale, bottom: number): string {
-  return ticks
+  const step = 2 ** Math.ceil(tickGap / (scale.x(2) - scale.x(1)));
+  const perSide = Math.ceil(barsWidth / tickGap);
+  return Array.from({ length: 2 * perSide + 1 }, (_, index) => step ** (index - perSide))
     .filter((tick) => tick >= scale.least && tick <= scale.most)
     .map((tick) => {
       const x = fixed(scale.x(tick));
@@ -145,6 +158,14 @@ function axis(scale: Scale, bottom: number): string {
       return `${line} y1="${headHeight - 6}" y2="${bottom}"/>\n${text}`;
     })
     .join("\n");
+}
+
+function directions(scale: Scale): string {
+  const one = scale.x(1);
+  return [
+    `<text class="faint" x="${fixed(one - 8)}" y="48" text-anchor="end">← Sampan is worse</text>`,
+    `<text class="faint" x="${fixed(one + 8)}" y="48">Sampan is better →</text>`,
+  ].join("\n");
 }
 
 function legend(peers: readonly string[]): string {

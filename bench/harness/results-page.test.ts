@@ -1,29 +1,76 @@
 import assert from "node:assert/strict";
-import { readdir, readFile, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
+import { root } from "#clients/root";
+import { isCompared, renderPlot } from "./plot.ts";
 import { type Row, type Run, readRun, row } from "./result.ts";
-import { renderRows, withRun } from "./results-page.ts";
+import { renderRows, runNames, withRun, withText } from "./results-page.ts";
+import { renderHeadlines, selectHeadlines } from "./results-page-headlines.ts";
 
-const folder = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "docs", "results");
+const folder = join(root, "docs", "results");
+const partPages = ["registry.md", "p2p.md", "store.md"];
+/** The other columns are targets, or Sampan in another configuration. */
+const otherPrograms =
+  /^(harbor|distribution|zot|skopeo sync|trivy|dragonfly|aria2|curl|etcd|tikv|unistore)$/i;
+
+function read(file: string): string {
+  return readFileSync(join(folder, file), "utf8");
+}
+
+function readRuns(
+  names: readonly string[] = partPages.map(read).flatMap(runNames),
+): Map<string, Run> {
+  return new Map(names.map((name) => [name, readRun(read(`${name}.json`))]));
+}
+
+function assertCurrent(file: string, fresh: string): void {
+  const path = join(folder, file);
+  if (process.env["SAMPAN_REWRITE"] === "1") writeFileSync(path, fresh);
+  assert.equal(read(file), fresh, `${path} is stale: npm test -- --rewrite results-page`);
+}
 
 function measured(work: string, unit: string, name: string, [ours, theirs]: [number, number]): Row {
   const what = { work, unit, better: "more", bar: 5, rounds: 1 } as const;
   return row(what, [ours], { name, figures: [theirs] });
 }
 
-test("the results page matches its JSON files", async () => {
-  const path = join(folder, "README.md");
-  let page = await readFile(path, "utf8");
-  for (const file of await readdir(folder)) {
-    const name = /^(bench-.*)\.json$/.exec(file)?.[1];
-    if (name === undefined) continue;
-    page = withRun(page, name, readRun(await readFile(join(folder, file), "utf8")));
+test("every benchmark's JSON file has marks on exactly one page", () => {
+  const stored = readdirSync(folder).flatMap((file) => /^(bench-.*)\.json$/.exec(file)?.[1] ?? []);
+  assert.deepEqual(partPages.map(read).flatMap(runNames).sort(), stored.sort());
+});
+
+test("the page of each part matches its JSON files", () => {
+  for (const file of partPages) {
+    let page = read(file);
+    for (const [name, run] of readRuns(runNames(page))) page = withRun(page, name, run);
+    assertCurrent(file, page);
   }
-  if (process.env["SAMPAN_REWRITE"] === "1") await writeFile(path, page);
-  const stored = await readFile(path, "utf8");
-  assert.equal(stored, page, `${path} is stale: npm test -- --rewrite results-page`);
+});
+
+test("the summary, its chart and the project's README match the JSON files", () => {
+  const runs = readRuns();
+  const rows = selectHeadlines(runs);
+  const versions = [...new Set([...runs.values()].map(({ node }) => node))].sort().join(" or ");
+  assertCurrent("summary.svg", renderPlot({ bench: "Summary", rows }));
+  assertCurrent("README.md", withText(read("README.md"), "node", versions));
+  const readme = withText(read("../../README.md"), "node", versions);
+  assertCurrent("../../README.md", withText(readme, "headlines", `\n${renderHeadlines(rows)}\n`));
+});
+
+test("the headlines include the worst result of each part", () => {
+  const shown = selectHeadlines(readRuns()).map(({ ratio }) => ratio);
+  for (const file of partPages) {
+    const [worst] = [...readRuns(runNames(read(file))).values()]
+      .flatMap(({ rows }) => rows.filter(isCompared))
+      .filter(({ peerName }) => otherPrograms.test(peerName ?? ""))
+      .sort((a, b) => a.ratio - b.ratio);
+    assert.ok(worst && shown.includes(worst.ratio), `add a headline for ${JSON.stringify(worst)}`);
+  }
+});
+
+test("a headline without a measurement is an error", () => {
+  assert.throws(() => selectHeadlines(new Map()), /\.json has no .*update the headlines/);
 });
 
 test("only the text between a run's marks is replaced", () => {
@@ -34,11 +81,12 @@ test("only the text between a run's marks is replaced", () => {
   assert.throws(() => withRun(page, "b", run), /no place for b/);
 });
 
-test("a figure appears once, beside each peer and without targets", () => {
+test("a figure appears once, beside each peer and without targets or earlier releases", () => {
   const rows = [
     measured("pull", "MB/s", "zot", [300, 200]),
     measured("pull", "MB/s", "curl", [300, 0]),
     measured("pull", "MB/s", "bar", [300, 250]),
+    measured("pull", "MB/s", "0.2.0", [300, 100]),
     measured("pull, more than curl", "ms", "limit", [0.001, 15]),
   ];
   assert.deepEqual(renderRows(rows).split("\n"), [

@@ -1,7 +1,7 @@
-// Renders the tables of docs/results/README.md from the JSON files of benchmark runs.
+// Renders the tables in docs/results from the JSON files of benchmark runs.
 //
-// The page has a pair of marks for each file, `<!-- bench-NAME -->` and `<!-- /bench-NAME -->`. The text
-// between them is generated, and the text around them is written by hand.
+// The page of a part has a pair of marks for each of its files, `<!-- bench-NAME -->` and
+// `<!-- /bench-NAME -->`. Only the text between them is generated.
 
 import { figure, type Row, type Run } from "./result.ts";
 
@@ -10,22 +10,33 @@ import { figure, type Row, type Run } from "./result.ts";
  * targets, and other rows of the same run.
  */
 const hiddenPeers = /^(bar|target|limit|first sketch|forwards|get|one by one|1 writer)$/;
+/** Benchmarks run earlier releases to detect regressions. The pages describe only the current one. */
+const earlierRelease = /^\d+\.\d+\.\d+$/;
 /** Differences between two other rows, which exist only to be checked against a target. */
 const hiddenWorks = /more than curl$/;
 
-/** Returns the page with the text between the marks of `name` replaced by the run's table. */
-export function withRun(page: string, name: string, run: Run): string {
+/** Returns the page with `text` between the marks of `name`. */
+export function withText(page: string, name: string, text: string): string {
   const startMark = `<!-- ${name} -->`;
   const endMark = `<!-- /${name} -->`;
   const start = page.indexOf(startMark);
   const end = page.indexOf(endMark);
   if (start < 0 || end < start) {
-    throw new Error(`the results page has no place for ${name}; add ${startMark}${endMark}`);
+    throw new Error(`the page has no place for ${name}; add ${startMark}${endMark}`);
   }
+  return page.slice(0, start + startMark.length) + text + page.slice(end);
+}
+
+/** Returns the page with the text between the marks of `name` replaced by the run's table. */
+export function withRun(page: string, name: string, run: Run): string {
   const date = run.taken.slice(0, 10);
   const source = `Commit \`${run.commit}\`, ${date}, Node ${run.node} ([data](${name}.json)).`;
-  const before = page.slice(0, start + startMark.length);
-  return `${before}\n${source}\n\n${renderRows(run.rows)}\n${page.slice(end)}`;
+  return withText(page, name, `\n${source}\n\n${renderRows(run.rows)}\n`);
+}
+
+/** Returns the names of the runs that the page has marks for. */
+export function runNames(page: string): string[] {
+  return [...page.matchAll(/<!-- (bench-\S+) -->/g)].map(([, name = ""]) => name);
 }
 
 /** Returns a Markdown table in which each of Sampan's figures appears once. */
@@ -34,7 +45,7 @@ export function renderRows(all: readonly Row[]): string {
   const works = distinct(rows.map(({ work }) => work));
   const units = distinct(rows.map(({ unit }) => unit));
   const peers = distinct(rows.flatMap(({ peerName }) => peerName ?? [])).filter(
-    (peer) => !hiddenPeers.test(peer),
+    (peer) => !hiddenPeers.test(peer) && !earlierRelease.test(peer),
   );
   const ours = (work: string, unit: string) =>
     cell(rows.find((row) => row.work === work && row.unit === unit)?.ours);
@@ -73,7 +84,7 @@ function cell(value: number | null | undefined): string {
   return value < 10 && Number.isInteger(value) ? String(value) : figure(value);
 }
 
-function table(labels: string[], figures: string[], lines: string[][]): string {
+export function table(labels: string[], figures: string[], lines: string[][]): string {
   const alignment = [...labels.map(() => "---"), ...figures.map(() => "--:")];
   return [[...labels, ...figures], alignment, ...lines]
     .map((cells) => `| ${cells.join(" | ")} |`)

@@ -1,0 +1,81 @@
+// Selects the results that the README's table and the summary's chart show.
+
+import { type Compared, isCompared, verdict } from "./plot.ts";
+import { figure, type Run } from "./result.ts";
+import { table } from "./results-page.ts";
+
+interface Headline {
+  readonly title: string;
+  readonly source: readonly [run: string, work: string, unit: string, peer: string];
+}
+
+/** A test checks that these include the worst result of each part. */
+const headlines: readonly Headline[] = [
+  {
+    title: "Registry: manifest GET, 64 connections",
+    source: ["bench-registry-harbor", "manifest GET by tag, 64 connections", "req/s", "harbor"],
+  },
+  {
+    title: "Registry: push of 1 GiB",
+    source: ["bench-registry", "blob PUT 1 GiB, monolithic", "MB/s", "zot"],
+  },
+  {
+    title: "Registry: peak memory during 64 pulls",
+    source: ["bench-registry", "blob GET 10 MiB, 64 clients at once", "MB, peak memory", "zot"],
+  },
+  {
+    title: "Registry: peak memory of an import",
+    source: [
+      "bench-harbor-import",
+      "import of 2,000 artifacts",
+      "MB, peak of the command",
+      "skopeo sync",
+    ],
+  },
+  {
+    title: "P2P: 100 MB to 16 nodes at 50 Mbit/s",
+    source: ["bench-p2p", "dfget: time until the last node finishes", "s", "Dragonfly"],
+  },
+  {
+    title: "P2P: 1 GiB to one node, unlimited link",
+    source: ["bench-p2p-large", "first dfget: time", "s", "Dragonfly"],
+  },
+  {
+    title: "P2P: 1 GiB from the node's cache",
+    source: ["bench-p2p-large", "cached dfget: time", "s", "Dragonfly"],
+  },
+  {
+    title: "Store: read-modify-write, 3 replicas, 128 in flight",
+    source: ["bench-kv-cluster", "transactional read-modify-write, 128 in flight", "/s", "etcd"],
+  },
+  {
+    title: "Store: TiDB read-write transactions",
+    source: ["bench-tidb", "read-write transactions, 16 threads", "/s", "unistore"],
+  },
+];
+
+/** Returns the headline rows with their titles and bare units. `runs` is keyed by file name. */
+export function selectHeadlines(runs: ReadonlyMap<string, Run>): Compared[] {
+  return headlines.map(({ title, source: [run, work, unit, peer] }) => {
+    const found = runs
+      .get(run)
+      ?.rows.find((row) => row.work === work && row.unit === unit && row.peerName === peer);
+    if (found === undefined || !isCompared(found)) {
+      throw new Error(
+        `${run}.json has no "${work}" in ${unit} beside ${peer}; update the headlines`,
+      );
+    }
+    const peerName = peer === "harbor" ? "Harbor" : peer;
+    return { ...found, work: title, unit: unit.replace(/,.*/, ""), peerName };
+  });
+}
+
+export function renderHeadlines(rows: readonly Compared[]): string {
+  const lines = rows.map(({ work, unit, ours, peer, peerName, ratio }) => [
+    work,
+    `${figure(ours)} ${unit}`,
+    `${peerName} ${figure(peer)}`,
+    verdict(ratio),
+  ]);
+  return table(["Benchmark"], ["Sampan", "Peer", "Sampan is"], lines);
+}
