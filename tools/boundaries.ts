@@ -32,7 +32,7 @@ const p2pParts = ["core", "wire", "identity", "pieces", "source", "files", "exch
 
 const p2pFolders: readonly Area[] = [
   p2pFolder("wire", {
-    values: ["identity/certificate.ts", "source/registry-location.ts", "source/registry-place.ts"],
+    values: ["identity/certificate.ts", "source/registry-location.ts"],
     types: ["core", "identity"],
     why: "a link carries messages without acting on them",
   }),
@@ -261,7 +261,7 @@ export const areas: readonly Area[] = [
       "packages/kv/src/rpc",
       "packages/env",
     ],
-    why: "the client must work with any TiKV cluster",
+    why: "the client must reach a cluster only over the network",
   },
   {
     path: "packages/kv/src/backup",
@@ -379,7 +379,7 @@ export const areas: readonly Area[] = [
     path: "packages/cli/src/kv",
     values: ["packages/cli", "packages/env", "packages/kv/src/client", "packages/kv/src/core"],
     types: ["packages/kv/src/pd"],
-    why: "these commands must work with any TiKV cluster",
+    why: "these commands must reach a cluster only over the network",
   },
   {
     path: "packages/cli/src/kv/backup-actions.ts",

@@ -1,4 +1,4 @@
-// A client for any TiKV cluster. Its layers:
+// A client for TiKV's protocol. Its layers:
 //
 //   raw, begin(), store()                     the public API
 //   LockResolver, Committer, View             transactions
